@@ -652,6 +652,16 @@ public class LeaderTests() : RoleTestBase(GatedJournal.Hocon, virtualTime: true)
     // ---- bytes in flight ----
 
     [Fact]
+    public void A_later_epoch_in_the_log_preempts_it_though_its_acceptors_know_nothing_of_that()
+    {
+        var leader = Leader();
+        Adopt(leader, 1);
+        var later = new Ballot(7, new NodeId(2));
+        leader.Tell(new Executed(2) { Epoch = later.Epoch });
+        Peers.ReplicaProbe(1).FishForMessage(m => m.Equals(new LeaderChanged(later, false)), InTime);
+    }
+
+    [Fact]
     public void Values_in_flight_stay_within_window_bytes_and_a_larger_one_goes_alone()
     {
         Settings = Settings with { WindowBytes = 1000 };

@@ -8,42 +8,8 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Tests;
 
 /// <summary>Several groups in each node: settings, and whole nodes in one process.</summary>
-public sealed class NodeGroupsTests : IAsyncLifetime
+public sealed class NodeGroupsTests : GroupsTestBase
 {
-    private const string Machine = "state-machine = \"AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests\"";
-    private static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);
-    private readonly List<ActorSystem> _systems = [];
-    private readonly int[] _ports = Ports.Free(3);
-    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_systems.Select(s => s.Terminate()));
-        Directory.Delete(_folder, recursive: true);
-    }
-
-    private ActorSystem Start(int node, int of, string groups, string more = "durability = memory")
-    {
-        var members = Enumerable.Range(1, of).Select(n => $"{{ id = {n}, address = \"akka.tcp://akkapaxos@127.0.0.1:{_ports[n - 1]}\" }}");
-        var system = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString($$"""
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[node - 1]}} }
-            akka.remote.retry-gate-closed-for = 100ms
-            akka.loglevel = WARNING
-            akkapaxos { node-id = {{node}}, members = [{{string.Join(", ", members)}}], {{more}}
-              groups { {{groups}} } }
-            """).WithFallback(PaxosSettings.DefaultConfig()));
-        _systems.Add(system);
-        return system;
-    }
-
-    private static CancellationToken Soon => new CancellationTokenSource(InTime).Token;
-
-    private static async Task<string> Add(Paxos paxos, string word) =>
-        Encoding.UTF8.GetString((await paxos.Submit(Encoding.UTF8.GetBytes(word), Soon)).Span);
-
     private static IReadOnlyList<PaxosSettings> Read(string hocon) => PaxosSettings.OfGroups(ConfigurationFactory.ParseString($$"""
         akkapaxos { node-id = 2, members = [{ id = 1, address = "akka.tcp://a@h:1" }, { id = 2, address = "akka.tcp://a@h:2" }] }
         {{hocon}}
@@ -92,10 +58,9 @@ public sealed class NodeGroupsTests : IAsyncLifetime
     [Fact]
     public async Task Each_group_of_a_node_has_its_own_log_in_the_same_folder()
     {
-        var inFolder = $"data-directory = {HoconText.Quote(Path.Combine(_folder, "data"))}";
         for (var life = 1; life <= 2; life++)
         {
-            var system = Start(1, 1, $"orders {{ {Machine} }}\nbills {{ {Machine} }}", inFolder);
+            var system = Start(1, 1, $"orders {{ {Machine} }}\nbills {{ {Machine} }}", InFolder);
             Assert.Equal(["bills", "orders"], Paxos.GetAll(system).Select(p => p.Settings.Group));
             Assert.Equal("this node has no group \"stock\": it has bills, orders",
                 Assert.ThrowsAny<ConfigurationException>(() => Paxos.Get(system, "stock")).Message);

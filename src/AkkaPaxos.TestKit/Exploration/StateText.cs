@@ -26,7 +26,7 @@ internal static partial class StateText
     private static readonly Type[] LeftOut =
     [
         typeof(RoleContext), typeof(ProtocolSettings), typeof(RoleLink), typeof(RoleJournal), typeof(LeaderTimeout), typeof(Takeover),
-        typeof(ChecksumHistory), typeof(Reads), typeof(Delegate),
+        typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(Delegate),
         typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink),
     ];
 

@@ -198,7 +198,11 @@ public sealed record LeaderChanged(Ballot Ballot, bool IsActive, NodeId Via = de
 /// <summary>
 /// Replica to the leader beside it: I have executed every slot below, so you need propose nothing there.
 /// </summary>
-public sealed record Executed(long SlotOut) : INodeMessage;
+public sealed record Executed(long SlotOut) : INodeMessage
+{
+    /// <summary>The epoch that these slots have led to; 0 where the log has none yet.</summary>
+    internal long Epoch { get; init; }
+}
 
 /// <summary>
 /// Replica to the active leader: which slot must I have executed to answer the linearizable reads that wait here? (PMMC 4, read-only

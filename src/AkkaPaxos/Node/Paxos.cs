@@ -62,6 +62,7 @@ public sealed class Paxos : IExtension
     private readonly ExtendedActorSystem _system;
     private readonly PeerDirectory _peers;
     private readonly PaxosSession _session;
+    private readonly MasterLease _masterLease = new();
     private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _diskLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -76,7 +77,7 @@ public sealed class Paxos : IExtension
         Action<NodeFailedException> failed = why => _failed.TrySetResult(why);
         Action<string> diskLost = why => _diskLost.TrySetResult(why);
         Func<Task> handOver = HandOver;
-        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver);
+        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver, _masterLease);
         shared.Top.Tell(new StartGroup(Settings.Group, node, failed));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
@@ -115,6 +116,12 @@ public sealed class Paxos : IExtension
 
     /// <summary>What the node was started with.</summary>
     public PaxosSettings Settings { get; }
+
+    /// <summary>
+    /// The one node that may act for all. This node can be the master from the first use of this property on, so each is to use it.
+    /// </summary>
+    /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off; one line.</exception>
+    public PaxosMaster Master => field ??= new PaxosMaster(this, _masterLease, _system);
 
     /// <summary>What an acknowledged write survives on this node.</summary>
     public Durability Durability { get; }
@@ -210,17 +217,24 @@ public sealed class Paxos : IExtension
         }
     }
 
-    // The successor is the node that has executed most of those that are there. It goes on with what is under way, so nobody waits until
-    // the others miss this node.
+    /// <summary>Where this node leads, has the one lead that has executed most of those that are there.</summary>
+    /// <returns>False where this node leads and there is no such one.</returns>
+    internal async Task<bool> MakeWay(CancellationToken cancellation)
+    {
+        var status = await Status(cancellation).ConfigureAwait(false);
+        if (status.Leader != Settings.NodeId) return true;
+        var successor = status.Successor(Settings.Membership.Latest, Settings.Membership);
+        if (successor != NodeId.None) await MoveLeader(successor, cancellation).ConfigureAwait(false);
+        return successor != NodeId.None;
+    }
+
+    // The successor goes on with what is under way, so nobody waits until the others miss this node.
     private async Task HandOver()
     {
         using var patience = new CancellationTokenSource(HandOverPatience);
         try
         {
-            var status = await Status(patience.Token).ConfigureAwait(false);
-            if (status.Leader != Settings.NodeId) return;
-            var successor = status.Successor(Settings.Membership.Latest, Settings.Membership);
-            if (successor != NodeId.None) await MoveLeader(successor, patience.Token).ConfigureAwait(false);
+            await MakeWay(patience.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

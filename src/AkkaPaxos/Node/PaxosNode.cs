@@ -66,6 +66,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private readonly DiskGate _gate;
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
+    private readonly MasterLease _master;
     private NodeState _state;
     private string? _whyStopped;
 
@@ -77,9 +78,11 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     /// Is told, again and again, why the node cannot take part with the disk that it has, while it could with an empty one.
     /// </param>
     /// <param name="handOver">Has another node lead, where this one does; ends soon in any case.</param>
+    /// <param name="master">Where the leader says until when this node is the master.</param>
     public PaxosNode(PaxosSettings settings, PeerDirectory peers, StoresSetup stores, Action<NodeFailedException> failed,
-        Action<string> diskLost, Func<Task> handOver)
+        Action<string> diskLost, Func<Task> handOver, MasterLease master)
     {
+        _master = master;
         (_settings, _peers, _stores, _failed, _diskLost, _handOver) = (settings, peers, stores, failed, diskLost, handOver);
         _roles = [.. settings.Roles.Select(name => new NodeRole(name))];
         _gate = new DiskGate(settings, stores.HasPredecessor);
@@ -226,6 +229,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         {
             Store = role.Journal,
             Dropped = _dropped,
+            Master = _master,
             WritesAfter = writesAfter,
             Disk = Disk,
             StateFolder = StateFolder,

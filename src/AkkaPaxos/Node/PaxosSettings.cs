@@ -214,7 +214,8 @@ public sealed class PaxosSettings
                 + $"{largest.Bytes + AroundAMessage} or more";
     }
 
-    private SettingException Wrong(string key, string what, Exception? cause = null) =>
+    /// <summary>An error about one of the group's keys; <paramref name="what"/> stands behind the key's name.</summary>
+    internal SettingException Wrong(string key, string what, Exception? cause = null) =>
         new($"{_path}.{key}", $"{_path}.{key}{what}", cause);
 
     private QuorumSystem ReadQuorums(Section section)

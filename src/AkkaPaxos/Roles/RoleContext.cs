@@ -38,6 +38,9 @@ public sealed record RoleContext(
     /// <summary>Where the role counts votes that it drops, for its node to read.</summary>
     internal DroppedVotes Dropped { get; init; } = new();
 
+    /// <summary>Where the leader says until when its node is the master.</summary>
+    internal MasterLease Master { get; init; } = new();
+
     /// <summary>PMMC's WINDOW: as the node is set, and never beyond the slots whose configuration is known.</summary>
     public long Window => Math.Min(Settings.Window, Membership.Latest.Window);
 

@@ -104,6 +104,7 @@ public class Acceptor : JournaledRole
             }
 
             _promised = prepare.Ballot;
+            _noLeaseBefore = TimeSpan.Zero; // a leader has got its turn, and may have a lease at once
             PersistThen(new AcceptorPromised(prepare.Ballot), e =>
             {
                 Apply(e);

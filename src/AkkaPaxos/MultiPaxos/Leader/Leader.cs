@@ -31,6 +31,7 @@ public class Leader : JournaledRole, IWithTimers
     private readonly LeaderReads _reads;
     private readonly HandOver _handOver;
     private readonly Takeover _takeover;
+    private readonly Mastership _master;
     private readonly IScheduler _clock = Context.System.Scheduler;
     private readonly long _resendTicks; // the resend-interval in ticks
 
@@ -53,6 +54,7 @@ public class Leader : JournaledRole, IWithTimers
         _slots = new LeaderSlots(context.Window, context.Settings.WindowBytes);
         _scouted = new ScoutedConfigurations(context.Membership);
         _takeover = new Takeover(context);
+        _master = new Mastership(context);
         _handOver = new HandOver(context, Link, Log, _election.TimeoutTicks);
         _reads = new LeaderReads(context, Link, _clock, _slots, () => HearsFirst ? _slots.Answerable
             : _slots.Highest, (ballot, id, slot) => Spawn($"confirmer-{ballot.Round}-{id}", NewConfirmer(ballot, id, slot)));
@@ -179,6 +181,7 @@ public class Leader : JournaledRole, IWithTimers
         _succeededAt = null;
         _slots.Adopt(adopted);
         if (_context.Membership.UsesStamps) _slots.BeginEpoch(NewStamp);
+        _master.Await(_slots.Answerable);
         Log.Info("leader of node {0} is active with ballot {1}; slots up to {2} are in use", _context.Self, _ballot, _slots.Highest);
         Do(_election.Leads());
         Command();
@@ -196,6 +199,7 @@ public class Leader : JournaledRole, IWithTimers
     private void EndBallot()
     {
         Log.Debug("leader of node {0} gives up ballot {1}", _context.Self, _ballot);
+        _master.End();
         _scout?.Stop();
         _scout = null;
         foreach (var commander in _slots.StepDown()) commander.Stop();
@@ -208,6 +212,7 @@ public class Leader : JournaledRole, IWithTimers
         while (IsActive && _slots.TryNext(out var slot, out var value) && KnowsWhoGoverns(slot))
         {
             if (_context.Membership.UsesStamps) value = _slots.Stamp(slot, NewStamp);
+            if (value.IsReconfiguration) _master.Await(slot);
             var pvalue = new PValue(_ballot, slot, value);
             _slots.Started(slot, Spawn($"commander-{_ballot.Round}-{slot}", NewCommander(pvalue)));
         }
@@ -237,6 +242,9 @@ public class Leader : JournaledRole, IWithTimers
         var before = _slots.Executed;
         // Another leader or a peer's snapshot may have decided what these commanders are still busy with.
         foreach (var commander in _slots.Execute(executed.SlotOut)) commander.Stop();
+        _master.Replica = executed;
+        // Acceptors that came with a change of the members may know nothing of a higher ballot. Its epoch would go on under this one.
+        if (IsActive && executed.Epoch > _ballot.Epoch) OnPreempted(new Preempted(Ballot.OfEpoch(executed.Epoch)));
         if (_election.IsRunning && !_scouted.AreSettled && IsOver()) return;
         if (_election.Phase == LeaderPhase.Scouting && _scouted.AreLeftBehind(executed.SlotOut))
         {
@@ -299,6 +307,7 @@ public class Leader : JournaledRole, IWithTimers
         _quorumAnsweredAt = _election.Ticks;
         _acceptorsAnswered = true;
         _reads.Confirmed(confirmed);
+        if (IsActive) _master.Renew(_ballot, _reads.Lease);
         Do(_election.AcceptorsAnswer());
         if (_election.Phase == LeaderPhase.Watching && _takeover.Begin()) TryToLead(insists: true);
     }
@@ -309,6 +318,17 @@ public class Leader : JournaledRole, IWithTimers
             || !_takeover.IsDue(heartbeat, _slots.Executed)) return;
         _reads.End(); // an answer to the last question may be lost
         _reads.Ask(null, 0, _election.Known);
+    }
+
+    private void StayMaster()
+    {
+        // The last member may have been upgraded since the ballot was adopted, and a master needs its epoch.
+        if (!_slots.HasBegunEpoch && _context.Membership.UsesStamps)
+        {
+            _slots.BeginEpoch(NewStamp);
+            Command();
+        }
+        _reads.Ask(null, 0, _ballot);
     }
 
     private void LookForQuorum()
@@ -358,6 +378,7 @@ public class Leader : JournaledRole, IWithTimers
         if (IsActive)
         {
             _takeover.Leads();
+            if (_master.IsWanted) StayMaster();
             LookForQuorum();
         }
         else if (_election.NeedsAcceptors)

@@ -40,11 +40,13 @@ internal sealed class LeaderReads(RoleContext context, RoleLink link, IScheduler
     private readonly SortedDictionary<long, Read> _reads = []; // by the number of the confirmer
     private readonly List<(IActorRef Asker, long Id)> _held = [];
     private readonly SortedDictionary<long, (IActorRef Asker, long Id)> _passedOn = [];
-    private readonly LeaderLease _lease = new(context.Settings);
     private long _confirmers;
 
     // The numbers are higher after each start, as an answer to a read of an earlier life is none to a new one.
     private long _nextPassedOn = clock.Now.UtcTicks;
+
+    /// <summary>What acceptors have granted the leader.</summary>
+    public LeaderLease Lease { get; } = new(context.Settings);
 
     /// <summary>The confirmers, in the order of the reads.</summary>
     public IEnumerable<LeaderChild> Confirmers => _reads.Values.Select(r => r.Confirmer);
@@ -69,7 +71,7 @@ internal sealed class LeaderReads(RoleContext context, RoleLink link, IScheduler
         if (asker is null && _reads.Values.Any(r => r.Asker is null)) return; // one is under way
         var now = clock.HighResMonotonicClock;
         var governing = context.Membership.At(slot + 1);
-        if (asker is not null && _lease.Holds(now, governing)) Answer(asker, id, slot, ballot.Round);
+        if (asker is not null && Lease.Holds(now, governing)) Answer(asker, id, slot, ballot.Round);
         else _reads.Add(++_confirmers, new Read(asker, id, ballot, slot, governing, now, confirmer(ballot, _confirmers, slot + 1)));
     }
 
@@ -91,7 +93,7 @@ internal sealed class LeaderReads(RoleContext context, RoleLink link, IScheduler
     public void Confirmed(BallotConfirmed confirmed)
     {
         if (!_reads.Remove(confirmed.Id, out var read)) return;
-        _lease.Granted(read.AskedAt, confirmed.Lease, read.Governing); // acceptors may have counted from then on
+        Lease.Granted(read.AskedAt, confirmed.Lease, read.Governing); // acceptors may have counted from then on
         if (read.Asker is { } asker) Answer(asker, read.Id, read.Slot, read.Ballot.Round);
     }
 
@@ -106,7 +108,7 @@ internal sealed class LeaderReads(RoleContext context, RoleLink link, IScheduler
 
         foreach (var (asker, id) in TakeHeld()) Answer(asker, id, NotLeading, 0);
         _reads.Clear();
-        _lease.End();
+        Lease.End();
     }
 
     /// <summary>Passes a read on, as this leader is not active.</summary>
@@ -152,7 +154,10 @@ internal sealed class LeaderLease(ProtocolSettings settings)
     /// <param name="governing">
     /// What governs the first slot that another leader might have had decided: acceptors of other configurations bind nobody there.
     /// </param>
-    public bool Holds(TimeSpan now, Configuration governing) => now < _until && _grantedBy!.HasQuorumsOf(governing);
+    public bool Holds(TimeSpan now, Configuration governing) => now < Until(governing);
+
+    /// <summary>The end of the lease; null where a configuration's acceptors have granted none.</summary>
+    public TimeSpan? Until(Configuration governing) => _until > TimeSpan.MinValue && _grantedBy!.HasQuorumsOf(governing) ? _until : null;
 
     /// <summary>
     /// Acceptors have granted a lease. They count from their answer by their clocks; the leader counts from before it asked, and as if its

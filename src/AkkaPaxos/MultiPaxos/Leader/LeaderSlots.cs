@@ -38,6 +38,9 @@ internal sealed class LeaderSlots(long window, long windowBytes)
     /// </summary>
     public long Answerable { get; private set; }
 
+    /// <summary>Whether the leader has proposed the value that begins its epoch.</summary>
+    public bool HasBegunEpoch { get; private set; }
+
     /// <summary>The proposals, by slot.</summary>
     public IEnumerable<KeyValuePair<long, Value>> Proposals => _proposals;
 
@@ -85,7 +88,8 @@ internal sealed class LeaderSlots(long window, long windowBytes)
     /// </summary>
     public void BeginEpoch(Stamp stamp)
     {
-        _proposals.Add(++Highest, Value.Begins(stamp));
+        (Highest, HasBegunEpoch) = (Math.Max(Highest + 1, Floor), true);
+        _proposals.Add(Highest, Value.Begins(stamp));
         _waiting.Add(Highest);
     }
 
@@ -176,7 +180,7 @@ internal sealed class LeaderSlots(long window, long windowBytes)
     {
         var commanders = _commanders.Values.ToList();
         _commanders.Clear();
-        _bytesInFlight = 0;
+        (_bytesInFlight, HasBegunEpoch) = (0, false);
         _waiting.Clear();
         _chosen.Clear();
         _found.Clear();

@@ -181,7 +181,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         ProposeSoon();
     }
 
-    private void TellLeaderExecuted() => _link.Tell(_context.Self, "leader", _context.Peers.Leader(_context.Self), new Executed(SlotOut));
+    private void TellLeaderExecuted() =>
+        _link.Tell(_context.Self, "leader", _context.Peers.Leader(_context.Self), new Executed(SlotOut) { Epoch = _log.State.Epoch });
 
     // ---- what it is told ---------------------------------------------------------------------------------------------------------------
 

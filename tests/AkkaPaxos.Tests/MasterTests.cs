@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+using Akka.Configuration;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>A master as a program sees it. That there are never two is for the simulation to show (E3).</summary>
+public sealed class MasterTests : GroupsTestBase
+{
+    private const string Jobs = $"jobs {{ {Machine}, leader {{ priority = 1, timeout = 1s, read-lease = 800ms }} }}";
+
+    private static async Task<(Paxos Node, long Epoch)> MasterOf(IEnumerable<Paxos> nodes, long after = 0)
+    {
+        (Paxos Node, long Epoch) found = default;
+        await Eventually.Holds(() => (found = nodes.Select(n => (n, n.Master.Epoch)).MaxBy(n => n.Epoch)).Epoch > after);
+        return found;
+    }
+
+    [Fact]
+    public async Task A_master_that_drops_out_is_fenced_and_one_without_a_majority_loses_its_lease()
+    {
+        var systems = Enumerable.Range(1, 3).Select(n => Start(n, 3, Jobs)).ToList();
+        var nodes = systems.ConvertAll(s => Paxos.Get(s, "jobs"));
+        var (first, epoch) = await MasterOf(nodes);
+        await Eventually.Holds(async () => await nodes[0].Master.Who(Soon) == (await MasterOf(nodes)).Node.Settings.NodeId);
+
+        await first.Master.DropMaster(Soon);
+        Assert.NotEqual(epoch, first.Master.Epoch);
+        var (second, _) = await MasterOf(nodes, after: epoch);
+        await Assert.ThrowsAsync<EpochOverException>(() => first.Submit("late"u8.ToArray(), epoch, Soon));
+
+        var told = 0L;
+        using var subscription = second.Master.Subscribe(gained => Volatile.Write(ref told, gained), _ => Volatile.Write(ref told, 0));
+        await Eventually.Holds(() => Volatile.Read(ref told) > epoch);
+        await Task.WhenAll(systems.Where((_, i) => nodes[i] != second).Select(s => s.Terminate()));
+        await Eventually.Holds(() => Volatile.Read(ref told) == 0 && !second.Master.IsMaster);
+    }
+
+    [Fact]
+    public async Task A_lone_node_is_its_own_master_and_a_callback_that_throws_is_still_told_of_the_end()
+    {
+        var paxos = Paxos.Get(Start(1, 1, Jobs), "jobs");
+        var calls = new ConcurrentQueue<long>();
+        var subscription = paxos.Master.Subscribe(gained =>
+        {
+            calls.Enqueue(gained);
+            throw new InvalidOperationException("asked to throw");
+        }, lost => calls.Enqueue(-lost));
+        await Eventually.Holds(() => !calls.IsEmpty);
+        var epoch = calls.First();
+        Assert.Equal("1"u8.ToArray(), (await paxos.Submit("job"u8.ToArray(), epoch, Soon)).ToArray());
+        Assert.Equal("node 1 stays the master of group jobs: no other node that may lead is heard of",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => paxos.Master.DropMaster(Soon))).Message);
+        subscription.Dispose();
+        await Eventually.Holds(() => calls.Sum() == 0);
+        Assert.Equal([epoch, -epoch], calls.Take(2));
+    }
+
+    [Fact]
+    public void Without_a_lease_there_is_no_master() => Assert.StartsWith("akkapaxos.groups.jobs.leader.read-lease: a master needs a lease",
+        Assert.ThrowsAny<ConfigurationException>(() => Paxos.Get(Start(1, 1, $"jobs {{ {Machine} }}"), "jobs").Master).Message);
+}
