@@ -84,6 +84,26 @@ public sealed class JournalCommandTests : NodeTestBase
             On("sql"));
     }
 
+    [Theory]
+    [InlineData("log")]
+    [InlineData("sql")]
+    public async Task A_dump_has_the_slots_in_order_with_their_operations(string journal)
+    {
+        await RunOn(journal, "a", "b");
+        var slots = await Dump("--kv");
+        Assert.Equal(Enumerable.Range(1, slots.Count), slots.Select(s => (int)s["slot"]!));
+        Assert.Equal(["YQ==", "Yg=="], slots.SelectMany(s => s["commands"]!.AsArray()).Select(c => $"{c!["operation"]!["put"]!["key"]}"));
+        var last = Assert.Single(await Dump("--from", $"{slots.Count}", "--group", "default"));
+        Assert.Equal("b", Kv.Operation.Parser.ParseFrom(System.Convert.FromBase64String($"{last["commands"]![0]!["operation"]}"))
+            .Put.Key.ToStringUtf8());
+        Assert.Equal(new Outcome(2, "", "akkapaxos: --group: name one of the journal's groups: default\n"),
+            await Run("journal", "dump", "--config", Config(), "--group", "orders"));
+
+        async Task<List<JsonNode>> Dump(params string[] options) =>
+            [.. (await Run(["journal", "dump", "--config", Config(), .. options])).Output
+                .Trim().Split('\n').Select(l => JsonNode.Parse(l)!)];
+    }
+
     [Fact]
     public async Task An_actor_of_which_all_is_deleted_keeps_its_number()
     {

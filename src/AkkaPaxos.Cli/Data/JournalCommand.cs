@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>
 /// <c>akkapaxos journal</c>: works on a node's journal while the node does not run. This file has <c>convert</c>, which makes a journal of
-/// one kind from the other; <see cref="JournalReport"/> has the rest.
+/// one kind from the other; <see cref="JournalReport"/> and <see cref="JournalDump"/> have the rest.
 /// </summary>
 internal static class JournalCommand
 {
@@ -43,7 +43,7 @@ internal static class JournalCommand
             Converts, shows or checks a node's journal.
 
             The node must not run.
-            """) { convert, JournalReport.Stats(terminal), JournalReport.Verify(terminal) };
+            """) { convert, JournalReport.Stats(terminal), JournalReport.Verify(terminal), JournalDump.Create(terminal) };
     }
 
     private static async Task<int> Run(JournalPlace place, bool toLog, Terminal terminal)

@@ -16,7 +16,7 @@ internal static class JournalReport
         For each actor: the number of entries, the first and the last of them, their
         bytes and their kinds. The node must not run.
         """,
-        (place, contents, what) =>
+        (place, contents, what, _) =>
         {
             terminal.Text.WriteLine(what);
             var table = new Table { Border = TableBorder.Ascii }.AddColumns("actor", "entries", "first", "last", "bytes", "kinds");
@@ -48,7 +48,7 @@ internal static class JournalReport
         if all is well, otherwise with 1 and the first entry that is missing or
         cannot be read.
         """,
-        (place, contents, what) =>
+        (place, contents, what, _) =>
         {
             using var system = ActorSystem.Create("verify", NodeConfig.Quiet(place.Config));
             var all = 0L;
@@ -61,14 +61,7 @@ internal static class JournalReport
                         throw new InvalidOperationException(
                             $"after entry {last} of {id} comes {entry.SequenceNr}: those between are missing");
                     last = entry.SequenceNr;
-                    try
-                    {
-                        system.Serialization.Deserialize(entry.Payload, entry.SerializerId, entry.Manifest);
-                    }
-                    catch (Exception e) // a serializer may throw anything
-                    {
-                        throw new InvalidOperationException($"entry {last} of {id} cannot be read: {e.GetBaseException().Message}");
-                    }
+                    Read(system, entry);
                     all++;
                 }
                 if (last > 0 && contents.Highest(id) is var highest && highest != last)
@@ -78,7 +71,23 @@ internal static class JournalReport
                 $"ok: {Number(all)} entries of {contents.PersistenceIds.Count} actors read back as they were written ({what})");
         });
 
-    private static Command Create(string name, string description, Action<JournalPlace, IJournalContents, string> report)
+    /// <summary>The event in an entry.</summary>
+    /// <exception cref="InvalidOperationException">It cannot be read.</exception>
+    public static object Read(ActorSystem system, LogEntry entry)
+    {
+        try
+        {
+            return system.Serialization.Deserialize(entry.Payload, entry.SerializerId, entry.Manifest);
+        }
+        catch (Exception e) // a serializer may throw anything
+        {
+            throw new InvalidOperationException(
+                $"entry {entry.SequenceNr} of {entry.PersistenceId} cannot be read: {e.GetBaseException().Message}");
+        }
+    }
+
+    /// <summary>A command that reads a journal. Its report is given the journal, a line about it, and the command line.</summary>
+    public static Command Create(string name, string description, Action<JournalPlace, IJournalContents, string, ParseResult> report)
     {
         var where = new JournalOptions();
         var command = new Command(name, description);
@@ -95,13 +104,13 @@ internal static class JournalReport
                     using var log = JournalPlace.OpenLog(path, place.SegmentBytes);
                     var (first, last) = log.Segments;
                     report(place, new LogContents(log),
-                        $"{path}: a log, segments {Number(first)} to {Number(last)}, {Number(Size(path))} bytes on disk");
+                        $"{path}: a log, segments {Number(first)} to {Number(last)}, {Number(Size(path))} bytes on disk", parsed);
                 }
                 else
                 {
                     using var sql = SqlJournalFile.Open(path);
                     sql.Check();
-                    report(place, sql, $"{path}: in SQLite, {Number(new FileInfo(path).Length)} bytes on disk");
+                    report(place, sql, $"{path}: in SQLite, {Number(new FileInfo(path).Length)} bytes on disk", parsed);
                 }
                 return 0;
             }

@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.Synod;
 
 namespace AkkaPaxos.TestKit.Exploration;
@@ -26,8 +27,8 @@ internal static partial class StateText
     private static readonly Type[] LeftOut =
     [
         typeof(RoleContext), typeof(ProtocolSettings), typeof(RoleLink), typeof(RoleJournal), typeof(LeaderTimeout), typeof(Takeover),
-        typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(Delegate),
-        typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink),
+        typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(ExecutedSlot), typeof(Dictionary<long, ExecutedSlot>),
+        typeof(Delegate), typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink),
     ];
 
     private static readonly string[] LeftOutNames = ["SequenceNr", "PersistenceId", "_bytesSinceSign", "_learned", "_found"];

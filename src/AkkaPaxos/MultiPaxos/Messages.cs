@@ -293,6 +293,17 @@ public sealed record ReplicaStatus(
 }
 
 /// <summary>
+/// To a replica on the same node: what have you executed from this slot on? It answers with a <see cref="LogPage"/> once there is
+/// something, and at its next tick in any case.
+/// </summary>
+internal sealed record ReadLog(long FromSlot) : INodeMessage;
+
+/// <summary>The answer to <see cref="ReadLog"/>.</summary>
+/// <param name="FirstKept">The lowest slot that the replica still keeps.</param>
+/// <param name="Slots">Consecutive slots from the asked one on.</param>
+internal sealed record LogPage(long FirstKept, IReadOnlyList<StateMachine.ExecutedSlot> Slots) : INodeMessage, IDeadLetterSuppression;
+
+/// <summary>
 /// A scenario to a replica or leader: what do your variables of PMMC's figures hold? The answer is <see cref="ReplicaVariables"/> or
 /// <see cref="LeaderVariables"/>.
 /// </summary>

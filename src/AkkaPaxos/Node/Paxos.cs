@@ -123,6 +123,9 @@ public sealed class Paxos : IExtension
     /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off; one line.</exception>
     public PaxosMaster Master => field ??= new PaxosMaster(this, _masterLease, _system);
 
+    /// <summary>The operations that the state machine has executed, for whoever follows them.</summary>
+    public PaxosLog Log => field ??= new PaxosLog(() => _peers.Replica(Settings.NodeId), Task.WhenAny(Failed, _system.WhenTerminated));
+
     /// <summary>What an acknowledged write survives on this node.</summary>
     public Durability Durability { get; }
 
@@ -391,7 +394,8 @@ public sealed class Paxos : IExtension
         return [.. Settings.Membership.Members.Where(m => up.Contains(m.Address)).Select(m => m.Id)];
     }
 
-    private static async Task<T?> Ask<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class
+    /// <summary>Asks an actor of this node; null where there is none, or it does not answer within a second.</summary>
+    internal static async Task<T?> Ask<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class
     {
         try
         {

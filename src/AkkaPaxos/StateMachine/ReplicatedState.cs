@@ -43,6 +43,9 @@ public class ReplicatedState
     /// <summary>Which configuration governs which slot, as far as is executed.</summary>
     public ConfigurationHistory Configurations { get; private set; } = null!; // the constructor's Change sets it
 
+    /// <summary>What <see cref="Execute"/> did last.</summary>
+    internal ExecutedSlot LastSlot { get; private set; }
+
     /// <summary>Whether the application keeps its state in files of its own.</summary>
     internal bool HasFiles => _files is not null;
 
@@ -65,12 +68,20 @@ public class ReplicatedState
     /// <exception cref="FormatException">The value is not an encoded one.</exception>
     public void Execute(Value value, Action<Command, Answer> answered)
     {
+        HashSet<int>? passedOver = null;
         if (value.Configuration is { } configuration) Change(Reconfigure(SlotOut, configuration));
         else
         {
             _sessions.At = _at = Next(value.Stamp);
-            foreach (var command in value.Commands) answered(command, ExecuteOnce(command));
+            var commands = value.Commands;
+            for (var i = 0; i < commands.Count; i++)
+            {
+                var before = _sessions.Executed;
+                answered(commands[i], ExecuteOnce(commands[i]));
+                if (_sessions.Executed == before) (passedOver ??= []).Add(i);
+            }
         }
+        LastSlot = new ExecutedSlot(_at with { Slot = SlotOut }, value, passedOver);
         SlotOut++;
     }
 
@@ -237,5 +248,19 @@ public class ReplicatedState
         x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;
         x = (x ^ (x >> 27)) * 0x94D049BB133111EB;
         return x ^ (x >> 31);
+    }
+}
+
+/// <summary>What a slot did to the application.</summary>
+/// <param name="At">What the application was told.</param>
+/// <param name="Value">The slot's decision.</param>
+/// <param name="PassedOver">The places of commands that were repeated, refused or asked for a session; null where there is none.</param>
+internal readonly record struct ExecutedSlot(AppliedAt At, Value Value, HashSet<int>? PassedOver)
+{
+    /// <summary>Decodes the operations that the application executed, in their order.</summary>
+    public List<ReadOnlyMemory<byte>> Operations()
+    {
+        var passedOver = PassedOver;
+        return [.. Value.Commands.Where((_, i) => passedOver?.Contains(i) != true).Select(c => c.Operation)];
     }
 }

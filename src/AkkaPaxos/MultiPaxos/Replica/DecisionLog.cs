@@ -20,6 +20,7 @@ internal sealed class DecisionLog
     private readonly Dictionary<long, Decision> _decided = []; // executed ones are kept for other replicas, from _lowest on without a gap
     private readonly Dictionary<long, Ballot> _unnamed = [];   // decided under this ballot, and the value has not come yet
     private readonly Dictionary<long, PValue> _learned = [];   // what the acceptor beside accepted last
+    private readonly Dictionary<long, ExecutedSlot> _executedSlots = []; // from _lowest to slotOut, for those who read the log
     private long _lowest = 1;
     private long _bytes; // of the values in _decided
     private long _stuckSlot; // undecided, with decided slots behind it
@@ -171,6 +172,7 @@ internal sealed class DecisionLog
         {
             throw new StateMachineException(decision.Slot, e);
         }
+        _executedSlots[decision.Slot] = State.LastSlot;
         _checksums.Add(new StateChecksum(SlotOut, State.Checksum));
         Uncaptured += decision.Value!.Encoded.Length;
         // The roles hear of a configuration before the leader beside the replica may propose for the slots that it governs.
@@ -178,6 +180,10 @@ internal sealed class DecisionLog
         if (State.Epoch > 0) _context.Membership.HasStamps();
         return decision.Ballot;
     }
+
+    /// <summary>The executed slots from one on, as many as make a page; none where that slot is no longer kept.</summary>
+    public LogPage Read(long first) =>
+        new(_lowest, [.. (From(first)?.Entries ?? []).TakeWhile(d => d.Slot < SlotOut).Select(d => _executedSlots[d.Slot])]);
 
     /// <summary>The state's checksum at the latest slot at which all replicas report theirs.</summary>
     public StateChecksum AtAgreedSlot => _checksums.AtAgreedSlot;
@@ -241,6 +247,7 @@ internal sealed class DecisionLog
     private void Forget(long slot)
     {
         if (_decided.Remove(slot, out var decision)) _bytes -= decision.Value!.Encoded.Length;
+        _executedSlots.Remove(slot);
         _learned.Remove(slot);
         _unnamed.Remove(slot);
     }

@@ -41,6 +41,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly Reads _reads;
     private readonly Reconfigurations _reconfigurations;
     private readonly StateLoading _loading;
+    private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // they wait for a slot to be executed
     private bool _flushing;                  // a Flush is in the mailbox
     private long _tick = 1;
 
@@ -178,6 +179,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         TellLeaderExecuted();
         _reads.AnswerReady();
         _relay.HelpFollowers();
+        AnswerLogReaders();
         ProposeSoon();
     }
 
@@ -229,6 +231,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             case CatchUp m when _relay.TryHelp(m, Sender): break;
             case CatchUp m: Snapshotter.Tell(m, Sender); break; // these decisions are no longer kept here
             case Decisions m: OnDecisions(m); break;
+            case ReadLog m when m.FromSlot < SlotOut: Sender.Tell(_log.Read(m.FromSlot), Self); break;
+            case ReadLog m: _logReaders.Add((Sender, m.FromSlot)); break;
             case GetSnapshot: Sender.Tell(new CapturedState(SlotOut, _log.State.Snapshot()), Self); break;
             case CaptureState m: Sender.Tell(_log.Capture(m.IsWhole), Self); break;
             case SnapshotSaved m: OnSnapshotSaved(m.SlotOut); break;
@@ -306,6 +310,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _relay.Detour(_requests.ForAllLeaders);
         _reads.Tick(Patience);
         _relay.Tick(Patience);
+        AnswerLogReaders();
         TellLeaderExecuted(); // for a leader that was started again
         FillGaps();
         ProposeSoon();
@@ -374,6 +379,12 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     }
 
     // ---- what it says of itself, to its own node ----
+
+    private void AnswerLogReaders()
+    {
+        foreach (var (reader, from) in _logReaders) reader.Tell(_log.Read(from), Self);
+        _logReaders.Clear();
+    }
 
     /// <summary>Where the replica is.</summary>
     protected virtual ReplicaStatus Status() => new(

@@ -1,0 +1,91 @@
+using System.CommandLine;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using AkkaPaxos.MultiPaxos;
+using Google.Protobuf;
+using PValue = AkkaPaxos.Consensus.PValue;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary><c>akkapaxos journal dump</c>: prints the log as far as a node's acceptor still has it.</summary>
+internal static partial class JournalDump
+{
+    private static readonly JsonSerializerOptions Plain =
+        new(JsonSerializerOptions.Default) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public static Command Create(Terminal terminal)
+    {
+        var group = new Option<string?>("--group") { Description = "The group, where the node has several.", HelpName = "NAME" };
+        var from = new Option<long>("--from") { Description = "The first slot. Default: the first that is kept.", HelpName = "SLOT" };
+        var kv = new Option<bool>("--kv") { Description = "Print operations as requests to the key-value store, and not as base64." };
+        var command = JournalReport.Create("dump", """
+            Prints the log in a node's journal, a line of JSON for each slot.
+
+            The node must not run. These are the values that it has accepted, as far as
+            no snapshot has taken their place. One disk does not know what was decided:
+            a slot may be missing, or have another value on a majority. A command that
+            stands there twice, with one client and sequence, was executed once at most.
+            """, (place, contents, _, parsed) =>
+            {
+                foreach (var pvalue in Accepted(place, contents, AcceptorOf(contents, parsed.GetValue(group)), parsed.GetValue(from)))
+                    terminal.Text.WriteLine(Line(pvalue, parsed.GetValue(kv)).ToJsonString(Plain));
+            });
+        foreach (var option in (Option[])[group, from, kv]) command.Add(option);
+        return command;
+    }
+
+    [GeneratedRegex("^paxos-(.+)-[0-9]+-acceptor$")]
+    private static partial Regex AcceptorId();
+
+    private static string AcceptorOf(IJournalContents contents, string? group)
+    {
+        var all = contents.PersistenceIds.Select(id => AcceptorId().Match(id)).Where(id => id.Success).ToList();
+        if (all.Count == 0) throw new CliException("the journal has no log yet: its node has never voted");
+        if (all.FindAll(id => group is null || id.Groups[1].Value == group) is [var one]) return one.Value;
+        throw new CliException($"--group: name one of the journal's groups: {string.Join(", ", all.Select(id => id.Groups[1]))}", 2);
+    }
+
+    private static IEnumerable<PValue> Accepted(JournalPlace place, IJournalContents contents, string acceptor, long from)
+    {
+        using var system = ActorSystem.Create("dump", NodeConfig.Quiet(place.Config));
+        var accepted = new SortedDictionary<long, PValue>();
+        foreach (var entry in contents.Entries(acceptor))
+            switch (JournalReport.Read(system, entry))
+            {
+                // A later entry of the same slot has the higher ballot.
+                case AcceptorAccepted e: accepted[e.PValue.Slot] = e.PValue; break;
+                case AcceptorTruncated e: from = Math.Max(from, e.BelowSlot); break;
+            }
+        return accepted.Values.Where(pvalue => pvalue.Slot >= from);
+    }
+
+    private static JsonObject Line(PValue pvalue, bool isKv)
+    {
+        var line = new JsonObject { ["slot"] = pvalue.Slot, ["ballot"] = $"{pvalue.Ballot}" };
+        if (pvalue.Value.Stamp is var (epoch, time)) (line["epoch"], line["time"]) = (epoch, time.UtcDateTime);
+        if (pvalue.Value.Configuration is { } members) line["members"] = $"{members}";
+        // A command of client 0 only asks for a session.
+        line["commands"] = new JsonArray([.. pvalue.Value.Commands.Where(c => c.Client != 0).Select(c => new JsonObject
+        {
+            ["client"] = c.Client,
+            ["sequence"] = c.Sequence,
+            ["operation"] = isKv ? Request(pvalue.Slot, c.Operation) : Convert.ToBase64String(c.Operation.Span),
+        })]);
+        return line;
+    }
+
+    private static JsonNode? Request(long slot, ReadOnlyMemory<byte> operation)
+    {
+        try
+        {
+            return JsonNode.Parse(JsonFormatter.Default.Format(Kv.Operation.Parser.ParseFrom(operation.Span)));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            throw new CliException($"slot {slot} has an operation that is not the key-value store's: leave --kv out");
+        }
+    }
+}
