@@ -32,6 +32,8 @@ public sealed class EntityTests : IDisposable
 
     public sealed class Accounts : EntityStateMachine<Account>;
 
+    public sealed class AccountsOnDisk : DurableEntityStateMachine<Account>;
+
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private readonly int _port = Ports.Free();
 
@@ -41,9 +43,9 @@ public sealed class EntityTests : IDisposable
 
     private static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
 
-    private ActorSystem Start(int count)
+    private ActorSystem Start(Type accounts, int count)
     {
-        var machine = $"\"{typeof(Accounts).FullName}, {typeof(Accounts).Assembly.GetName().Name}\"";
+        var machine = $"\"{accounts.FullName}, {accounts.Assembly.GetName().Name}\"";
         return ActorSystem.Create("my-app", ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_port}} }
@@ -52,29 +54,32 @@ public sealed class EntityTests : IDisposable
               node-id = 1
               members = [{ id = 1, address = "akka.tcp://my-app@127.0.0.1:{{_port}}" }]
               data-directory = {{HoconText.Quote(Path.Combine(_folder, "data"))}}
-              groups.accounts { state-machine = {{machine}}, count = {{count}} }
+              groups.accounts { state-machine = {{machine}}, count = {{count}}, snapshot.slots = 2 }
             }
             """).WithFallback(PaxosSettings.DefaultConfig()));
     }
 
-    [Fact]
-    public async Task Entities_are_spread_and_stay_where_they_are()
+    [Theory]
+    [InlineData(typeof(Accounts))]
+    [InlineData(typeof(AccountsOnDisk))]
+    public async Task Entities_are_spread_and_stay_where_they_are_whatever_count_the_node_has_later(Type machine)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         string[] names = ["alice", "bob", "carol", "dave", "eve", "frank", "grace", "heidi"];
         for (var life = 1; life <= 2; life++)
         {
-            using var system = Start(count: 3);
+            using var system = Start(machine, count: life == 1 ? 3 : 5);
             var accounts = PaxosEntities.Get(system, "accounts");
-            Assert.Equal(["accounts-1", "accounts-2", "accounts-3"],
-                names.Select(n => accounts.GroupOf(n).Settings.Group).Distinct().Order());
+            var groups = await Task.WhenAll(names.Select(n => accounts.GroupOf(n, patience.Token).AsTask()));
+            Assert.Equal(["accounts-1", "accounts-2", "accounts-3"], groups.Select(g => g.Settings.Group).Distinct().Order());
             foreach (var name in names) Assert.Equal($"{10 * life}", Text(await accounts.Submit(name, Bytes("10"), patience.Token)));
             Assert.Equal("too little", Text(await accounts.Submit("bob", Bytes("-100"), patience.Token)));
             Assert.Equal($"{10 * life}", Text(await accounts.Query("bob", default, cancellation: patience.Token)));
             Assert.Equal("0", Text(await accounts.Query("mallory", default, cancellation: patience.Token)));
+            await groups[0].Until(s => s.SnapshotSlot > 1);
             await system.Terminate();
         }
-        using var other = Start(count: 2);
+        using var other = Start(machine, count: 2);
         Assert.Equal("the entities of accounts are spread over 3 groups, and this node has 2: set akkapaxos.groups.accounts.count to 3",
             (await Assert.ThrowsAsync<EntitiesSpreadOtherwiseException>(
                 () => PaxosEntities.Get(other, "accounts").Submit("alice", Bytes("1"), patience.Token))).Message);
@@ -114,9 +119,29 @@ public sealed class EntityTests : IDisposable
         Assert.True(accounts.Apply(Bytes("no call")).IsEmpty);
     }
 
-    private static ReadOnlyMemory<byte> Read(Accounts accounts, string id) => Answer(accounts.Query(Call(id, "")));
+    [Fact]
+    public void Entities_on_disk_are_as_of_the_last_checkpoint_and_have_the_snapshots_of_those_in_memory()
+    {
+        var inMemory = new Accounts();
+        using (var accounts = new AccountsOnDisk())
+        {
+            Assert.Null(accounts.Open(_folder));
+            foreach (var (id, amount) in new[] { ("alice", "7"), ("bob", "5"), ("alice", "1"), ("bob", "-5") }) Apply(accounts, id, amount);
+            accounts.Checkpoint(Bytes("the replica's"))();
+            var snapshot = accounts.Snapshot();
+            Apply(accounts, "alice", "100");
+            foreach (var part in snapshot()) inMemory.Restore(part);
+        }
+        using var again = new AccountsOnDisk();
+        Assert.Equal("the replica's", Text(again.Open(_folder)!.Value));
+        Assert.Equal((1, inMemory.Checksum, "8"), (again.Count, again.Checksum, Text(Read(again, "alice"))));
+        again.Clear();
+        Assert.Equal((0, 0UL, "0"), (again.Count, again.Checksum, Text(Read(again, "alice"))));
+    }
 
-    private static string Apply(Accounts accounts, string id, string amount) => Text(Answer(accounts.Apply(Call(id, amount))));
+    private static ReadOnlyMemory<byte> Read(IStateMachine accounts, string id) => Answer(accounts.Query(Call(id, "")));
+
+    private static string Apply(IStateMachine accounts, string id, string amount) => Text(Answer(accounts.Apply(Call(id, amount))));
 
     private static ReadOnlyMemory<byte> Call(string id, string content) => Google.Protobuf.MessageExtensions.ToByteArray(
         new StateMachine.Proto.EntityCall { Id = id, Content = Google.Protobuf.ByteString.CopyFromUtf8(content), Groups = 4 });

@@ -63,7 +63,7 @@ internal static partial class RecoverCommand
     {
         var (node, settings) = NodeConfig.Read(file, set, node => (node, new PaxosSettings(node)));
         SurvivingState found;
-        var store = settings.NewStateMachine();
+        var store = SnapshotRestore.NewApplication(settings);
         using (var place = JournalPlace.Of(from))
         {
             var (lost, group) = Owner(from, place.Owner);

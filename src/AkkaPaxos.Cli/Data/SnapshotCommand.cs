@@ -110,7 +110,7 @@ internal static class SnapshotCommand
             var (node, settings) = NodeConfig.Read(parsed.GetRequiredValue(config), parsed.GetValue(set) ?? [],
                 node => (node, new PaxosSettings(node)));
             var folder = settings.DataDirectory;
-            var store = settings.NewStateMachine();
+            var store = SnapshotRestore.NewApplication(settings);
             var (state, bytes) = Read(path,
                 (stream, snapshot) => (SnapshotRestore.Try(store, settings.Membership.Founding, stream, snapshot), snapshot.Bytes));
             var from = revision.Apply(parsed, store);

@@ -20,6 +20,15 @@ internal static class SnapshotRestore
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
+    /// <summary>An empty application, into which a state is read.</summary>
+    /// <exception cref="CliException">It keeps files of its own, which only a running node gives a place.</exception>
+    public static IStateMachine NewApplication(PaxosSettings settings) => settings.NewStateMachine() switch
+    {
+        IDurableStateMachine files => throw new CliException($"akkapaxos.state-machine: {files.GetType().Name} keeps files of its own, "
+            + "which this command cannot make: start a new cluster, and submit what the files hold", 2),
+        var application => application,
+    };
+
     /// <summary>Takes the empty folder of a node that is to start from a state.</summary>
     /// <param name="config">The node's configuration.</param>
     /// <param name="settings">The settings in it.</param>

@@ -48,10 +48,15 @@ internal sealed class NodeGroups : IExtension
         }
         Top = system.ActorOf(Props.Create(typeof(PaxosGroups)), "paxos");
         All = [.. groups.Select(settings => new Paxos(system, settings, this))];
+        Entities = All.Where(p => p.Settings.PartOf is not null).GroupBy(p => p.Settings.PartOf!)
+            .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
     }
 
     /// <summary>The node in each group.</summary>
     public IReadOnlyList<Paxos> All { get; }
+
+    /// <summary>The entities of each name that stands for several groups.</summary>
+    public IReadOnlyDictionary<string, PaxosEntities> Entities { get; }
 
     /// <summary>The node in the group that has <c>akkapaxos.state-machine</c>.</summary>
     /// <exception cref="ConfigurationException">The node has only groups in <c>akkapaxos.groups</c>; one line.</exception>

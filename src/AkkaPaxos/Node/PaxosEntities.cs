@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.StateMachine;
 using Google.Protobuf;
@@ -10,7 +11,7 @@ using Messages = AkkaPaxos.StateMachine.Proto;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// The entities of a node's groups are spread over another number of groups than this node has. Nothing was asked.
+/// The entities of a node's groups are spread over more groups than this node has. Nothing was asked.
 /// </summary>
 /// <param name="message">Both numbers, and what to do.</param>
 public sealed class EntitiesSpreadOtherwiseException(string message) : Exception(message);
@@ -21,62 +22,94 @@ public sealed class EntitiesSpreadOtherwiseException(string message) : Exception
 /// </summary>
 /// <remarks>
 /// The groups are <c>akkapaxos.groups.NAME</c> with a <c>count</c> and an <see cref="EntityStateMachine{T}"/> as their state machine. The
-/// count is set once, before the first operation.
+/// first group settles the count at the first use, for good: with another count an entity would begin anew in another group.
 /// </remarks>
 public sealed class PaxosEntities
 {
     private readonly string _name;
     private readonly IReadOnlyList<Paxos> _groups;
+    private readonly ILoggingAdapter _log;
+    private int _count; // as the logs have it; 0 until one of them has said
 
-    private PaxosEntities(string name, IReadOnlyList<Paxos> groups) => (_name, _groups) = (name, groups);
+    internal PaxosEntities(string name, IReadOnlyList<Paxos> groups, ILoggingAdapter log) => (_name, _groups, _log) = (name, groups, log);
 
     /// <summary>The entities of some groups of an actor system's node.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="name">The name of the groups in <c>akkapaxos.groups</c>.</param>
     /// <exception cref="ConfigurationException">There are no such groups, or they have no <c>count</c>; one line.</exception>
-    public static PaxosEntities Get(ActorSystem system, string name)
-    {
-        var groups = Paxos.GetAll(system).Where(p => p.Settings.PartOf == name).ToList();
-        return groups.Count > 0 ? new PaxosEntities(name, groups)
-            : throw new SettingException($"akkapaxos.groups.{HoconText.Key(name)}.count",
-                $"akkapaxos.groups.{HoconText.Key(name)}.count is not set: say over how many groups the entities are spread");
-    }
+    public static PaxosEntities Get(ActorSystem system, string name) => NodeGroups.Of(system).Entities.GetValueOrDefault(name)
+        ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: say over how many groups the entities are spread");
+
+    private static string CountKey(string name) => $"akkapaxos.groups.{HoconText.Key(name)}.count";
 
     /// <summary>Executes an operation on an entity, once.</summary>
     /// <param name="id">The entity's id. Any text but an empty one.</param>
     /// <param name="operation">The operation.</param>
     /// <param name="cancellation">Stops the waiting. The operation may still be executed later.</param>
     /// <returns>The entity's answer.</returns>
-    /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over another number of groups.</exception>
+    /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over more groups than this node has.</exception>
     /// <exception cref="OutcomeUnknownException">It may have been executed or not, and it cannot be found out any more.</exception>
-    public async Task<ReadOnlyMemory<byte>> Submit(string id, ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
-        Answer(await GroupOf(id).Submit(Call(id, operation), cancellation).ConfigureAwait(false));
+    public async Task<ReadOnlyMemory<byte>> Submit(string id, ReadOnlyMemory<byte> operation, CancellationToken cancellation = default)
+    {
+        var group = await GroupOf(id, cancellation).ConfigureAwait(false);
+        return Answer(await group.Submit(Call(id, operation, _count), cancellation).ConfigureAwait(false));
+    }
 
     /// <summary>Asks an entity without changing it.</summary>
     /// <param name="id">The entity's id.</param>
     /// <param name="query">The question.</param>
     /// <param name="serializable">True: this node's present state, which may be old. False: linearizable.</param>
     /// <param name="cancellation">Stops the waiting.</param>
-    /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over another number of groups.</exception>
+    /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over more groups than this node has.</exception>
     public async Task<ReadOnlyMemory<byte>> Query(string id, ReadOnlyMemory<byte> query, bool serializable = false,
-        CancellationToken cancellation = default) =>
-        Answer(await GroupOf(id).Query(Call(id, query), serializable, cancellation).ConfigureAwait(false));
-
-    /// <summary>The group that an entity is in.</summary>
-    public Paxos GroupOf(string id)
+        CancellationToken cancellation = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(id);
-        return _groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)_groups.Count)];
+        var group = await GroupOf(id, cancellation).ConfigureAwait(false);
+        return Answer(await group.Query(Call(id, query, _count), serializable, cancellation).ConfigureAwait(false));
     }
 
-    private byte[] Call(string id, ReadOnlyMemory<byte> content) =>
-        new Messages.EntityCall { Id = id, Content = UnsafeByteOperations.UnsafeWrap(content), Groups = _groups.Count }.ToByteArray();
+    /// <summary>The group that an entity is in.</summary>
+    /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over more groups than this node has.</exception>
+    public async ValueTask<Paxos> GroupOf(string id, CancellationToken cancellation = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        if (Volatile.Read(ref _count) == 0)
+        {
+            var count = await AskForCount(cancellation).ConfigureAwait(false);
+            if (Interlocked.Exchange(ref _count, count) == 0 && count != _groups.Count) _log.Warning("{0}", Differs(count));
+        }
+        if (_count > _groups.Count) throw new EntitiesSpreadOtherwiseException(Differs(_count));
+        return _groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)_count)];
+    }
+
+    // Each group that was used knows what the first one has settled. So all are asked, and none has to be there.
+    private async Task<int> AskForCount(CancellationToken cancellation)
+    {
+        using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var call = Call("", default, _groups.Count);
+        var answers = _groups.Select(g => g.Query(call, serializable: true, asking.Token)).Append(_groups[0].Submit(call, asking.Token));
+        try
+        {
+            await foreach (var answer in Task.WhenEach(answers).ConfigureAwait(false))
+                if (Messages.EntityAnswer.Parser.ParseFrom((await answer.ConfigureAwait(false)).Span).Groups is > 0 and var count)
+                    return count;
+        }
+        finally
+        {
+            await asking.CancelAsync().ConfigureAwait(false);
+        }
+        throw _groups[0].Settings.Wrong("state-machine", " keeps no entities: derive it from EntityStateMachine<T>");
+    }
+
+    private static byte[] Call(string id, ReadOnlyMemory<byte> content, int groups) =>
+        new Messages.EntityCall { Id = id, Content = UnsafeByteOperations.UnsafeWrap(content), Groups = groups }.ToByteArray();
 
     private ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> result)
     {
         var answer = Messages.EntityAnswer.Parser.ParseFrom(result.Span);
-        return answer.Groups == 0 ? answer.Answer.Memory : throw new EntitiesSpreadOtherwiseException(
-            $"the entities of {_name} are spread over {answer.Groups} groups, and this node has {_groups.Count}: set "
-                + $"akkapaxos.groups.{HoconText.Key(_name)}.count to {answer.Groups}");
+        return answer.Groups == 0 ? answer.Answer.Memory : throw new EntitiesSpreadOtherwiseException(Differs(answer.Groups));
     }
+
+    private string Differs(int count) =>
+        $"the entities of {_name} are spread over {count} groups, and this node has {_groups.Count}: set {CountKey(_name)} to {count}";
 }

@@ -38,7 +38,8 @@ public interface IEntity
 /// </summary>
 /// <remarks>
 /// Derive a class without parameters, <c>class Accounts : EntityStateMachine&lt;Account&gt;</c>, and set it as the <c>state-machine</c> of
-/// the groups. An entity that was not asked for a while is kept as its bytes alone.
+/// the groups. An entity that was not asked for a while is kept as its bytes alone; <see cref="DurableEntityStateMachine{T}"/> keeps
+/// these on disk.
 /// <para>
 /// The number of groups is part of the state from the first operation on: with another number an entity would be looked for in a group that
 /// does not have it.
@@ -47,24 +48,38 @@ public interface IEntity
 /// <typeparam name="T">The entity.</typeparam>
 public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, new()
 {
-    // So many entities are kept as objects; to make one of its bytes again takes some microseconds.
+    // So many entities, or bytes of them, are kept as objects; to make one of its bytes again takes some microseconds.
     private const int MostAwake = 10_000;
+    private const int MostAwakeBytes = 8 << 20;
     private const int PartBytes = 64 << 10;
     private const int AroundEntity = 12; // bytes beside its id and state
 
-    // Frozen copies share the tree, so a snapshot costs nothing while it is encoded.
-    private ImmutableSortedDictionary<string, ReadOnlyMemory<byte>> _states =
-        ImmutableSortedDictionary.Create<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal);
-    private Dictionary<string, T> _awake = new(StringComparer.Ordinal);
-    private Dictionary<string, T> _dozing = new(StringComparer.Ordinal); // not asked since the awake ones were last too many
+    private readonly IEntityStates _states;
+    private Dictionary<string, T> _awake = [];
+    private Dictionary<string, T> _dozing = []; // not asked since the awake ones were last too many
+    private long _awakeBytes; // of the states from which they were made
     private int _groups; // 0 before the first operation
     private ulong _digest;
 
+    /// <summary>There is no entity yet.</summary>
+    protected EntityStateMachine() : this(new EntitiesInMemory())
+    {
+    }
+
+    private protected EntityStateMachine(IEntityStates states) => _states = states;
+
     /// <summary>How many entities there are.</summary>
-    public int Count => _states.Count;
+    public long Count { get; private set; }
 
     /// <inheritdoc/>
     public ulong Checksum => unchecked(_digest + (ulong)_groups);
+
+    /// <summary>What the state machine knows beside the entities' states. It is set when other states take their place.</summary>
+    private protected Proto.EntityTotals Totals
+    {
+        get => new() { Groups = _groups, Digest = _digest, Count = Count };
+        set => (_groups, _digest, Count, _awake, _dozing) = (value.Groups, value.Digest, value.Count, [], []);
+    }
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, default);
@@ -74,7 +89,7 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     {
         if (Parse(operation) is not { } call) return default;
         if (_groups == 0) _groups = call.Groups;
-        if (call.Groups != _groups) return SpreadOver(_groups);
+        if (call.Id.Length == 0 || call.Groups != _groups) return SpreadOver(_groups);
         var entity = Find(call.Id);
         var answer = entity.Apply(call.Content.Memory, at);
         Keep(call.Id, entity.Save());
@@ -85,7 +100,8 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
     {
         if (Parse(query) is not { } call) return default;
-        return _groups != 0 && call.Groups != _groups ? SpreadOver(_groups) : Answer(Find(call.Id).Query(call.Content.Memory));
+        if (call.Id.Length == 0 || (_groups != 0 && call.Groups != _groups)) return SpreadOver(_groups);
+        return Answer(Find(call.Id).Query(call.Content.Memory));
     }
 
     // Bytes that PaxosEntities did not make are answered with nothing.
@@ -93,7 +109,7 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     {
         try
         {
-            return Proto.EntityCall.Parser.ParseFrom(call.Span) is { Id.Length: > 0, Groups: > 0 } parsed ? parsed : null;
+            return Proto.EntityCall.Parser.ParseFrom(call.Span) is { Groups: > 0 } parsed ? parsed : null;
         }
         catch (InvalidProtocolBufferException)
         {
@@ -109,33 +125,20 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     private T Find(string id)
     {
         if (_awake.TryGetValue(id, out var entity)) return entity;
-        if (!_dozing.Remove(id, out entity))
-        {
-            entity = new T();
-            if (!_states.TryGetValue(id, out var state)) return entity; // it is kept once it has a state
-            entity.Restore(state);
-        }
-        Wake(id, entity);
-        return entity;
-    }
-
-    private void Wake(string id, T entity)
-    {
-        if (_awake.Count >= MostAwake) (_awake, _dozing) = (new(StringComparer.Ordinal), _awake);
-        _awake[id] = entity;
+        var state = _states.Find(id);
+        if (state.IsEmpty) return new T(); // it is kept once it has a state
+        if (!_dozing.Remove(id, out entity)) (entity = new T()).Restore(state);
+        if (_awake.Count >= MostAwake || _awakeBytes >= MostAwakeBytes) (_awake, _dozing, _awakeBytes) = ([], _awake, 0);
+        _awakeBytes += state.Length;
+        return _awake[id] = entity;
     }
 
     private void Keep(string id, ReadOnlyMemory<byte> state)
     {
-        if (_states.TryGetValue(id, out var before)) _digest = unchecked(_digest - Digest(id, before));
-        if (state.IsEmpty)
-        {
-            _states = _states.Remove(id);
-            _awake.Remove(id);
-            return;
-        }
-        _states = _states.SetItem(id, state);
-        _digest = unchecked(_digest + Digest(id, state));
+        if (_states.Find(id) is { IsEmpty: false } before) (_digest, Count) = (unchecked(_digest - Digest(id, before)), Count - 1);
+        _states.Keep(id, state);
+        if (state.IsEmpty) _awake.Remove(id);
+        else (_digest, Count) = (unchecked(_digest + Digest(id, state)), Count + 1);
     }
 
     // The sum of all digests is equal for equal states, in whatever order they came about.
@@ -145,11 +148,11 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     /// <inheritdoc/>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
-        var (states, groups) = (_states, _groups);
+        var (states, groups) = (_states.Freeze(), _groups);
         return () => Parts(states, groups);
     }
 
-    private static IEnumerable<ReadOnlyMemory<byte>> Parts(ImmutableSortedDictionary<string, ReadOnlyMemory<byte>> states, int groups)
+    private static IEnumerable<ReadOnlyMemory<byte>> Parts(IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> states, int groups)
     {
         var (part, bytes) = (new Proto.Entities { Groups = groups }, 0);
         foreach (var (id, state) in states)
@@ -173,4 +176,34 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
         _groups = parsed.Groups;
         foreach (var entity in parsed.Entities_) Keep(entity.Id, entity.State.ToByteArray()); // the rest of the part is soon collected
     }
+}
+
+/// <summary>Where an <see cref="EntityStateMachine{T}"/> keeps the states of its entities. An empty state is none.</summary>
+internal interface IEntityStates
+{
+    /// <summary>An entity's state.</summary>
+    ReadOnlyMemory<byte> Find(string id);
+
+    /// <summary>Puts a state in the place of an entity's earlier one.</summary>
+    void Keep(string id, ReadOnlyMemory<byte> state);
+
+    /// <summary>Takes hold of all states as they are, to be read once, by id and on any thread.</summary>
+    IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze();
+}
+
+/// <summary>The states in a tree that its frozen copies share, so a snapshot costs nothing while it is encoded.</summary>
+internal sealed class EntitiesInMemory : IEntityStates
+{
+    private readonly ImmutableSortedDictionary<string, ReadOnlyMemory<byte>>.Builder _states =
+        ImmutableSortedDictionary.CreateBuilder<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal);
+
+    public ReadOnlyMemory<byte> Find(string id) => _states.GetValueOrDefault(id);
+
+    public void Keep(string id, ReadOnlyMemory<byte> state)
+    {
+        if (state.IsEmpty) _states.Remove(id);
+        else _states[id] = state;
+    }
+
+    public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => _states.ToImmutable();
 }
