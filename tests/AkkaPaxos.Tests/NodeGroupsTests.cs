@@ -41,6 +41,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
     [InlineData("groups.\"a b\" { MACHINE }", "akkapaxos.groups.\"a b\": a group's name has letters, digits, - and _")]
     [InlineData("groups.default { MACHINE }",
         "akkapaxos.groups: akkapaxos.group has the name default already; give one of them another name")]
+    [InlineData("groups { a { MACHINE, count = 2 }\na-2 { MACHINE } }", "akkapaxos.groups: two groups are called a-2")]
     [InlineData("groups = orders", "akkapaxos.groups: expected a section { ... }, found \"orders\"")]
     public void A_wrong_group_is_refused_by_its_key(string setting, string why) => Assert.StartsWith(why,
         Assert.ThrowsAny<ConfigurationException>(() => Read($"akkapaxos.{setting.Replace("MACHINE", Machine)}")).Message);
@@ -96,5 +97,24 @@ public sealed class NodeGroupsTests : GroupsTestBase
             await Add(paxos, "two");
             Assert.Equal("one,two", Encoding.UTF8.GetString((await paxos.Query(default, cancellation: Soon)).Span));
         }
+    }
+
+    [Fact]
+    public async Task A_group_that_a_peer_lacks_or_has_otherwise_or_that_throws_is_named_and_the_others_go_on()
+    {
+        const string Both = $"orders {{ {Machine} }}\nthrows {{ {Machine} }}";
+        var first = Start(1, 2, $"{Both}\nbills {{ {Machine} }}\nstock {{ {Machine} }}");
+        var second = Start(2, 2, $"{Both}\nstock.state-machine = \"{typeof(EntityTests.Accounts).FullName}, AkkaPaxos.Tests\"");
+        using var warnings = Inbox.Create(first);
+        first.EventStream.Subscribe(warnings.Receiver, typeof(Akka.Event.Warning));
+        var throws = Paxos.Get(first, "throws");
+
+        Assert.Equal("node 1 refused this node: group stock has the state machine Accounts on node 2, and ListMachine on node 1; give it "
+            + "the same state-machine on every node", (await Paxos.Get(second, "stock").Failed.WaitAsync(InTime)).Message);
+        _ = Add(throws, "throw");
+        await throws.Until(s => s.Problem?.Contains("asked to throw") == true);
+        await Eventually.Holds(async () => $"{await warnings.ReceiveAsync(InTime)}"
+            .Contains("node 2 runs, but takes no part in group bills, stock: give it the same akkapaxos.groups as this node"));
+        Assert.Equal("1", await Add(Paxos.Get(first, "orders"), "tea"));
     }
 }

@@ -13,6 +13,7 @@ internal static class StatusCommand
     {
         var endpointOptions = new EndpointOptions();
         var json = new Option<bool>("--json") { Description = "Print each node's answer as a line of JSON." };
+        var group = new Option<string?>("--group") { Description = "Show this group. Default: the key-value store's.", HelpName = "NAME" };
         var command = new Command("status", """
             Shows the nodes: who leads, how far each is, what is wrong.
 
@@ -21,13 +22,14 @@ internal static class StatusCommand
             reasons.
             """)
         {
-            json,
+            json, group,
         };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoints = endpointOptions.Open(parsed);
             var answers = await endpoints.Status(cancel);
+            if (parsed.GetValue(group) is { } name) answers = [.. answers.Select(answer => InGroup(name, answer))];
             if (parsed.GetValue(json))
                 foreach (var (endpoint, status, failure) in answers)
                     terminal.Text.WriteLine(JsonSerializer.Serialize(new { endpoint, status, failure }, JsonSerializerOptions.Web));
@@ -38,6 +40,14 @@ internal static class StatusCommand
             return wrong.Count == 0 ? 0 : 1;
         });
         return command;
+    }
+
+    private static (string, Gateway.NodeReport?, string?) InGroup(string name, (string Endpoint, Gateway.NodeReport? Answer, string?) asked)
+    {
+        if (asked.Answer is not { } node) return asked;
+        List<Gateway.NodeReport> groups = [node, .. node.Groups ?? []];
+        return groups.Find(g => g.Group == name) is { } found ? (asked.Endpoint, found, null)
+            : (asked.Endpoint, null, $"node {node.Node} has no group \"{name}\": it has {string.Join(", ", groups.Select(g => g.Group))}");
     }
 
     // Nodes of earlier releases report only the problem that keeps them from their work.
@@ -102,6 +112,8 @@ internal static class StatusCommand
             }.Select(cell => new Text(cell)));
         }
         terminal.Write(table);
+        if (answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
+            terminal.Text.WriteLine($"other groups, which --group shows: {string.Join(", ", others)}");
         foreach (var (_, status, _) in answers)
         {
             if (status?.Durability is { } durability && durability.Level != "full")

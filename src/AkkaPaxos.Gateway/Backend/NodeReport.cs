@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 
@@ -50,6 +51,10 @@ public sealed record NodeReport(
     string? NotReady = null,
     IReadOnlyList<string>? Alarms = null)
 {
+    /// <summary>How the node is in each of its other groups; null where it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<NodeReport>? Groups { get; init; }
+
     /// <summary>Whether the node can serve clients at all: a node that only votes cannot.</summary>
     internal bool HasReplica => Roles.Any(r => r.Name == "replica");
 

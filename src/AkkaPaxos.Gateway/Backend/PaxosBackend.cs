@@ -112,6 +112,10 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public async Task<NodeReport> Status(CancellationToken cancel) => NodeReport.Of(await _paxos.Status(cancel), _paxos.Settings);
 
     /// <inheritdoc/>
+    public async Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) =>
+        await Task.WhenAll(_paxos.Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
+
+    /// <inheritdoc/>
     /// <remarks>Each request that fails asks, which may be many at a time: they share an answer.</remarks>
     public Task<string?> Problems()
     {

@@ -21,11 +21,14 @@ internal sealed class NodeCodecs : ICodecs
                 From = m.From.Value, Address = m.Address,
                     Members = { m.Members.Select(n => new Proto.Member { Id = n.Id.Value, Address = n.Address }) },
                 Problem = m.Problem, Disk = m.Disk is { } disk ? ToProto(disk) : null, ClientUrl = m.ClientUrl,
-                ReadsStamps = m.ReadsStamps, LeaderPriority = m.LeaderPriority,
+                ReadsStamps = m.ReadsStamps, LeaderPriority = m.LeaderPriority, StateMachine = m.StateMachine,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
-            { ReadsStamps = p.ReadsStamps, LeaderPriority = p.HasLeaderPriority ? Math.Max(0, p.LeaderPriority) : 1 }),
+            {
+                ReadsStamps = p.ReadsStamps, LeaderPriority = p.HasLeaderPriority ? Math.Max(0, p.LeaderPriority) : 1,
+                StateMachine = p.StateMachine,
+            }),
         Codec.Of<Welcome, Proto.Welcome>("Welcome/1", m => new() { From = m.From.Value }, p => new(new(p.From))),
         Codec.Of<Refused, Proto.Refused>("Refused/1",
             m => new() { From = m.From.Value, Reason = m.Reason },

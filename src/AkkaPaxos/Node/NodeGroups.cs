@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
@@ -86,32 +87,66 @@ internal sealed class NodeGroups : IExtension
 }
 
 /// <summary>Has the node start in a group.</summary>
-/// <param name="Group">The group's name.</param>
+/// <param name="Settings">The group's settings.</param>
 /// <param name="Node">The group's <see cref="PaxosNode"/>.</param>
 /// <param name="Failed">Is told when the node can no longer take part in the group.</param>
-internal sealed record StartGroup(string Group, Props Node, Action<NodeFailedException> Failed) : INodeMessage;
+internal sealed record StartGroup(PaxosSettings Settings, Props Node, Action<NodeFailedException> Failed) : INodeMessage;
 
-/// <summary>The top actor <c>/user/paxos</c>: the parent of the node in each group.</summary>
-internal sealed class PaxosGroups : UntypedActor
+/// <summary>
+/// The top actor <c>/user/paxos</c>: the parent of the node in each group. It also finds members that lack a group, as they are heard in
+/// other groups only.
+/// </summary>
+internal sealed class PaxosGroups : UntypedActor, IWithTimers
 {
-    private readonly Dictionary<string, Action<NodeFailedException>> _failed = [];
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
+    private const int LooksUntilSaid = 4; // the groups of a node that starts are heard one after the other
+
+    private readonly Dictionary<string, StartGroup> _groups = [];
+    private readonly Dictionary<string, IReadOnlyList<NodeId>> _heard = []; // by group, since the last look
+    private readonly Dictionary<(string Group, NodeId Member), int> _missed = []; // for so many looks
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     // Only a bug can make the node itself fail. That ends the node in its group, and whoever runs it is told.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
     {
         var group = Sender.Path.Name;
-        _failed[group](new NodeFailedException($"group {group} stopped: {failure.GetType().Name}: {failure.Message}"));
+        _groups[group].Failed(new NodeFailedException($"group {group} stopped: {failure.GetType().Name}: {failure.Message}"));
         return Directive.Stop;
     });
 
     protected override void OnReceive(object message)
     {
-        if (message is not StartGroup start)
+        switch (message)
         {
-            Unhandled(message);
-            return;
+            case StartGroup start:
+                _groups.Add(start.Settings.Group, start);
+                Context.ActorOf(start.Node, start.Settings.Group);
+                if (_groups.Count > 1) Timers.TickAfter(LookInterval);
+                break;
+            case Tick:
+                Timers.TickAfter(LookInterval);
+                SayWhoLacksGroups();
+                _heard.Clear();
+                Context.ActorSelection("*/introduction").Tell(new GetSeen(), Self);
+                break;
+            case Seen seen: _heard[Sender.Path.Parent.Name] = seen.Nodes; break;
+            default: Unhandled(message); break;
         }
-        _failed.Add(start.Group, start.Failed);
-        Context.ActorOf(start.Node, start.Group);
+    }
+
+    private void SayWhoLacksGroups()
+    {
+        foreach (var member in _heard.Values.SelectMany(nodes => nodes).Distinct())
+        {
+            List<string> lacks = [];
+            foreach (var (group, heard) in _heard)
+                if (heard.Contains(member) || _groups[group].Settings.Membership.Latest.Find(member) is null)
+                    _missed.Remove((group, member));
+                else if ((_missed[(group, member)] = _missed.GetValueOrDefault((group, member)) + 1) == LooksUntilSaid) lacks.Add(group);
+            if (lacks.Count > 0)
+                Context.GetLogger().Warning("node {0} runs, but takes no part in group {1}: give it the same akkapaxos.groups as this node",
+                    member, string.Join(", ", lacks.Order()));
+        }
     }
 }

@@ -78,7 +78,7 @@ public sealed class Paxos : IExtension
         Action<string> diskLost = why => _diskLost.TrySetResult(why);
         Func<Task> handOver = HandOver;
         var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver, _masterLease);
-        shared.Top.Tell(new StartGroup(Settings.Group, node, failed));
+        shared.Top.Tell(new StartGroup(Settings, node, failed));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
@@ -274,6 +274,9 @@ public sealed class Paxos : IExtension
         get => _peers.ClientUrl.Length > 0 ? _peers.ClientUrl : null;
         set => _peers.ClientUrl = value ?? "";
     }
+
+    /// <summary>The node in each of its groups, this one among them.</summary>
+    internal IReadOnlyList<Paxos> Groups => GetAll(_system);
 
     /// <summary>What the state machine needs beside its log; null where it needs nothing.</summary>
     internal IAsyncDisposable? Upkeep { get; }

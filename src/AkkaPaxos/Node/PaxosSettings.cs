@@ -75,6 +75,7 @@ public sealed class PaxosSettings
         _stateMachine = RoleRegistry.Load(section.Text("state-machine"), section.KeyOf("state-machine"), typeof(IStateMachine));
         if (_stateMachine.GetConstructor(Type.EmptyTypes) is null)
             throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public constructor without parameters");
+        StateMachineName = group is null ? "" : _stateMachine.Name;
         JoinCluster = place == 0 && section.Switch("join-cluster"); // one group keeps the address book for all
         Recovers = section.Text("recover") switch
         {
@@ -119,7 +120,10 @@ public sealed class PaxosSettings
                 $"akkapaxos.groups: akkapaxos.group has the name {section.Text("group")} already; give one of them another name");
         PaxosSettings[] first = groups.Count == 0 || section.Text("state-machine").Length > 0 ? [new PaxosSettings(whole, null, 0, 0)] : [];
         var parts = groups.SelectMany(name => PartsOf(section.Inner($"groups.{HoconText.Key(name)}")).Select(part => (name, part)));
-        return [.. first, .. parts.Select((group, i) => new PaxosSettings(whole, group.name, group.part, first.Length + i))];
+        PaxosSettings[] all = [.. first, .. parts.Select((group, i) => new PaxosSettings(whole, group.name, group.part, first.Length + i))];
+        return all.GroupBy(g => g.Group).FirstOrDefault(same => same.Count() > 1) is not { } twice ? all
+            : throw new SettingException("akkapaxos.groups",
+                $"akkapaxos.groups: two groups are called {twice.Key}, as those with a count are numbered; give one of them another name");
     }
 
     private static IEnumerable<int> PartsOf(Section group) =>
@@ -136,6 +140,12 @@ public sealed class PaxosSettings
 
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null where it has its own.</summary>
     internal string? PartOf { get; }
+
+    /// <summary>
+    /// The name of the state machine's class, on which the members of a group must agree. It is empty for
+    /// <c>akkapaxos.state-machine</c>, whose class released programs may change node by node.
+    /// </summary>
+    internal string StateMachineName { get; }
 
     /// <summary>Who takes part.</summary>
     public Membership Membership { get; }

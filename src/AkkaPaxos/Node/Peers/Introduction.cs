@@ -22,6 +22,9 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 
     /// <summary>Its priority as a leader.</summary>
     public int LeaderPriority { get; init; } = 1;
+
+    /// <summary>The name of its state machine's class; empty where it does not say.</summary>
+    public string StateMachine { get; init; } = "";
 }
 
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
@@ -199,7 +202,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     {
         var hello = new Hello(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "",
             _disk.Claim(), _own.ClientUrl)
-        { ReadsStamps = true, LeaderPriority = _settings.Protocol.LeaderPriority };
+        { ReadsStamps = true, LeaderPriority = _settings.Protocol.LeaderPriority, StateMachine = _settings.StateMachineName };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
     }
 
@@ -224,7 +227,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             : !IsFounded(hello) && !hello.Members.Select(m => (m.Id, m.Address))
             .SequenceEqual(_settings.Membership.Members.Select(m => (m.Id, m.Address)))
             ? $"akkapaxos.members differs from that of node {_settings.NodeId}"
-            : null;
+            : OtherStateMachine(hello);
         if (reason is not null)
         {
             if (_strangers.Count < 100 && _strangers.Add($"{hello.From} {hello.Address}"))
@@ -242,6 +245,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         if (hello.Disk is { } claim) OnClaim(hello.From, claim);
         Decide();
     }
+
+    private string? OtherStateMachine(Hello hello) =>
+        hello.StateMachine.Length == 0 || _settings.StateMachineName.Length == 0 || hello.StateMachine == _settings.StateMachineName ? null
+        : $"group {_settings.Group} has the state machine {hello.StateMachine} on node {hello.From}, and {_settings.StateMachineName} on "
+            + $"node {_settings.NodeId}; give it the same state-machine on every node";
 
     // Once a cluster is founded the log has its members, and the file's do not matter.
     private bool IsFounded(Hello hello) =>
