@@ -596,17 +596,29 @@ public sealed class PaxosClient : IStoreCalls
             var caller = _caller;
             if (hasChanged) _caller = caller = await StillKnown(caller, cancel).ConfigureAwait(false);
             (op.User, op.AuthRevision) = (caller.Login.Name, caller.AuthRevision);
-            var bytes = KvOperations.Encode(op);
-            var call = KvRules.Writes(op) ? _session.Submit(bytes, cancel) : _session.Query(bytes, op.Range?.Serializable ?? false, cancel);
             try
             {
-                return KvOperations.Decode<T>(await call.ConfigureAwait(false));
+                return await Send<T>(op, cancel).ConfigureAwait(false);
             }
             catch (KvException e) when (!hasChanged && caller.AuthRevision != 0 && e.Message == OldAuthority)
             {
                 // Users or roles have changed since the user was identified, and nothing was done: the call is made again.
             }
         }
+    }
+
+    private async ValueTask<T> Send<T>(Operation op, CancellationToken cancel) where T : class, IMessage
+    {
+        if (KvEpochs.Check(op) is { } invalid) throw new KvException(invalid);
+        var bytes = KvOperations.Encode(op);
+        if (op.Range is { WithEpoch: true } range)
+        {
+            var read = await _session.QueryWithEpoch(bytes, range.Serializable, cancel).ConfigureAwait(false);
+            return KvEpochs.Told(KvOperations.Decode<T>(read.Result), read.Epoch);
+        }
+        var call = KvEpochs.Of(op) is > 0 and var epoch ? _session.Submit(bytes, epoch, cancel)
+            : KvRules.Writes(op) ? _session.Submit(bytes, cancel) : _session.Query(bytes, op.Range?.Serializable ?? false, cancel);
+        return KvOperations.Decode<T>(await call.ConfigureAwait(false));
     }
 
     private async Task<TResponse> CallNode<TRequest, TResponse>(string method, TRequest request, bool mayRepeat, CancellationToken cancel)

@@ -28,6 +28,15 @@ public interface IKvBackend
     /// <param name="cancel">Gives up.</param>
     Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
+    /// <summary>Executes an operation on the replicated store, exactly once if it returns, and only in one epoch.</summary>
+    /// <exception cref="EpochOverException">It was not executed: another leader has begun since.</exception>
+    Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
+        throw new EpochOverException(epoch, 0);
+
+    /// <summary>Reads as <see cref="Query"/> does, and says which epoch it is; 0 where the backend knows none.</summary>
+    async Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
+        new(await Query(query, serializable, cancel), 0);
+
     /// <summary>
     /// Seconds that a lease has left, as this node has counted them; 0 where the lease's time has passed. Null where this node has not seen
     /// the last renewal yet.

@@ -75,6 +75,14 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         _paxos.Query(query, serializable, cancel);
 
     /// <inheritdoc/>
+    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
+        _paxos.Submit(operation, epoch, cancel);
+
+    /// <inheritdoc/>
+    public Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
+        _paxos.QueryWithEpoch(query, serializable, cancel);
+
+    /// <inheritdoc/>
     public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancel) => _paxos.HeldQuery(query, cancel);
 
     /// <inheritdoc/>

@@ -97,11 +97,15 @@ internal sealed class ServedNode
     /// <exception cref="RpcException">The store refused the operation, or did not answer in time.</exception>
     public async Task<T> Ask<T>(Operation op, CancellationToken aborted) where T : class, IMessage
     {
-        var bytes = KvOperations.Encode(op);
-        var isSerializable = op.Range?.Serializable ?? false;
-        return Answer<T>(KvRules.Writes(op)
-            ? await Within(cancel => Backend.Submit(bytes, cancel), "the write may still happen later", aborted)
-            : await Within(cancel => Backend.Query(bytes, isSerializable, cancel), null, aborted));
+        if (KvEpochs.Check(op) is { } invalid) throw Refusal.Of(invalid);
+        var (bytes, epoch, isSerializable) = (KvOperations.Encode(op), KvEpochs.Of(op), op.Range?.Serializable ?? false);
+        if (epoch > 0 || KvRules.Writes(op))
+            return Answer<T>(await Within(cancel => epoch > 0 ? Backend.Submit(bytes, epoch, cancel) : Backend.Submit(bytes, cancel),
+                "the write may still happen later", aborted));
+        if (op.Range?.WithEpoch != true)
+            return Answer<T>(await Within(cancel => Backend.Query(bytes, isSerializable, cancel), null, aborted));
+        var read = await Within(cancel => Backend.QueryWithEpoch(bytes, isSerializable, cancel), null, aborted);
+        return KvEpochs.Told(Answer<T>(read.Result), read.Epoch);
     }
 
     /// <summary>Reads from this node's own state, without a time-out.</summary>
