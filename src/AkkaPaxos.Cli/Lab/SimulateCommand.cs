@@ -22,17 +22,20 @@ internal static class SimulateCommand
         Option<int?> Nodes, Option<QuorumSystem?> Quorums, Option<TimeSpan?> Time, Option<string?> Without,
         Option<int?> Clients, Option<long?> Operations, Option<TimeSpan?> From, Option<TimeSpan?> Until,
         Option<string?> Mutant, Option<bool> Mutants,
-        Option<int?> Threads, Option<string?> Keep)
+        Option<int?> Threads, Option<string?> Keep, Option<int?> Groups, Option<bool> Files)
     {
         public IEnumerable<Option> All =>
-            [Runs, Seed, Profile, Journal, Nodes, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, Clients, Operations, From, Until];
+        [
+            Runs, Seed, Profile, Journal, Nodes, Groups, Files, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, Clients, Operations,
+            From, Until,
+        ];
     }
 
     /// <summary>The options that say what one run is, and how to read them: null where no seed is given.</summary>
     internal static (IReadOnlyList<Option> Options, Func<ParseResult, SimulationCase?> Case) OfOneRun()
     {
         var options = NewOptions();
-        return ([.. options.All.Except([options.Runs, options.Mutants, options.Threads, options.Keep])],
+        return ([.. options.All.Except([options.Runs, options.Mutants, options.Threads, options.Keep, options.Groups])],
             parsed => parsed.GetValue(options.Seed) is { } seed ? Case(options, parsed, seed) : null);
     }
 
@@ -112,7 +115,9 @@ internal static class SimulateCommand
             {
                 Description = "Keep a failing run in this folder, as a file with the options that replay it.",
                 HelpName = "DIR"
-            });
+            },
+            new("--groups") { Description = "How many groups share the nodes, their disks and their links. Default: 1.", HelpName = "N" },
+            new("--files") { Description = "Let the state machine keep its state in files of its own." });
 
     public static Command Create(Terminal terminal)
     {
@@ -138,7 +143,7 @@ internal static class SimulateCommand
         if (parsed.GetValue(options.Mutants))
         {
             if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads])
-                .FirstOrDefault(o => parsed.GetResult(o) is not null)
+                .FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false })
                 is { } other)
                 throw new CliException($"{other.Name} cannot be given with --mutants: each is run as the profile swarm has it", 2);
             return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, seed ?? 1, runs ?? MutantRunsUnlessTold, threads, cancel);
@@ -179,6 +184,8 @@ internal static class SimulateCommand
             Profile = parsed.GetValue(options.Profile) ?? one.Profile,
             Journal = parsed.GetValue(options.Journal) ?? one.Journal,
             Time = parsed.GetValue(options.Time) ?? one.Time,
+            Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
+            HasFiles = parsed.GetValue(options.Files),
             Without = without,
             Clients = AtLeast(options.Clients, parsed.GetValue(options.Clients), 1),
             Operations = AtLeast(options.Operations, parsed.GetValue(options.Operations), 0),

@@ -106,3 +106,6 @@ internal sealed class ForgetsItsLease(RoleContext context) : Acceptor(context)
     protected override void OnRecover(object message) =>
         base.OnRecover(message is AcceptorTruncated truncated ? truncated with { LongestLease = TimeSpan.Zero } : message);
 }
+
+/// <summary>This acceptor leaves its group out of its journal's name, so it has the records of the first group's acceptor (S1).</summary>
+internal sealed class ReadsAnotherGroup(RoleContext context) : Acceptor(context with { Group = Simulation.SimulatedGroup.First });

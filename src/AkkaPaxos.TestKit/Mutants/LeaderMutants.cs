@@ -135,3 +135,10 @@ internal sealed class CommandsEveryProposal(RoleContext context) : Leader(contex
 
 /// <summary>This leader ignores the drift of clocks when it trusts its lease (linearizability).</summary>
 internal sealed class TrustsItsClock(RoleContext context) : Leader(context with { Settings = context.Settings with { ClockDrift = 0 } });
+
+/// <summary>This leader counts its lease for three times as long as acceptors do, so its node stays the master too long (E3).</summary>
+internal sealed class OutlivesItsLease(RoleContext context) : Leader(context)
+{
+    protected override void OnCommand(object message) =>
+        base.OnCommand(message is BallotConfirmed confirmed ? confirmed with { Lease = 3 * confirmed.Lease } : message);
+}

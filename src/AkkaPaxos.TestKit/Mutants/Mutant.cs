@@ -48,6 +48,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         with { Under = Lease },
         Acceptor<ForgetsItsLease>("forgets-its-lease", "linearizability", "does not read back at a restart that it may be bound by a lease")
         with { Under = LeaseAndCrashes },
+        Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "takes the records of another group's acceptor for its own")
+        with { Under = drawn => drawn with { Groups = 3 } },
         Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout hands on the pvalue of a slot's lowest ballot, not the highest"),
         Scout<AdoptsOnMinority>("adopts-on-minority", "C2", "the scout takes n/2 of n promises for a majority"),
         Scout<AdoptsFirstPage>("adopts-first-page", "C2", "the scout takes the first page of a promise for all of it"),
@@ -63,6 +65,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Confirmer<ConfirmsOnMinority>("confirms-on-minority", "linearizability", "the confirmer takes n/2 of n acceptors for enough"),
         Leader<TrustsItsClock>("trusts-its-clock", "linearizability", "makes nothing of the drift of clocks in its lease")
         with { Under = LeaseAndDrift },
+        Leader<OutlivesItsLease>("outlives-its-lease", "E3", "stays the master for longer than acceptors are bound")
+        with { Under = Masters },
         Leader<IgnoresFoundPValues>("ignores-found-pvalues", "C2", "proposes what replicas asked for, whatever its scout found"),
         Leader<PrefersOwnProposals>("prefers-own-proposals", "C2", "lets what a replica proposed win over what its scout found"),
         Leader<FillsFoundSlots>("fills-found-slots", "C2", "puts no-ops also where its scout found a pvalue"),
@@ -200,6 +204,10 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Partitions = TimeSpan.FromSeconds(1.5),
         PartitionTime = TimeSpan.FromSeconds(4),
     }).WithReadLease(TimeSpan.FromSeconds(2.5));
+
+    // Nobody reads, so only the check of masters can notice a flaw of leases.
+    private static SimulationSettings Masters(SimulationSettings drawn) =>
+        Lease(drawn).WithReadLease(TimeSpan.FromSeconds(0.3)) with { HasMasters = true, Questions = 0 };
 
     // An acceptor has to start again while a lease binds it, so roles end often and leases are long.
     private static SimulationSettings LeaseAndCrashes(SimulationSettings drawn) =>

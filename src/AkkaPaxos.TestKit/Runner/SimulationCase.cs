@@ -55,6 +55,9 @@ public sealed record SimulationCase(int Seed)
     /// <summary>Whether the state machine keeps files of its own, as in <see cref="SimulationSettings.HasFiles"/>.</summary>
     public bool HasFiles { get; init; }
 
+    /// <summary>The number of groups, as in <see cref="SimulationSettings.Groups"/>; null: one, unless a mutant needs more.</summary>
+    public int? Groups { get; init; }
+
     /// <summary>The number of nodes; by default 3 or 5.</summary>
     public int Nodes { get; init; } = Seed % 2 == 0 ? 3 : 5;
 
@@ -116,6 +119,9 @@ public sealed record SimulationCase(int Seed)
             Journal = mutant is { IsOfLog: true } ? JournalModel.Log : Journal,
             LogFlaw = mutant?.LogFlaw,
             HasFiles = HasFiles || drawn.HasFiles,
+            // Half of the seeds have masters, which a variant of the protocol need not keep apart.
+            HasMasters = mutant is null ? Roles is null && new SeededChance(Seed, "masters").Next(2) == 0 : drawn.HasMasters,
+            Groups = Groups ?? drawn.Groups,
             Quorums = Quorums ?? drawn.Quorums,
             Clients = Clients ?? drawn.Clients,
             Operations = Operations ?? drawn.Operations,
@@ -173,6 +179,7 @@ public sealed record SimulationCase(int Seed)
             if (Quorums is not null) words.AddRange(["--quorums", $"{Quorums}".Replace(" ", "")]);
             if (Journal != default) words.AddRange(["--journal", $"{Journal}".ToLowerInvariant()]);
             if (HasFiles) words.Add("--files");
+            if (Groups is { } groups) words.AddRange(["--groups", Number(groups)]);
             if (Without.Count > 0) words.AddRange(["--without", string.Join(',', Without)]);
             if (Clients is { } clients) words.AddRange(["--clients", Number(clients)]);
             if (Operations is { } operations) words.AddRange(["--operations", Number(operations)]);

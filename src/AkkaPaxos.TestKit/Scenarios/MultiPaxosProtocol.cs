@@ -53,7 +53,7 @@ internal sealed class MultiPaxosProtocol : Protocol
         var quorums = QuorumSystem.Parse(config.GetString("quorums"));
         if (quorums.Against([.. Enumerable.Range(1, nodes.Count).Select(id => new NodeId(id))]) is { } against)
             throw new FormatException(against);
-        Founding = MultiPaxosNode.Founding(nodes.Count, _settings.Window, quorums, id => DiskOf(id, 0));
+        Founding = MultiPaxosNode.Founding(Enumerable.Range(1, nodes.Count), _settings.Window, quorums, id => DiskOf(id, 0));
         _log = new ChosenLog(Founding);
         var mutant = declared.Mutant is not { } name ? null : Mutant.All.FirstOrDefault(m => m.Name == name && !m.IsOfLog)
             ?? throw new FormatException($"there is no mutant {name} of the roles; akkapaxos simulate --mutants lists them");

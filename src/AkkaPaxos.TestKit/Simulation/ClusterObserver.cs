@@ -76,6 +76,9 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
 
     public List<Violation> Violations { get; } = [];
 
+    /// <summary>For a further group its name, and the first group's observer, which collects all violations and counts.</summary>
+    public (string Group, ClusterObserver First)? Beside { get; init; }
+
     /// <summary>The invariants that are not checked, by name.</summary>
     public IReadOnlySet<string> Exempt { get; init; } = new HashSet<string>();
 
@@ -93,12 +96,13 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
 
     public void Violated(string invariant, string what)
     {
+        if (Beside is var (group, first)) first.Violated(invariant, $"group {group}: {what}");
         // The first violation counts. One that makes all later events wrong need not be reported a thousand times.
-        if (Violations.Count < 10) Violations.Add(new Violation(now(), invariant, what));
+        else if (Violations.Count < 10) Violations.Add(new Violation(now(), invariant, what));
     }
 
     /// <summary>Counts a check.</summary>
-    public void Count(string invariant) => CollectionsMarshal.GetValueRefOrAddDefault(_checks, invariant, out _)++;
+    public void Count(string invariant) => CollectionsMarshal.GetValueRefOrAddDefault((Beside?.First ?? this)._checks, invariant, out _)++;
 
     public void Check(string invariant, bool holds, Func<string> what)
     {
@@ -435,7 +439,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     private readonly Dictionary<ulong, long> _named = []; // by entry
     private readonly HashSet<ulong> _refused = [];
 
-    /// <summary>The highest epoch that any client was told of.</summary>
+    /// <summary>The highest epoch that any client or master was told of.</summary>
     public long Epoch { get; private set; }
 
     /// <summary>A client is about to write an entry that names an epoch, or none.</summary>
@@ -456,6 +460,14 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     public void ReadIn(string client, long epoch, long floor)
     {
         Check("E2", epoch >= floor, () => $"{client} read in epoch {epoch}, when somebody had been told of {floor} before");
+        Epoch = Math.Max(Epoch, epoch);
+    }
+
+    /// <summary>A node is the master, while these others are, too.</summary>
+    public void IsMaster(string node, long epoch, IReadOnlyList<string> others)
+    {
+        Check("E3", others.Count == 0, () => $"{node} is the master in epoch {epoch}, and {string.Join(", ", others)} still is");
+        Check("E3", epoch >= Epoch, () => $"{node} is the master in epoch {epoch}, when somebody had been told of {Epoch} before");
         Epoch = Math.Max(Epoch, epoch);
     }
 

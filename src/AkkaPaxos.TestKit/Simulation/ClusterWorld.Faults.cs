@@ -40,14 +40,14 @@ internal sealed partial class ClusterWorld
         Faults.Every("reconfiguration", s => s.Reconfigurations, chance => Always(() =>
         {
             Tell(ClientNode, "operator", Operator.Change.Instance);
-            if (Members.Where(n => Observer.IsGone(n.Name)).ToList() is not { Count: > 0 } gone) return;
+            if (Members.Where(n => Observer.IsGone(n.Name) && OtherGroupsBearLoss(n)).ToList() is not { Count: > 0 } gone) return;
             Faults.Count("decommission");
             LoseDisk(gone[chance.Next(gone.Count)], ref chance);
         }));
         Faults.Every("lost-disk", s => s.LostDisks, chance =>
         {
             var node = Someone(ref chance);
-            if (!Observer.MayLoseDisk(node.Name)) return false;
+            if (!Observer.MayLoseDisk(node.Name) || !OtherGroupsBearLoss(node)) return false;
             LoseDisk(node, ref chance);
             return true;
         });
@@ -56,6 +56,9 @@ internal sealed partial class ClusterWorld
             Faults.Every("reconnect", s => s.Reconnects, chance => Always(
                 () => Tell(ClientNode, $"c{1 + chance.Next(_settings.Clients)}", Reconnect.Instance)));
     }
+
+    private bool OtherGroupsBearLoss(SimulatedNode node) =>
+        _groups.Skip(1).All(g => !g.Observer.IsMember(node.Name) || g.Observer.MayLoseDisk(node.Name));
 
     private static bool Always(Action fault)
     {
@@ -77,7 +80,7 @@ internal sealed partial class ClusterWorld
         Driver.Trace.Add(frame.From.Name);
         Driver.Trace.Add(frame.To);
         if (frame.Bytes is not null) Driver.Trace.Add(frame.Bytes);
-        Observer.Sent(frame.From.Name, frame.Message, frame.Sender, frame.From.Starts, frame.To, frame.Target.Name);
+        ObserverOf(frame.Target).Sent(frame.From.Name, frame.Message, frame.Sender, frame.From.Starts, frame.To, frame.Target.Name);
         var link = (frame.From.Name, frame.To);
         if (!_links.TryGetValue(link, out var known))
             _links.Add(link, known = new Link(SeededChance.Key(_seed, $"{frame.From.Name} {frame.To}")));
@@ -249,6 +252,7 @@ internal sealed partial class ClusterWorld
         var node = Someone(ref chance);
         var roles = MultiPaxosNode.ProductRoles;
         var role = roles[chance.Next(roles.Count)];
+        role = _groups[chance.Next(_groups.Count)].Prefix + role;
         if (node.Current is not { } life || !life.TrySend(ActorPath.Parse(SimulatedNode.PathOf(node.Name, role)), new Terminate()))
             return false;
         Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("the simulation ended it")));

@@ -21,7 +21,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private static readonly KvModel Model = new();
     private readonly int _seed;
     private readonly int _size; // the number of nodes, with the spare ones that may become members
-    private readonly Configuration _founding;
+    private readonly List<SimulatedGroup> _groups = [];
+    private readonly Dictionary<string, SimulatedGroup> _byName;
     private readonly bool _keepsSystems;
     private readonly ProtocolSettings _protocol;
     private SimulationSettings _settings;
@@ -38,24 +39,45 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     public ClusterWorld(int seed, int size, SimulationSettings settings, bool keepsSystems)
         : base(new Random(SeededChance.Seed(seed, "schedule")), settings.Config)
     {
+        if (settings.Groups > 1) settings = settings with { RolledBackDisks = null };
         (_seed, _settings, _keepsSystems, _areIntroduced) = (seed, settings, keepsSystems, settings.RolledBackDisks is not null);
         _size = settings.Reconfigurations is null ? size : size + Spares;
         _disks = new Random(SeededChance.Seed(seed, "disks"));
-        _useStamps = new SeededChance(seed, "stamps").Next(4) > 0;
+        _useStamps = new SeededChance(seed, "stamps").Next(4) > 0 || settings.HasMasters;
         _protocol = settings.Protocol ?? MultiPaxosNode.Settings();
         Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
         Faults = new FaultSchedule(seed, Driver, () => _settings);
-        _founding = MultiPaxosNode.Founding(size, _protocol.Window, settings.Quorums, id => Disk($"n{id}"));
-        Observer = new ClusterObserver(() => Driver.Now, _founding, Disk, _areIntroduced)
-        {
-            Exempt = settings.Exempt,
-            Skips = settings.Skips
-        };
+        for (var number = 1; number <= settings.Groups; number++) _groups.Add(NewGroup(number, size));
+        _byName = _groups.ToDictionary(g => g.Name);
     }
 
-    public ClusterObserver Observer { get; }
+    private SimulatedGroup NewGroup(int number, int size)
+    {
+        List<int> founders = [.. Enumerable.Range(number - 1, _settings.GroupSize ?? size).Select(i => 1 + i % size)];
+        var founding = MultiPaxosNode.Founding(founders.Order(), _protocol.Window, _settings.Quorums, id => Disk($"n{id}"));
+        var hasSpares = number == 1 && _size > size;
+        return new SimulatedGroup(number, founding, hasSpares ? [.. Enumerable.Range(1, _size)] : founders,
+            new ClusterObserver(() => Driver.Now, founding, Disk, _areIntroduced)
+            {
+                Exempt = _settings.Exempt,
+                Skips = _settings.Skips,
+                Beside = number == 1 ? null : (SimulatedGroup.NameOf(number), Observer),
+            });
+    }
 
-    public ClientCounts Clients { get; } = new();
+    public IReadOnlyList<SimulatedGroup> Groups => _groups;
+
+    /// <summary>The first group's observer, which has the violations and counts of all.</summary>
+    public ClusterObserver Observer => First.Observer;
+
+    private SimulatedGroup First => _groups[0];
+
+    // An actor is at /user/node/g2.leader/scout-1, and a record is of paxos-g2-1-leader.
+    private ClusterObserver ObserverOf(ActorPath actor) => _groups.Count > 1 && actor.Elements is [_, _, var role, ..]
+        ? _byName.GetValueOrDefault(role.Split('.')[0], First).Observer : Observer;
+
+    private ClusterObserver ObserverOf(string persistenceId) => _groups.Count > 1 && persistenceId.Split('-') is [_, var group, ..]
+        ? _byName.GetValueOrDefault(group, First).Observer : Observer;
 
     public FaultSchedule Faults { get; }
 
@@ -98,33 +120,51 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             Add(node);
             node.Start();
         }
-        var clients = new SimulatedNode(this, ClientNode, ClientRoles);
+        var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
         Add(clients);
         clients.Start();
         ScheduleFaults();
         Driver.RunReady(); // every role has to exist before anybody tells it something
     }
 
-    private ProtocolSettings ProtocolOf(int node) =>
-        _settings.LeaderPriorities is { } priorities ? _protocol with { LeaderPriority = priorities(node) } : _protocol;
+    private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) =>
+        _settings.GroupSize is not null ? _protocol with { LeaderPriority = node == group.Nodes[0] ? 2 : 1 }
+        : _settings.LeaderPriorities is { } priorities ? _protocol with { LeaderPriority = priorities(node) } : _protocol;
 
-    private Func<IStateMachine> StateMachineOf(string node) => _settings.StateMachine ?? (_settings.HasFiles
-        ? () => new SimulatedFileStore(node, Observer, Node(node).Disk.StateFiles, () => DiskFails(Node(node), out _),
-            _settings.SyncsLaterState)
-        : () => new SimulatedStore(node, Observer));
+    private Func<IStateMachine> StateMachineOf(SimulatedGroup group, string node) =>
+        _settings.StateMachine ?? (_settings.HasFiles && group == First
+            ? () => new SimulatedFileStore(node, Observer, Node(node).Disk.StateFiles, () => DiskFails(Node(node), out _),
+                _settings.SyncsLaterState)
+            : () => new SimulatedStore(node, group.Observer));
 
-    private IEnumerable<SimulatedRole> ClientRoles(NodeStart node)
+    private IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(SimulatedGroup group, NodeStart start, int self,
+        Membership membership)
     {
-        var replicas = Enumerable.Range(1, _size).Select(id => node.Peer($"n{id}", "replica")).ToArray();
-        yield return new SimulatedRole("user", Props.Create(typeof(UserClient), replicas, Clients, SeededChance.Seed(_seed, "client")));
-        yield return new SimulatedRole("operator",
-            Props.Create(typeof(Operator), replicas, _founding, SeededChance.Seed(_seed, "operator")));
-        yield return new SimulatedRole("probe", Props.Create(typeof(Probe), replicas, Clients, SeededChance.Seed(_seed, "probe")));
+        var lease = group.Masters[start.Name] = new MasterLease { IsWanted = _settings.HasMasters && _protocol.ReadLease > TimeSpan.Zero };
+        // Two masters can only come about at the moment at which one of them gets a lease.
+        lease.Changed += () =>
+        {
+            if (EpochAt(start.Name) is > 0 and var epoch)
+                group.Observer.IsMaster(start.Name, epoch, [.. group.Masters.Keys.Where(n => n != start.Name && EpochAt(n) > 0)]);
+        };
+        return MultiPaxosNode.Contexts(start, self, membership, ProtocolOf(group, self), StateMachineOf(group, start.Name),
+            group.Seed(_seed), _settings.Roles, Disk(start.Name), group);
+
+        long EpochAt(string node) => Node(node).Current is { } life ? group.Masters[node].By(life.System.Scheduler).Epoch : 0;
+    }
+
+    private IEnumerable<SimulatedRole> ClientRoles(SimulatedGroup group, NodeStart node)
+    {
+        var (prefix, clients, seed) = (group.Prefix, group.Clients, group.Seed(_seed));
+        var replicas = group.Nodes.Select(id => node.Peer($"n{id}", $"{prefix}replica")).ToArray();
+        yield return new($"{prefix}user", Props.Create(typeof(UserClient), replicas, clients, SeededChance.Seed(seed, "client")));
+        if (group == First)
+            yield return new("operator", Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
+        yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
         if (_settings.StateMachine is not null) yield break;
         for (var i = 1; i <= _settings.Clients; i++)
-            yield return new SimulatedRole($"c{i}",
-                Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, _settings, Observer, Clients,
-                    SeededChance.Seed(_seed, "client", i)));
+            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, _settings, group.Observer,
+                clients, SeededChance.Seed(seed, "client", i)));
     }
 
     public void RunTo(TimeSpan until)
@@ -134,15 +174,15 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         if (Observer.Violations.Count == 0) Driver.MoveTo(until);
     }
 
-    public void Give(SimulatedOperation operation) => Tell(ClientNode, "user", operation);
+    public void Give(SimulatedOperation operation, int group) => Tell(ClientNode, $"{_groups[group - 1].Prefix}user", operation);
 
-    public string? Leader() => Members
-        .Select(n => (n.Name, Status: StatusOf(n)))
+    public string? Leader() => Members.IntersectBy(First.Nodes.Select(id => $"n{id}"), n => n.Name)
+        .Select(n => (n.Name, Status: StatusOf(First, n)))
         .Where(n => n.Status is { IsLed: true } && $"n{n.Status.Ballot.Leader}" == n.Name)
         .OrderByDescending(n => n.Status!.Ballot).Select(n => n.Name).FirstOrDefault();
 
-    private static ReplicaStatus? StatusOf(SimulatedNode node) =>
-        node.Current?.Ask("replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().FirstOrDefault();
+    private static ReplicaStatus? StatusOf(SimulatedGroup group, SimulatedNode node) =>
+        node.Current?.Ask($"{group.Prefix}replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().FirstOrDefault();
 
     // ---- the end ----
 
@@ -155,26 +195,34 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         Heal();
         foreach (var node in Members.Where(n => n.Current is null && !_dismissed.Contains(n.Name))) Restart(node.Name);
         if (!_areIntroduced) IntroduceMembers();
-        Clients.Stopped = true;
-        Clients.Open["probe"] = 1;
-        Tell(ClientNode, "probe", Probe.Begin.Instance);
+        foreach (var group in _groups)
+        {
+            group.Clients.Stopped = true;
+            group.Clients.Open["probe"] = 1;
+            Tell(ClientNode, $"{group.Prefix}probe", Probe.Begin.Instance);
+        }
     }
 
-    public bool IsQuiet()
+    /// <summary>A group that has not answered all clients, or whose replicas are not at one slot; null where there is none.</summary>
+    public SimulatedGroup? Unquiet() => _groups.Find(group => !IsQuiet(group));
+
+    private bool IsQuiet(SimulatedGroup group)
     {
-        if (!Observer.CanDecide) return true;
-        if (Clients.Open.Values.Any(open => open > 0) || !Observer.IsWhole) return false;
-        var slots = Members.Where(n => Observer.IsMember(n.Name)).Select(n => StatusOf(n)?.SlotOut ?? 0).ToList();
+        if (!group.Observer.CanDecide) return true;
+        if (group.Clients.Open.Values.Any(open => open > 0) || !group.Observer.IsWhole) return false;
+        var slots = SlotsOut(group);
         return slots.All(s => s == slots[0] && s > 0);
     }
 
-    /// <summary>The lowest slot that a replica waits for.</summary>
-    public long LowestOpen() =>
-        Members.Where(n => Observer.IsMember(n.Name)).Select(n => StatusOf(n)?.SlotOut ?? 0).Where(s => s > 0).DefaultIfEmpty(1).Min();
+    private List<long> SlotsOut(SimulatedGroup group) =>
+        [.. Members.Where(n => group.Observer.IsMember(n.Name)).Select(n => StatusOf(group, n)?.SlotOut ?? 0)];
 
-    public string Describe() =>
-        $"{Observer.Members}; open: {string.Join(", ", Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
-        + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(n)?.SlotOut ?? 0}"))}";
+    /// <summary>The lowest slot that a replica waits for.</summary>
+    public long LowestOpen(SimulatedGroup group) => SlotsOut(group).Where(s => s > 0).DefaultIfEmpty(1).Min();
+
+    public string Describe(SimulatedGroup group) =>
+        $"{group.Observer.Members}; open: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+        + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}";
 
     /// <summary>Ends all nodes. The counts stay.</summary>
     public void End()
@@ -186,14 +234,14 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     /// <summary>Makes the checks that need a whole run.</summary>
     public void CheckWhole()
     {
-        var history = History();
-        if (history.Count > 0) CheckHistory(history);
+        foreach (var group in _groups)
+            if (History(group.Clients, group.Observer) is { Count: > 0 } history) CheckHistory(history, group.Observer);
         if (_wasCalm)
             Observer.Check("dead letters", DeadLetters == 0,
                 () => $"{DeadLetters} where nothing went wrong; the first: {_firstDeadLetter}");
     }
 
-    private void CheckHistory(List<Operation<KvCall, KvResult>> history)
+    private void CheckHistory(List<Operation<KvCall, KvResult>> history, ClusterObserver observer)
     {
         // Any order that explains the history will do. The log's own order is tried first, as it nearly always does.
         var verdict = Verdict.Ok;
@@ -203,21 +251,21 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             verdict = result.Verdict;
             if (verdict == Verdict.Violation) Unexplained = HistoryReport.Of(Model, history.Count, result);
         }
-        if (verdict == Verdict.Unknown) Observer.Count("history unknown");
-        else Observer.Check("history", verdict == Verdict.Ok, () => $"{HistoryWords.Reason(Unexplained!)} that clients saw answered");
+        if (verdict == Verdict.Unknown) observer.Count("history unknown");
+        else observer.Check("history", verdict == Verdict.Ok, () => $"{HistoryWords.Reason(Unexplained!)} that clients saw answered");
     }
 
     /// <summary>
     /// The clients' operations and their answers, in the order of the log. Where a client gave up a write, the log knows whether it was
     /// executed, and with which result.
     /// </summary>
-    private List<Operation<KvCall, KvResult>> History()
+    private static List<Operation<KvCall, KvResult>> History(ClientCounts clients, ClusterObserver observer)
     {
         var history = new List<(long Position, bool IsRead, Operation<KvCall, KvResult> Operation)>();
-        foreach (var operation in Clients.History.Operations)
-            if (Clients.ReadAfter.TryGetValue(operation.Call, out var after))
+        foreach (var operation in clients.History.Operations)
+            if (clients.ReadAfter.TryGetValue(operation.Call, out var after))
                 history.Add((after, true, operation));
-            else if (Clients.Entries.TryGetValue(operation.Call, out var entry) && Observer.TryGetResult(entry, out var executed))
+            else if (clients.Entries.TryGetValue(operation.Call, out var entry) && observer.TryGetResult(entry, out var executed))
                 history.Add((executed.Position, false, operation.IsOpen
                     ? operation with { Result = executed.Result, Returned = long.MaxValue }
                     : operation));
@@ -234,9 +282,9 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             switch (operation)
             {
                 case AppendEvents append:
-                    foreach (var (_, payload) in append.Events) Observer.Synced(node.Name, payload);
+                    foreach (var (_, payload) in append.Events) ObserverOf(append.PersistenceId).Synced(node.Name, payload);
                     break;
-                case PutSnapshot put: Observer.Synced(node.Name, put.Payload); break;
+                case PutSnapshot put: ObserverOf(put.Snapshot.Metadata.PersistenceId).Synced(node.Name, put.Payload); break;
             }
     }
 
@@ -247,7 +295,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             Events.ToldWithin(Now, node.Name, life.Speaker(envelope.Sender?.Path), cell.Self.Path, envelope.Message);
         if (envelope.Sender is SimulatedLink) return;
         if (envelope.Message is Accepted or Promise or Accept or Prepare or Executed or Propose or Decision)
-            Observer.Sent(node.Name, envelope.Message, envelope.Sender?.Path, node.Starts, node.Name, cell.Self.Path.Name);
+            ObserverOf(cell.Self.Path)
+                .Sent(node.Name, envelope.Message, envelope.Sender?.Path, node.Starts, node.Name, cell.Self.Path.Name);
     }
 
     public override void OnTimer(SimulatedNode node, VirtualTimer timer)
@@ -282,7 +331,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             case DeadLetter m:
                 if (DeadLetters++ == 0) _firstDeadLetter = $"{m.Message} to {m.Recipient.Path.ToStringWithoutAddress()}";
                 // A replica's slotOut counts also while the leader beside it is down.
-                if (m.Message is Executed executed) Observer.ExecutedAtLeast(node.Name, executed.SlotOut);
+                if (m.Message is Executed executed) ObserverOf(m.Recipient.Path).ExecutedAtLeast(node.Name, executed.SlotOut);
                 break;
             // A node has to log an error where its disk refuses a write or has a flipped bit. Its gatekeeper has to log one where the disk
             // counts for nothing or the node is no member.
@@ -333,7 +382,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     // A snapshot's writer works beside its snapshotter, for seconds where the state is a single part. So others get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
-        path.Contains("/snapshotter/writer-", StringComparison.Ordinal)
+        path.Contains("snapshotter/writer-", StringComparison.Ordinal)
             ? TimeSpan.FromMicroseconds(_disks.Next(100, 10_000)) : TimeSpan.Zero;
 
     public override bool DiskFails(SimulatedNode node, out bool stored)
@@ -378,7 +427,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         _corrupt.Remove(node.Name);
         _copies.Remove(node.Name);
         _disksLost[node.Name] = _disksLost.GetValueOrDefault(node.Name) + 1;
-        Observer.DiskLost(node.Name);
+        foreach (var group in _groups) group.Observer.DiskLost(node.Name);
         if (_areIntroduced && !Observer.IsMember(node.Name)) Dismiss(node.Name);
         else RestartLater(node, ref chance);
     }
@@ -390,7 +439,6 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private readonly bool _areIntroduced;
     private readonly bool _useStamps; // without introductions, which tell nodes whether all of them read stamps
     private readonly Dictionary<string, List<(SimulatedDisk Disk, DiskMemory Memory)>> _copies = []; // the disks at earlier crashes
-    private readonly Dictionary<string, Membership> _memberships = []; // of nodes without introductions
     private readonly HashSet<string> _havePutAside = []; // the nodes that have put a disk aside themselves
     private readonly HashSet<string> _dismissed = []; // the removed members that have ended by themselves
 
@@ -420,10 +468,10 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private Config FileOf(int self) => ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
         akkapaxos {
           node-id = {{self}}
-          window = {{_founding.Window}}
-          leader.priority = {{ProtocolOf(self).LeaderPriority}}
-          quorums = "{{(_founding.Ids.Contains(new NodeId(self)) ? _founding.Quorums : QuorumSystem.Majority)}}"
-          members = [{{string.Join(", ", _founding.Members.Select(m => m.Id.Value).Union([self]).Select(MemberOf))}}]
+          window = {{First.Founding.Window}}
+          leader.priority = {{ProtocolOf(First, self).LeaderPriority}}
+          quorums = "{{(First.Founding.Ids.Contains(new NodeId(self)) ? First.Founding.Quorums : QuorumSystem.Majority)}}"
+          members = [{{string.Join(", ", First.Founding.Members.Select(m => m.Id.Value).Union([self]).Select(MemberOf))}}]
           state-machine = "{{typeof(NoStateMachine).AssemblyQualifiedName}}"
         }
         """));
@@ -433,8 +481,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private IEnumerable<SimulatedRole> IntroducedRoles(NodeStart start, int self)
     {
         var (name, number, settings) = (start.Name, start.Number, new PaxosSettings(FileOf(self)));
-        var roles = MultiPaxosNode.Contexts(start, self, settings.Membership, ProtocolOf(self), StateMachineOf(name),
-            _seed, _settings.Roles, Disk(name)).ToList();
+        var roles = Contexts(First, start, self, settings.Membership).ToList();
         var stores = roles.ConvertAll(r => r.Context.Store);
         var context = roles[0].Context with { Store = new StoreWatch() };
         var hasPredecessor = _havePutAside.Contains(name);
@@ -445,26 +492,25 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         foreach (var (role, _) in roles) yield return role with { WaitsForGate = true };
     }
 
-    private IEnumerable<SimulatedRole> Roles(NodeStart start, int self)
+    private IEnumerable<SimulatedRole> Roles(NodeStart start, int self) => _groups.Where(g => g.Nodes.Contains(self)).SelectMany(group =>
     {
         // A node that ends forgets the configurations that it learned from others.
-        var membership = _memberships[start.Name] = new Membership(_founding);
-        foreach (var id in Enumerable.Range(1, _size))
+        var membership = group.Memberships[start.Name] = new Membership(group.Founding);
+        foreach (var id in group.Nodes)
         {
             membership.ReadsStamps(new NodeId(id), _useStamps);
-            membership.HasPriority(new NodeId(id), ProtocolOf(id).LeaderPriority);
+            membership.HasPriority(new NodeId(id), ProtocolOf(group, id).LeaderPriority);
         }
-        return MultiPaxosNode.Contexts(start, self, membership, ProtocolOf(self), StateMachineOf(start.Name), _seed,
-            _settings.Roles, Disk(start.Name)).Select(role => role.Role);
-    }
+        return Contexts(group, start, self, membership).Select(role => role.Role);
+    });
 
     // Once all faults have ended, nodes without introductions tell each other their configurations too. Otherwise nobody might ever lead:
     // the only node that has executed a change may have lost the decisions and its vote, while the new voters do not know of the change.
     private void IntroduceMembers() => Faults.After(Introduction.Interval, () =>
     {
-        var known = Members.Where(n => n.Current is not null).Select(n => _memberships[n.Name]).ToList();
-        foreach (var membership in known)
-            foreach (var other in known) membership.Learn(other.History);
+        foreach (var known in _groups.Select(g => g.Memberships.Where(m => Node(m.Key).Current is not null).Select(m => m.Value).ToList()))
+            foreach (var membership in known)
+                foreach (var other in known) membership.Learn(other.History);
         IntroduceMembers();
     });
 

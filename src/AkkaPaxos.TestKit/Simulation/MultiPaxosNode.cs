@@ -33,11 +33,11 @@ public static class MultiPaxosNode
     /// <param name="quorums">The cluster's quorums; null for majorities.</param>
     /// <exception cref="ArgumentException">So many nodes cannot have such quorums.</exception>
     public static Configuration Founding(int nodes, long window = Configuration.DefaultWindow, QuorumSystem? quorums = null) =>
-        Founding(nodes, window, quorums, _ => DiskId.None);
+        Founding(Enumerable.Range(1, nodes), window, quorums, _ => DiskId.None);
 
     /// <summary>The founding configuration of nodes whose disks are known.</summary>
-    internal static Configuration Founding(int nodes, long window, QuorumSystem? quorums, Func<int, DiskId> disk) =>
-        new(Enumerable.Range(1, nodes).Select(id => new Member(new NodeId(id), $"akka://n{id}", Disk: disk(id))),
+    internal static Configuration Founding(IEnumerable<int> nodes, long window, QuorumSystem? quorums, Func<int, DiskId> disk) =>
+        new(nodes.Select(id => new Member(new NodeId(id), $"akka://n{id}", Disk: disk(id))),
             window: window, quorums: quorums);
 
     /// <summary>The membership of nodes 1 to <paramref name="nodes"/>.</summary>
@@ -78,18 +78,19 @@ public static class MultiPaxosNode
     /// <summary>The roles of one node, each with its context.</summary>
     internal static IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
-        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk)
+        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null)
     {
-        var (peers, direct) = (node.Peers(), node.DirectPeers());
+        var (prefix, master) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease());
+        var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
         foreach (var (name, role) in Classes(classes))
         {
             // The seed differs by node, role and start, so that a leader that comes back does not wait just as long as before.
             var ownSeed = name.Aggregate(seed, (s, c) => unchecked(s * 31 + c));
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
-            var context = new RoleContext(new NodeId(self), "default", membership, Beside.Contains(name)
+            var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
-            { Disk = disk };
-            yield return (new SimulatedRole(name, Props.Create(role, context)), context);
+            { Disk = disk, Master = master };
+            yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
         }
     }
 

@@ -36,6 +36,8 @@ public sealed class SimulatedCluster
     internal static SimulatedCluster Start(int seed, int nodes, SimulationSettings settings, bool keepsSystems)
     {
         if (nodes < 1) throw new ArgumentOutOfRangeException(nameof(nodes), nodes, "a cluster has at least one node");
+        ArgumentOutOfRangeException.ThrowIfLessThan(settings.Groups, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.GroupSize ?? nodes, nodes);
         var world = new ClusterWorld(seed, nodes, settings, keepsSystems);
         world.Start();
         return new SimulatedCluster(world);
@@ -83,16 +85,16 @@ public sealed class SimulatedCluster
     public long Steps => _world.Driver.Steps;
 
     /// <summary>The number of slots in which a value is chosen.</summary>
-    public long Chosen => _world.Observer.Chosen;
+    public long Chosen => _world.Groups.Sum(g => g.Observer.Chosen);
 
     /// <summary>The number of operations that the simulation's own clients began.</summary>
-    public long Operations => _world.Clients.Begun;
+    public long Operations => _world.Groups.Sum(g => g.Clients.Begun);
 
     /// <summary>The number of writes that were answered.</summary>
-    public long Written => _world.Clients.Written;
+    public long Written => _world.Groups.Sum(g => g.Clients.Written);
 
     /// <summary>The number of linearizable reads that were answered.</summary>
-    public long Read => _world.Clients.Read;
+    public long Read => _world.Groups.Sum(g => g.Clients.Read);
 
     /// <summary>
     /// The time that the cluster took, after the last fault, to answer every client and to bring all replicas to one slot; null before
@@ -138,12 +140,13 @@ public sealed class SimulatedCluster
         using var _ = _world.Driver.Enter();
         _world.EndFaults();
         var (from, until) = (Now, Now + _world.TimeToDecide);
-        while (Violations.Count == 0 && !_world.IsQuiet())
+        while (Violations.Count == 0 && _world.Unquiet() is { } group)
         {
             if (Now >= until)
             {
-                Hanging = _world.LowestOpen();
-                _world.Observer.Violated("liveness", $"{_world.TimeToDecide.TotalSeconds} s after the last fault: {_world.Describe()}");
+                Hanging = _world.LowestOpen(group);
+                group.Observer.Violated("liveness",
+                    $"{_world.TimeToDecide.TotalSeconds} s after the last fault: {_world.Describe(group)}");
             }
             else
             {
@@ -167,17 +170,23 @@ public sealed class SimulatedCluster
     /// <summary>
     /// Gives the cluster an operation of <see cref="SimulationSettings.StateMachine"/>, which is executed once, while the cluster runs.
     /// </summary>
-    public SimulatedOperation Submit(ReadOnlyMemory<byte> operation) => Give(new SimulatedOperation(operation, false));
+    public SimulatedOperation Submit(ReadOnlyMemory<byte> operation) => Submit(operation, 1);
+
+    /// <summary>The same for one of several groups, by its number from 1.</summary>
+    public SimulatedOperation Submit(ReadOnlyMemory<byte> operation, int group) => Give(new SimulatedOperation(operation, false), group);
 
     /// <summary>
     /// Gives the cluster a linearizable read of <see cref="SimulationSettings.StateMachine"/>, which is answered while the cluster runs.
     /// </summary>
-    public SimulatedOperation Ask(ReadOnlyMemory<byte> question) => Give(new SimulatedOperation(question, true));
+    public SimulatedOperation Ask(ReadOnlyMemory<byte> question) => Ask(question, 1);
 
-    private SimulatedOperation Give(SimulatedOperation operation)
+    /// <summary>The same for one of several groups, by its number from 1.</summary>
+    public SimulatedOperation Ask(ReadOnlyMemory<byte> question, int group) => Give(new SimulatedOperation(question, true), group);
+
+    private SimulatedOperation Give(SimulatedOperation operation, int group)
     {
         using var _ = _world.Driver.Enter();
-        _world.Give(operation);
+        _world.Give(operation, group);
         return operation;
     }
 

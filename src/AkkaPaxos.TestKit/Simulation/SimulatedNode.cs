@@ -57,10 +57,14 @@ public sealed class NodeStart
     /// <param name="nodeName">The name of the node with a number; by default <c>n1</c> for 1.</param>
     public IPeerDirectory Peers(Func<NodeId, string>? nodeName = null) => new LinkDirectory(this, nodeName ?? (id => $"n{id}"), Peer);
 
-    /// <summary>The directory for roles whose messages to their own node's roles always arrive at once.</summary>
-    internal IPeerDirectory DirectPeers() => new LinkDirectory(this, id => $"n{id}", PeerOrOwn);
+    /// <summary>The directory for the roles of a group.</summary>
+    /// <param name="prefix">The group's <see cref="SimulatedGroup.Prefix"/>.</param>
+    /// <param name="areDirect">Whether their messages to their own node's roles always arrive at once.</param>
+    internal IPeerDirectory PeersIn(string prefix, bool areDirect) =>
+        new LinkDirectory(this, id => $"n{id}", areDirect ? PeerOrOwn : Peer, prefix);
 
-    private sealed class LinkDirectory(NodeStart node, Func<NodeId, string> nodeName, Func<string, string, IActorRef> peer) : IPeerDirectory
+    private sealed class LinkDirectory(
+        NodeStart node, Func<NodeId, string> nodeName, Func<string, string, IActorRef> peer, string prefix = "") : IPeerDirectory
     {
         private readonly Dictionary<(NodeId, string), IActorRef> _known = [];
 
@@ -77,7 +81,7 @@ public sealed class NodeStart
         public IActorRef Find(NodeId id, string role)
         {
             if (!_known.TryGetValue((id, role), out var found))
-                _known.Add((id, role), found = (role is "snapshotter" or "fetcher" ? node.PeerOrOwn : peer)(nodeName(id), role));
+                _known.Add((id, role), found = (role is "snapshotter" or "fetcher" ? node.PeerOrOwn : peer)(nodeName(id), prefix + role));
             return found;
         }
     }

@@ -37,12 +37,27 @@ public sealed record SimulationSettings
     /// <summary>The priority of each node as a leader, by its number; null where all have the same.</summary>
     public Func<int, int>? LeaderPriorities { get; init; }
 
+    /// <summary>
+    /// The number of groups, which share the nodes with their disks and links, and have clients of their own. Only the first one's members
+    /// change, and only it has files. With several groups no disk is rolled back.
+    /// </summary>
+    public int Groups { get; init; } = 1;
+
+    /// <summary>
+    /// The number of nodes that found a group: the second group has n2, which it prefers as its leader, and those after it. Null for all
+    /// nodes, with <see cref="LeaderPriorities"/>.
+    /// </summary>
+    public int? GroupSize { get; init; }
+
+    /// <summary>Whether each node wants to be the master, which takes a read lease.</summary>
+    public bool HasMasters { get; init; }
+
     /// <summary>The quorums of the nodes that found the cluster; null for majorities.</summary>
     public QuorumSystem? Quorums { get; init; }
 
     /// <summary>
     /// Makes an empty application of a test's own, which keeps its state in memory, and gets its operations by
-    /// <see cref="SimulatedCluster.Submit"/>; null for the simulation's key-value store, on which <see cref="Clients"/> work.
+    /// <c>SimulatedCluster.Submit</c>; null for the simulation's key-value store, on which <see cref="Clients"/> work.
     /// </summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 

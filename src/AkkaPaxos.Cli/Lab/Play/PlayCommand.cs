@@ -63,7 +63,7 @@ internal static class PlayCommand
                 throw new CliException("give one of FILE, --synod, --multi, --seed and --live", 2);
             if (!isLive && endpointOptions.AreGiven(parsed.CommandResult))
                 throw new CliException("--endpoints names the nodes to show: give --live as well", 2);
-            if (run is null && ofRun.FirstOrDefault(o => parsed.GetResult(o) is not null) is { } lone)
+            if (run is null && ofRun.FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false }) is { } lone)
                 throw new CliException($"{lone.Name} says how a simulated run goes: give --seed as well", 2);
             if (nodes is < 1 or > MostNodes) throw new CliException($"--multi: {nodes} is not between 1 and {MostNodes}", 2);
             if (parsed.GetValue(port) is < 0 or > 65535) throw new CliException($"--port: {parsed.GetValue(port)} is no port", 2);
