@@ -58,7 +58,8 @@ public sealed partial class GrafanaTests(ObservedCluster cluster)
             using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
             foreach (var (panel, query, _) in Queries)
             {
-                var asked = Uri.EscapeDataString(query.Replace("$job", "paxos").Replace("$__rate_interval", "10s"));
+                var asked = Uri.EscapeDataString(
+                    query.Replace("$job", "paxos").Replace("$group", "default").Replace("$__rate_interval", "10s"));
                 // No request fails here, and that is what this panel shows.
                 var mayBeEmpty = query.Contains("code!=\"OK\"", StringComparison.Ordinal);
                 var answer = "";
