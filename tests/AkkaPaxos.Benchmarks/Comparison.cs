@@ -111,9 +111,11 @@ internal static class Comparison
     private static Result ResultOf(Entry entry, Contender contender, IReadOnlyList<Round> rounds) =>
         new(entry.Name, rounds, contender.Durability, contender.Evidence, contender.Allocations);
 
-    private static string EmptyFolder(Entry entry, Options options)
+    private static string EmptyFolder(Entry entry, Options options) => EmptyFolder(Path.Combine(options.Directory, entry.Name));
+
+    /// <summary>Makes a folder, in the place of one that is there.</summary>
+    public static string EmptyFolder(string folder)
     {
-        var folder = Path.Combine(options.Directory, entry.Name);
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         Directory.CreateDirectory(folder);
         return folder;

@@ -18,6 +18,7 @@ var root = new Command(
 Options.AddTo(root, Run);
 Hosts.AddTo(root);
 Soak.AddTo(root);
+GroupBenches.AddTo(root);
 try
 {
     var parsed = root.Parse(args, AkkaPaxos.Cli.Program.Parsing);

@@ -41,6 +41,35 @@ internal sealed class EmbeddedContender : Contender
                     flush ? "flush" : "as-it-comes"])];
         });
 
+    /// <summary>Services whose keys are entities. Started again on its folder, it is the same cluster.</summary>
+    /// <param name="kind">Where the entities are: <c>memory</c> or <c>disk</c> for ours, or <c>sharding</c>.</param>
+    /// <param name="groups">Over how many groups ours are spread.</param>
+    public static EmbeddedContender Entities(string kind, int groups)
+    {
+        string? ports = null;
+        return new(kind, "durable", (folder, nodes) =>
+        {
+            ports ??= string.Join(',', LocalPorts.Free(nodes));
+            return [.. Enumerable.Range(0, nodes).Select(i => (string[])["host", "entities", ports, $"{i}", folder, kind, $"{groups}"])];
+        });
+    }
+
+    /// <summary>Writes each key once.</summary>
+    public async Task Fill(int keys, int bytes, CancellationToken cancel) =>
+        await Ask<bool>(await FindLeader(cancel), $"fill {keys} {bytes}", cancel);
+
+    /// <summary>Reads a key, linearizably.</summary>
+    public async Task Read(int key, CancellationToken cancel) => await Ask<bool>(await FindLeader(cancel), $"read {key}", cancel);
+
+    /// <summary>Measures while the last node, which must not be the callers', gets SIGKILL after a second.</summary>
+    public async Task<Figures> MeasureOverKill(Work work, CancellationToken cancel)
+    {
+        var figures = Ask<Figures>(await FindLeader(cancel), JsonSerializer.Serialize(work with { WarmUp = 0 }), cancel);
+        await Task.Delay(TimeSpan.FromSeconds(1), cancel);
+        Started.Kill(Processes[^1]);
+        return await figures;
+    }
+
     /// <inheritdoc/>
     public override string Allocations => "callers and nodes together";
 

@@ -11,7 +11,7 @@ internal abstract class EmbeddedNode
 {
     private string[] _keys = [];
 
-    /// <summary>Whether this node leads.</summary>
+    /// <summary>Whether the callers are to be at this node: it leads, or it serves and is the first of several that do.</summary>
     public abstract Task<bool> Leads(CancellationToken cancel);
 
     /// <summary>Writes a key of the store, and returns when it is acknowledged.</summary>
@@ -29,6 +29,8 @@ internal abstract class EmbeddedNode
             {
                 "leads" => await Leads(cancel),
                 "allocated" => GC.GetTotalAllocatedBytes(),
+                _ when line.Split(' ') is ["fill", var keys, var bytes] => await Fill(int.Parse(keys), int.Parse(bytes), cancel),
+                _ when line.Split(' ') is ["read", var key] => await Read(int.Parse(key), cancel),
                 _ => await Measure(JsonSerializer.Deserialize<Work>(line)!, cancel),
             };
             await Console.Out.WriteLineAsync(JsonSerializer.Serialize(answer));
@@ -36,11 +38,28 @@ internal abstract class EmbeddedNode
         }
     }
 
+    private static string Key(int number) => $"bench-{number:00000000}";
+
+    private async Task<bool> Fill(int keys, int bytes, CancellationToken cancel)
+    {
+        var value = new byte[bytes];
+        new Random(1).NextBytes(value);
+        await Parallel.ForAsync(0, keys, new ParallelOptions { MaxDegreeOfParallelism = 256, CancellationToken = cancel },
+            async (key, stop) => await Put(Key(key), value, stop));
+        return true;
+    }
+
+    private async Task<bool> Read(int key, CancellationToken cancel)
+    {
+        await Get(Key(key), cancel);
+        return true;
+    }
+
     private async Task<Figures> Measure(Work work, CancellationToken cancel)
     {
         if (_keys.Length != work.Keys)
         {
-            _keys = [.. Enumerable.Range(0, work.Keys).Select(i => $"bench-{i:00000000}")];
+            _keys = [.. Enumerable.Range(0, work.Keys).Select(Key)];
             if (work.Op == "get") await ClosedLoop.Run(work.Clients, work.Keys, 0.5,
                 (_, key, stop) => Put(_keys[key], new byte[work.ValueSize], stop), cancel);
         }

@@ -19,11 +19,22 @@ internal static class Hosts
         var dotNext = new Command("dotnext") { ports, own, folder, flush };
         dotNext.SetAction(async (parsed, cancel) =>
         {
-            int[] members = [.. parsed.GetRequiredValue(ports).Split(',').Select(int.Parse)];
-            var node = await DotNextNode.Start(members, parsed.GetValue(own), parsed.GetRequiredValue(folder),
+            var node = await DotNextNode.Start(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder),
                 parsed.GetValue(flush) == "flush", cancel);
             await node.Serve(cancel);
         });
-        root.Add(new Command("host") { Hidden = true, Subcommands = { ours, dotNext } });
+
+        var (kind, groups) = (new Argument<string>("kind"), new Argument<int>("groups"));
+        var entities = new Command("entities") { ports, own, folder, kind, groups };
+        entities.SetAction((parsed, cancel) =>
+        {
+            EmbeddedNode node = parsed.GetValue(kind) == "sharding" ? new ShardingNode(Ports(parsed), parsed.GetValue(own))
+                : new EntitiesNode(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder), parsed.GetValue(groups),
+                    parsed.GetValue(kind) == "disk" ? typeof(EntitiesNode.OnDisk) : typeof(EntitiesNode.InMemory));
+            return node.Serve(cancel);
+        });
+        root.Add(new Command("host") { Hidden = true, Subcommands = { ours, dotNext, entities } });
+
+        int[] Ports(ParseResult parsed) => [.. parsed.GetRequiredValue(ports).Split(',').Select(int.Parse)];
     }
 }

@@ -1,0 +1,141 @@
+using System.CommandLine;
+using System.Diagnostics;
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.Benchmarks;
+
+/// <summary>
+/// <c>scripts/bench groups</c>, <c>entities</c> and <c>state</c>: what a service gets from several groups, from replicated entities, and
+/// from state on disk. Each prints a table of docs/figures.md.
+/// </summary>
+internal static class GroupBenches
+{
+    private const int Callers = 256, ValueBytes = 256;
+
+    private static string EmptyFolder() => Comparison.EmptyFolder(Path.GetFullPath(".run/bench/groups"));
+
+    /// <summary>Adds the commands.</summary>
+    public static void AddTo(Command root)
+    {
+        var rounds = Options.Number("--rounds", "Rounds; figures are medians.", 3, 1, 1000);
+        var simulate = new Option<bool>("--simulate") { Description = "3, 9 and 30 machines in virtual time, with 20 µs a message." };
+        var groups = new Command("groups", "Writes a second of 1, 4 and 16 groups, and what an idle node costs.") { rounds, simulate };
+        groups.SetAction((parsed, cancel) =>
+            parsed.GetValue(simulate) ? Task.Run(() => Machines(cancel), cancel) : Groups(parsed.GetValue(rounds), cancel));
+
+        var count = Options.Number("--count", "Entities.", 100_000, 1, 10_000_000);
+        var entities = new Command("entities", "Entities while a node is killed, beside Akka.Cluster.Sharding where AKKAPAXOS_POSTGRES has "
+            + "the connection string of a database that may be filled.") { count };
+        entities.SetAction((parsed, cancel) => Entities(parsed.GetValue(count), cancel));
+
+        var size = Options.Number("--mib", "The size of the state.", 10_240, 1, 1_000_000);
+        var state = new Command("state", "The restart and the memory of a node whose entities are on disk.") { size };
+        state.SetAction((parsed, cancel) => State(parsed.GetValue(size), cancel));
+        foreach (var command in (Command[])[groups, entities, state]) root.Add(command);
+    }
+
+    private static async Task Groups(int rounds, CancellationToken cancel)
+    {
+        var runs = new List<(int Groups, Figures Load, double Idle)>();
+        for (var round = 0; round < rounds; round++)
+            foreach (var groups in (int[])[1, 4, 16])
+            {
+                await using var cluster = EmbeddedContender.Entities("memory", groups);
+                await cluster.Start(EmptyFolder(), 3, cancel);
+                var load = Faultless(await cluster.Measure(new Work("put", Callers, 4, 10, ValueBytes, 10_000), cancel));
+                await Task.Delay(TimeSpan.FromSeconds(2), cancel); // what the load left to do is done
+                runs.Add((groups, load, await cluster.IdleShare(TimeSpan.FromSeconds(4), cancel)));
+            }
+        Console.WriteLine("| groups | writes a second | p99, ms | idle node, % of a core |\n|---:|---:|---:|---:|");
+        foreach (var same in runs.GroupBy(r => r.Groups))
+            Console.WriteLine($"| {same.Key} | {Spread.Of(same.Select(r => r.Load.PerSecond))!.Median:N0} | "
+                + $"{Spread.Of(same.Select(r => r.Load.P99Ms))!.Median:N0} | {Spread.Of(same.Select(r => 100 * r.Idle))!.Median:N1} |");
+        EmptyFolder();
+    }
+
+    private static void Machines(CancellationToken cancel)
+    {
+        Console.WriteLine("| machines | one group of three | a group for each, on three | a group for each, on all |");
+        Console.WriteLine("|---:|---:|---:|---:|");
+        var one = VirtualWrites(3, 1, 3, cancel);
+        foreach (var n in (int[])[3, 9, 30])
+            Console.WriteLine($"| {n} | {one:N0} | {VirtualWrites(n, n, 3, cancel):N0} | {VirtualWrites(n, n, n, cancel):N0} |");
+    }
+
+    // Each slot has one command, so that nothing but the processors limits the cluster. A cluster that is too slow for all nodes' reports
+    // would only measure those, so they are rare.
+    private static double VirtualWrites(int machines, int groups, int groupSize, CancellationToken cancel)
+    {
+        var cluster = SimulatedCluster.Start(1, machines, new SimulationSettings
+        {
+            Groups = groups,
+            GroupSize = groupSize,
+            StateMachine = () => new EntitiesNode.InMemory(),
+            Protocol = MultiPaxosNode.Settings("batch.commands = 1, progress-interval = 1s"),
+            MessageCost = TimeSpan.FromMicroseconds(20),
+            LinkDelay = TimeSpan.FromMicroseconds(100),
+            SyncDelay = TimeSpan.FromMicroseconds(100),
+        });
+        cluster.RunFor(TimeSpan.FromSeconds(3.1)); // the leaders spread
+        var open = new SimulatedOperation?[96 * groups / groupSize];
+        Writes(TimeSpan.FromSeconds(0.05));
+        return Writes(TimeSpan.FromSeconds(0.1));
+
+        double Writes(TimeSpan time)
+        {
+            var writes = 0;
+            for (var end = cluster.Now + time; cluster.Now < end; cluster.RunFor(TimeSpan.FromMicroseconds(100)))
+            {
+                cancel.ThrowIfCancellationRequested();
+                if (cluster.Violations is [var violation, ..]) throw new InvalidOperationException($"{violation}");
+                for (var i = 0; i < open.Length; i++)
+                    if (open[i] is null or { IsDone: true }) (open[i], writes) = (cluster.Submit(default, 1 + i % groups), writes + 1);
+            }
+            return writes / time.TotalSeconds;
+        }
+    }
+
+    private static async Task Entities(int count, CancellationToken cancel)
+    {
+        Console.WriteLine("| | writes a second | p99, ms | in 20 s with a node killed | longest wait then, s |\n|---|---:|---:|---:|---:|");
+        await Row("`PaxosEntities`, 3 groups", "memory");
+        if (ShardingNode.Database is not null) await Row("Akka.Cluster.Sharding", "sharding");
+        else Console.Error.WriteLine("scripts/bench: AKKAPAXOS_POSTGRES names no database: no figures of Akka.Cluster.Sharding");
+        EmptyFolder();
+
+        async Task Row(string name, string kind)
+        {
+            await using var cluster = EmbeddedContender.Entities(kind, 3);
+            await cluster.Start(EmptyFolder(), 3, cancel);
+            await cluster.Fill(count, ValueBytes, cancel);
+            var work = new Work("put", Callers, 5, 5, ValueBytes, count);
+            var calm = Faultless(await cluster.Measure(work, cancel));
+            var killed = Faultless(await cluster.MeasureOverKill(work with { Seconds = 20 }, cancel));
+            Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {killed.MaxMs / 1000:N2} |");
+        }
+    }
+
+    private static async Task State(int mebibytes, CancellationToken cancel)
+    {
+        const int EntityBytes = 16 << 10;
+        Console.WriteLine("| state, MiB | peak memory while written, MiB | restart, s | memory then, MiB |\n|---:|---:|---:|---:|");
+        foreach (var size in (int[])[1, mebibytes])
+        {
+            var (folder, entities) = (EmptyFolder(), size * ((1 << 20) / EntityBytes));
+            await using var node = EmbeddedContender.Entities("disk", 1);
+            await node.Start(folder, 1, cancel);
+            await node.Fill(entities, EntityBytes, cancel);
+            var peak = node.Processes[0].PeakWorkingSet64 >> 20;
+            await node.DisposeAsync();
+            var clock = Stopwatch.StartNew();
+            await node.Start(folder, 1, cancel);
+            await node.Read(entities - 1, cancel);
+            Console.WriteLine($"| {size:N0} | {peak} | {clock.Elapsed.TotalSeconds:N1} | {node.Processes[0].PeakWorkingSet64 >> 20} |");
+            await node.Read(0, cancel);
+        }
+        EmptyFolder();
+    }
+
+    private static Figures Faultless(Figures run) =>
+        run.Errors == 0 ? run : throw new InvalidOperationException($"{run.Errors} writes failed, the first: {run.FirstError}");
+}
