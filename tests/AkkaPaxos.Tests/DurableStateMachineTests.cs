@@ -106,6 +106,18 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
     }
 
     [Fact]
+    public async Task A_host_that_moves_the_folder_away_begins_anew_in_the_same_process()
+    {
+        for (var life = 1; life <= 2; life++)
+        {
+            using var system = Alone();
+            Assert.True((await Paxos.Get(system).Submit(SqliteMachine.Put(1, [7]), Soon)).IsEmpty);
+            await system.Terminate();
+            Directory.Move(FolderOf(1), $"{FolderOf(1)}-aside-{life}");
+        }
+    }
+
+    [Fact]
     public void A_disk_that_is_set_aside_takes_the_files_with_it()
     {
         using var folder = DataFolder.Take(FolderOf(1), null);
@@ -136,11 +148,11 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
 [Trait("Circle", "outer")]
 public sealed class LargeStateTests : DurableStateMachineTestBase
 {
-    private const int Values = 1600;
+    private const int Values = 4000;
     private const int ValueBytes = 64 << 10;
     private const int Unsaved = 64; // values: node 2 makes a checkpoint after so many
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(5));
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
 
     // The others keep the decisions for longer, so that node 2 finds there what it has to execute again.
     private ActorSystem System(int node) =>
@@ -174,7 +186,7 @@ public sealed class LargeStateTests : DurableStateMachineTestBase
             && (status.SlotOut <= slots[^1] || status.Checksum != (await nodes[0].Status()).Checksum))
         {
             AssertBounded(before);
-            await Task.Delay(100, _patience.Token);
+            await Task.Delay(1000, _patience.Token);
         }
         Assert.Equal(0, await Executed(nodes[2], _patience.Token));
         Assert.Equal(Value(5), (await nodes[2].Query(SqliteMachine.Put(5, []), serializable: true, _patience.Token)).ToArray());
@@ -189,6 +201,9 @@ public sealed class LargeStateTests : DurableStateMachineTestBase
     }
 
     // All three nodes together hold less than the state that each has on disk.
-    private static void AssertBounded(long before) =>
-        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, (long)Values * ValueBytes);
+    private static void AssertBounded(long before)
+    {
+        GC.Collect(); // once: GetTotalMemory would collect until the figure stands still, which it never does beside busy nodes
+        Assert.InRange(GC.GetTotalMemory(forceFullCollection: false) - before, long.MinValue, (long)Values * ValueBytes);
+    }
 }

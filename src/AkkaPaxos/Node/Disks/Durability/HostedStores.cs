@@ -5,6 +5,7 @@ using Akka.Event;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
+using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
 
@@ -72,9 +73,10 @@ internal static class HostedStores
         var recovers = settings.Recovers && settings.Membership.Members.Count > 1;
         string? unreadable = null;
         var journal = Opened("journal", () => StoreFiles.OpenLog(system.Settings.Config, settings.IsDurabilityRelaxed));
-        var snapshots = Opened("snapshot-store",
-            () => StoreFiles.OpenSqlite("snapshot-store", system.Settings.Config.GetString($"{SnapshotPlugin}.connection-string"),
-                settings.IsDurabilityRelaxed));
+        var database = system.Settings.Config.GetString($"{SnapshotPlugin}.connection-string");
+        // A pooled connection keeps its file open. The next node of this process would use that file, though the host had moved it away.
+        system.RegisterOnTermination(() => SqliteConnection.ClearPool(new SqliteConnection(database)));
+        var snapshots = Opened("snapshot-store", () => StoreFiles.OpenSqlite("snapshot-store", database, settings.IsDurabilityRelaxed));
         return new StoresSetup(Durability.OfBoth(journal, snapshots), StoreFiles.IsCorrupt, unreadable: unreadable);
 
         Durability Opened(string store, Func<Durability> open)
