@@ -43,7 +43,7 @@ internal static class GroupBenches
                 await using var cluster = EmbeddedContender.Entities("memory", groups);
                 await cluster.Start(EmptyFolder(), 3, cancel);
                 var load = Faultless(await cluster.Measure(new Work("put", Callers, 4, 10, ValueBytes, 10_000), cancel));
-                await Task.Delay(TimeSpan.FromSeconds(2), cancel); // what the load left to do is done
+                await Task.Delay(TimeSpan.FromSeconds(6), cancel); // what the load left to do is done, and groups rest
                 runs.Add((groups, load, await cluster.IdleShare(TimeSpan.FromSeconds(4), cancel)));
             }
         Console.WriteLine("| groups | writes a second | p99, ms | idle node, % of a core |\n|---:|---:|---:|---:|");
@@ -76,6 +76,7 @@ internal static class GroupBenches
             LinkDelay = TimeSpan.FromMicroseconds(100),
             SyncDelay = TimeSpan.FromMicroseconds(100),
         });
+        for (var group = 1; group <= groups; group++) cluster.Submit(default, group);
         cluster.RunFor(TimeSpan.FromSeconds(3.1)); // the leaders spread
         var open = new SimulatedOperation?[96 * groups / groupSize];
         Writes(TimeSpan.FromSeconds(0.05));

@@ -1,3 +1,5 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
 
@@ -37,5 +39,60 @@ public sealed class GroupsTests
         cluster.Quiet();
         Assert.Empty(cluster.Violations);
         Assert.True(writes[0].IsDone && cluster.Checks["E3"] > 0);
+    }
+
+    [Fact]
+    public void Fifteen_groups_that_rest_send_less_than_one_that_does_not() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 1, 2);
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_group_whose_leader_died_during_a_rest_has_another_within_half_a_second_of_the_next_command(int seed)
+    {
+        var cluster = Resting(seed, 2);
+        cluster.Crash("n2");
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var before = Second(cluster);
+        Assert.Equal((2, true), (before.Ballot.Leader.Value, before.IsLed));
+        cluster.Ask("n3", "g2.replica", new Request([new Command(0, 7, 0, default)]));
+        Assert.True(cluster.RunUntil(() => Second(cluster).SlotOut > before.SlotOut, TimeSpan.FromSeconds(0.5)));
+    }
+
+    [Fact]
+    public void A_leader_that_rests_stays_over_a_restart_of_another_node_and_is_missed_in_the_end_without_any_command()
+    {
+        var cluster = Resting(1, 2);
+        var ballot = Second(cluster).Ballot;
+        cluster.Crash("n1");
+        cluster.Restart("n1");
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        var write = cluster.Submit("a"u8.ToArray(), 2);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        Assert.Equal((true, ballot), (write.IsDone, Second(cluster).Ballot));
+        cluster.Crash("n2");
+        Assert.True(cluster.RunUntil(() => Second(cluster) is { IsLed: true } now && now.Ballot > ballot, TimeSpan.FromSeconds(6)));
+    }
+
+    private static SimulatedCluster Resting(int seed, int groups)
+    {
+        var cluster = SimulatedCluster.Start(seed, 3,
+            new SimulationSettings { Groups = groups, GroupSize = 3, StateMachine = () => new AppendMachine() });
+        // Only a leader that has executed something is taken over from.
+        for (var group = 1; group <= groups; group++) cluster.Submit("a"u8.ToArray(), group);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        return cluster;
+    }
+
+    private static ReplicaStatus Second(SimulatedCluster cluster) =>
+        (ReplicaStatus)cluster.Ask("n3", "g2.replica", GetReplicaStatus.Instance).Single();
+
+    private static double IdleMessages(int groups)
+    {
+        var cluster = Resting(1, groups);
+        var before = cluster.Messages;
+        cluster.RunFor(TimeSpan.FromSeconds(12));
+        Assert.Empty(cluster.Violations);
+        return cluster.Messages - before;
     }
 }

@@ -127,9 +127,12 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         Driver.RunReady(); // every role has to exist before anybody tells it something
     }
 
-    private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) =>
-        _settings.GroupSize is not null ? _protocol with { LeaderPriority = node == group.Nodes[0] ? 2 : 1 }
-        : _settings.LeaderPriorities is { } priorities ? _protocol with { LeaderPriority = priorities(node) } : _protocol;
+    private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
+    {
+        MayRest = group != First,
+        LeaderPriority = _settings.GroupSize is null ? _settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
+            : node == group.Nodes[0] ? 2 : 1,
+    };
 
     private Func<IStateMachine> StateMachineOf(SimulatedGroup group, string node) =>
         _settings.StateMachine ?? (_settings.HasFiles && group == First
@@ -162,8 +165,10 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             yield return new("operator", Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
         yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
         if (_settings.StateMachine is not null) yield break;
-        for (var i = 1; i <= _settings.Clients; i++)
-            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, _settings, group.Observer,
+        // From the third group on there is one client with long pauses, so faults also befall groups that rest.
+        var settings = _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * Rest.After };
+        for (var i = 1; i <= settings.Clients; i++)
+            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, settings, group.Observer,
                 clients, SeededChance.Seed(seed, "client", i)));
     }
 

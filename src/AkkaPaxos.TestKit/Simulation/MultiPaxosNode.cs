@@ -80,7 +80,7 @@ public static class MultiPaxosNode
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
         int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null)
     {
-        var (prefix, master) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease());
+        var (prefix, master, rest) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new Rest());
         var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
         foreach (var (name, role) in Classes(classes))
         {
@@ -89,7 +89,7 @@ public static class MultiPaxosNode
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
             var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
-            { Disk = disk, Master = master };
+            { Disk = disk, Master = master, Rest = rest };
             yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
         }
     }

@@ -45,6 +45,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private long _lastReadId;
     private int _contact;
     private long _tick;
+    private bool _isTicking;
     private int _patience = TicksToRetry;
 
     public ClientSession(IReadOnlyList<Func<IActorRef>> replicas, SessionSettings settings, ClientCalls calls)
@@ -56,9 +57,12 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => TickLater();
-
-    private void TickLater() => Timers.TickAfter(_settings.RetryAfter / TicksToRetry);
+    // A session without calls has no ticks, as a node has one in each of its groups.
+    private void TickLater()
+    {
+        _isTicking = _waiting.Count + _commands.Count + _reads.Count > 0 || _token != 0;
+        if (_isTicking) Timers.TickAfter(_settings.RetryAfter / TicksToRetry);
+    }
 
     protected override void PostStop()
     {
@@ -100,6 +104,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 _newReads.Add(call);
             }
         }
+        if (!_isTicking) TickLater();
     }
 
     private void Send()

@@ -62,7 +62,7 @@ internal sealed class MultiPaxosCodecs : ICodecs
         Codec.Of<Decision, Proto.Decision>("Decision/1", ToProto, ToDecision),
         // The same bytes for both; the number of a poll says which.
         Codec.OfEither<Heartbeat, Proto.Heartbeat>("Heartbeat/1",
-            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed },
+            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed, Rests = m.Rests },
             ToHeartbeatOrPoll),
         Codec.OfEither<Poll, Proto.Heartbeat>("Heartbeat/1",
             m => new() { Ballot = new Ballot(BelowAll, m.From).ToProto(), Scouting = true, Poll = m.Id },
@@ -141,7 +141,7 @@ internal sealed class MultiPaxosCodecs : ICodecs
 
     private static object ToHeartbeatOrPoll(Proto.Heartbeat p) =>
         p.Poll > 0 ? new Poll(new(p.Ballot?.Leader ?? 0), p.Poll)
-        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed };
+        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, Rests = p.Rests };
 
     private static Proto.Decision ToProto(Decision d)
     {

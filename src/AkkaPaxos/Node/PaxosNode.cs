@@ -67,6 +67,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
     private readonly MasterLease _master;
+    private readonly Rest _rest = new();
     private NodeState _state;
     private string? _whyStopped;
 
@@ -230,6 +231,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             Store = role.Journal,
             Dropped = _dropped,
             Master = _master,
+            Rest = _rest,
             WritesAfter = writesAfter,
             Disk = Disk,
             StateFolder = StateFolder,

@@ -59,7 +59,7 @@ public sealed class PaxosSettings
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
                 $" = {id}: not among akkapaxos.members, which are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
-        Protocol = new ProtocolSettings(section.Config);
+        Protocol = new ProtocolSettings(section.Config) { MayRest = place > 0 };
         // Each group prefers another node, so that their leaders spread by themselves.
         if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)

@@ -132,6 +132,9 @@ public sealed record ProtocolSettings
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }
 
+    /// <summary>Whether the group takes a <see cref="Rest"/> while nobody uses it, as all but a node's first group do.</summary>
+    internal bool MayRest { get; init; }
+
     /// <summary>Whether roles publish what they send on the event stream.</summary>
     public bool Trace { get; init; }
 }

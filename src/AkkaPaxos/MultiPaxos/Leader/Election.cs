@@ -74,6 +74,10 @@ internal abstract record ElectionStep
 /// Answers may be lost, so a poll is repeated at every tick. Some leaders never answer: those of an earlier release, and those whose
 /// journal cannot be read. Where for long nobody knows of a leader, it is enough that a quorum of acceptors answers for a time-out.
 /// </para>
+/// <para>
+/// Nobody needs a leader while a group takes a <see cref="Rest"/>, so heartbeats are rare then. A node that gets work wakes all others by a
+/// poll, and their time-outs run from then on: its client waits for a dead leader no longer than in a busy group.
+/// </para>
 /// </remarks>
 /// <param name="context">The node's.</param>
 internal sealed class Election(RoleContext context)
@@ -86,6 +90,7 @@ internal sealed class Election(RoleContext context)
     private long _pollsSince;
     private long _scoutsSince;
     private long _insistsUntil;
+    private long _polledAt; // by another node, which does not rest then
     private long _acceptorsAnswerSince; // they have answered again and again from then ...
     private long _acceptorsAnsweredAt = long.MinValue / 2; // ... to then
 
@@ -97,6 +102,9 @@ internal sealed class Election(RoleContext context)
 
     /// <summary>Whether the leader has a ballot of its own under way.</summary>
     public bool IsRunning => Phase is LeaderPhase.Scouting or LeaderPhase.Active;
+
+    /// <summary>Whether the last heartbeat, sent or heard, was that of a leader that rests.</summary>
+    public bool IsResting { get; private set; }
 
     /// <summary>The highest ballot seen, the leader's own among them.</summary>
     public Ballot Known { get; private set; }
@@ -136,7 +144,7 @@ internal sealed class Election(RoleContext context)
         switch (message)
         {
             case Heartbeat { IsScouting: true } m: OnScouting(m.Ballot); break;
-            case Heartbeat m: OnHeartbeat(m.Ballot); break;
+            case Heartbeat m: OnHeartbeat(m.Ballot, m.Rests); break;
             case Silence: OnSilence(fromSlot); break;
             case Poll m: OnPoll(m); break;
             case PollResult m: OnPollResult(m, fromSlot); break;
@@ -149,8 +157,11 @@ internal sealed class Election(RoleContext context)
     }
 
     /// <summary>A heartbeat interval has passed in which the leader did not just watch.</summary>
-    public IReadOnlyList<ElectionStep> OnTick(long fromSlot)
+    /// <param name="fromSlot">As in <see cref="Handle"/>.</param>
+    /// <param name="mayRest">Whether the leader is active, and its node has nothing to do.</param>
+    public IReadOnlyList<ElectionStep> OnTick(long fromSlot, bool mayRest = false)
     {
+        IsResting = mayRest && (Ticks - _polledAt) * context.Settings.HeartbeatInterval >= Rest.After;
         TickLater();
         Ticks++;
         switch (Phase)
@@ -195,16 +206,42 @@ internal sealed class Election(RoleContext context)
 
     private void StopRunning()
     {
-        Phase = LeaderPhase.Watching;
+        (Phase, IsResting) = (LeaderPhase.Watching, false);
         Do(new ElectionStep.StopTimer(Tick.Instance));
     }
 
-    private void OnHeartbeat(Ballot ballot)
+    private void OnHeartbeat(Ballot ballot, bool rests)
     {
         if (ballot < Known || ballot.Leader == context.Self) return; // its sender was preempted, and is about to learn it
         if (IsRunning) GiveUp(ballot);
         Follow(ballot, leads: true);
         Announce(ballot, true);
+        IsResting = rests;
+        if (rests) Do(_detector.BearRest());
+    }
+
+    /// <summary>The node has work, and needs a leader that is awake.</summary>
+    public IReadOnlyList<ElectionStep> Wake()
+    {
+        EndRest();
+        return Steps();
+    }
+
+    private void EndRest()
+    {
+        if (!IsResting) return;
+        IsResting = false;
+        if (Phase == LeaderPhase.Active)
+        {
+            TickLater();
+            Beat();
+        }
+        else if (_detector.HearsLeader)
+        {
+            Do(_detector.Hear(_detector.Heard, leads: true));
+            _answers.Begin();
+            Ask();
+        }
     }
 
     // Another leader's scout advances: it is given the time that it needs. Whether its ballot is adopted the acceptors decide.
@@ -240,7 +277,7 @@ internal sealed class Election(RoleContext context)
     private void BeginPoll(long fromSlot)
     {
         if (Phase == LeaderPhase.Active) Announce(Known, false);
-        (Phase, _pollsSince) = (LeaderPhase.Polling, Ticks);
+        (Phase, _pollsSince, IsResting) = (LeaderPhase.Polling, Ticks, false);
         Do(_detector.Stop());
         _answers.Begin();
         TickLater();
@@ -281,6 +318,8 @@ internal sealed class Election(RoleContext context)
 
     private void OnPoll(Poll poll)
     {
+        _polledAt = Ticks;
+        EndRest();
         // The leader that this node hears polls, so no quorum answers it any more. Those who heard it had better not all try at one moment.
         if (_detector.HearsLeader && _detector.Heard.Leader == poll.From)
         {
@@ -325,7 +364,7 @@ internal sealed class Election(RoleContext context)
     /// <param name="insists">As in <see cref="ElectionStep.TryToLead"/>.</param>
     public IReadOnlyList<ElectionStep> Begin(bool insists)
     {
-        (Phase, _scoutsSince, _scoutAdvanced) = (LeaderPhase.Scouting, Ticks, false);
+        (Phase, _scoutsSince, _scoutAdvanced, IsResting) = (LeaderPhase.Scouting, Ticks, false, false);
         _insistsUntil = insists ? Ticks + 2 * TimeoutTicks : Ticks;
         Do(_detector.Stop());
         _answers.Begin();
@@ -376,9 +415,11 @@ internal sealed class Election(RoleContext context)
         Do(new ElectionStep.EndBallot());
     }
 
-    private void TickLater() => Do(new ElectionStep.StartTimer(Tick.Instance, Tick.Instance, context.Settings.HeartbeatInterval));
+    private void TickLater() =>
+        Do(new ElectionStep.StartTimer(Tick.Instance, Tick.Instance, (IsResting ? Rest.Slower : 1) * context.Settings.HeartbeatInterval));
 
-    private void Beat() => Do(new ElectionStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting)));
+    private void Beat() =>
+        Do(new ElectionStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { Rests = IsResting }));
 
     // ---- what the replica is told ----
 

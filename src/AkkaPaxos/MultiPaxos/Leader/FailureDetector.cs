@@ -59,6 +59,9 @@ internal sealed class FailureDetector(RoleContext context)
         return After(_hearsFor, new Doubt(Timeout.Next() - _hearsFor));
     }
 
+    /// <summary>The leader that the node hears takes a <see cref="Rest"/>.</summary>
+    public ElectionStep BearRest() => new ElectionStep.StartTimer(Silence.Instance, new Doubt(Timeout.Next()), Rest.Slower * _hearsFor);
+
     /// <summary>The node hears nobody, and bears that for a while.</summary>
     public ElectionStep Wait(TimeSpan patience)
     {

@@ -104,6 +104,7 @@ public class Leader : JournaledRole, IWithTimers
                 if (_election.Handle(message, _slots.Floor) is { } steps) Do(steps);
                 else Unhandled(message);
                 if (message is Heartbeat heartbeat) ConsiderTakeover(heartbeat);
+                if (_election.IsResting && !_context.Rest.Join(Self)) Do(_election.Wake());
                 break;
         }
     }
@@ -367,14 +368,18 @@ public class Leader : JournaledRole, IWithTimers
 
     private void OnTick()
     {
-        if (_election.Phase == LeaderPhase.Watching) return;
+        if (_election.Phase == LeaderPhase.Watching)
+        {
+            Do(_election.Wake()); // a leader that watches has no ticks but the one that ends a rest
+            return;
+        }
         if (IsActive && _succeeded)
         {
             _succeededAt = _election.Ticks;
             _election.Succeeds();
         }
         _succeeded = false;
-        Do(_election.OnTick(_slots.Floor));
+        Do(_election.OnTick(_slots.Floor, MayRest()));
         if (IsActive)
         {
             _takeover.Leads();
@@ -390,6 +395,9 @@ public class Leader : JournaledRole, IWithTimers
         foreach (var commander in _slots.Commanders) commander.AskAgain(_election.Ticks, _resendTicks);
         foreach (var confirmer in _reads.Confirmers) confirmer.AskAgain(_election.Ticks, _resendTicks);
     }
+
+    // A master has to renew its lease, and a node that is to take over counts heartbeats.
+    private bool MayRest() => IsActive && _context.Rest.Join(Self) && !_master.IsWanted && !_takeover.IsAwaited && !_slots.Commanders.Any();
 
     private void OnStoreStalls(StoreStalls stalls)
     {

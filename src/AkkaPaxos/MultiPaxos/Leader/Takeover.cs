@@ -21,10 +21,11 @@ internal sealed class Takeover(RoleContext context)
     private long _heard; // heartbeats since the node had caught up with a leader of lower priority
     private long _led; // ticks since the last attempt in which this leader was active
 
+    /// <summary>Whether another node has a higher priority than this one.</summary>
+    public bool IsAwaited => context.Membership.Latest.Voters.Any(v => context.Membership.PriorityOf(v) > context.Settings.LeaderPriority);
+
     /// <summary>What this leader says where another node has a higher priority: how far that one has to be.</summary>
-    public Heartbeat Say(Heartbeat heartbeat, long slotOut) =>
-        context.Membership.Latest.Voters.Any(v => context.Membership.PriorityOf(v) > context.Settings.LeaderPriority)
-            ? heartbeat with { Executed = slotOut - 1 } : heartbeat;
+    public Heartbeat Say(Heartbeat heartbeat, long slotOut) => IsAwaited ? heartbeat with { Executed = slotOut - 1 } : heartbeat;
 
     /// <summary>The active leader of another node is heard.</summary>
     /// <param name="heartbeat">What it says.</param>

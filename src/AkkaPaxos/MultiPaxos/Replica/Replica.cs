@@ -44,6 +44,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // they wait for a slot to be executed
     private bool _flushing;                  // a Flush is in the mailbox
     private long _tick = 1;
+    private long _workedAt;                  // the last tick at which there was work, where the group may rest
 
     /// <summary>The replica of a node.</summary>
     public Replica(RoleContext context)
@@ -191,6 +192,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected override void PreStart()
     {
+        _context.Rest.End();
         TickLater();
         _loading.Start();
     }
@@ -198,7 +200,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected override void PostStop() => _log.State.Close();
 
-    private void TickLater() => Timers.TickAfter(_settings.ResendInterval);
+    private void TickLater() => Timers.TickAfter(_context.Rest.Pace(Self, _settings.ResendInterval));
 
     /// <inheritdoc/>
     protected sealed override void OnReceive(object message)
@@ -208,6 +210,19 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         else if (message is Tick) _loading.Tick();
         else if (message is Flush or LongAnswer) Stash.Stash(); // there is at most one of each, which nobody sends again
         else if (_loading.Handle(message, Stash)) GoOn();
+        if (_settings.MayRest) ConsiderRest(message);
+    }
+
+    private void ConsiderRest(object message)
+    {
+        var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == SlotOut;
+        if (!isRoutine || !_loading.IsOver || !_leadership.IsLed || _leadership.IsRelayed
+            || _requests.Queued > 0 || _proposals.Count > 0 || _log.Highest >= SlotOut)
+        {
+            _workedAt = _tick;
+            _context.Rest.End();
+        }
+        else if ((_tick - _workedAt) * _settings.ResendInterval >= Rest.After) _context.Rest.Begin();
     }
 
     /// <summary>Handles a message, once the replica has its state.</summary>

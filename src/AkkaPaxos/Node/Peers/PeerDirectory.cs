@@ -62,8 +62,8 @@ internal sealed class PeerDirectory : IPeerDirectory
         if (_remote.TryGetValue((node, role), out var known) && known.Address == address) return known.Link;
         var peer = ((ExtendedActorSystem)_system).Provider.ResolveActorRef(RoleContext.PathOf(address, _settings.Group, role));
         IActorRef link = Links.Add(node, role, peer);
-        // Introductions go by Akka's remoting, as direct links are found through them.
-        if (Direct is not null && role != "introduction")
+        // The first group's introductions go by Akka's remoting, by which direct links are found. The others take the cheaper way.
+        if (Direct is not null && (role != "introduction" || _settings.Protocol.MayRest))
             link = Direct.Node(address).Actor(RoleContext.PathOf("", _settings.Group, role), link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
