@@ -98,7 +98,7 @@ internal static class GroupBenches
 
     private static async Task Entities(int count, CancellationToken cancel)
     {
-        Console.WriteLine("| | writes a second | p99, ms | in 20 s with a node killed | longest wait then, s |\n|---|---:|---:|---:|---:|");
+        Console.WriteLine("| | writes a second | p99, ms | in 30 s with a node killed | longest wait then, s |\n|---|---:|---:|---:|---:|");
         await Row("`PaxosEntities`, 3 groups", "memory");
         if (ShardingNode.Database is not null) await Row("Akka.Cluster.Sharding", "sharding");
         else Console.Error.WriteLine("scripts/bench: AKKAPAXOS_POSTGRES names no database: no figures of Akka.Cluster.Sharding");
@@ -111,7 +111,7 @@ internal static class GroupBenches
             await cluster.Fill(count, ValueBytes, cancel);
             var work = new Work("put", Callers, 5, 5, ValueBytes, count);
             var calm = Faultless(await cluster.Measure(work, cancel));
-            var killed = Faultless(await cluster.MeasureOverKill(work with { Seconds = 20 }, cancel));
+            var killed = Faultless(await cluster.MeasureOverKill(work with { Seconds = 30 }, cancel));
             Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {killed.MaxMs / 1000:N2} |");
         }
     }

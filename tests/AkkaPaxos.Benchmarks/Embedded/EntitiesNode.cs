@@ -48,6 +48,7 @@ internal sealed class EntitiesNode : EmbeddedNode
               node-id = {{own + 1}}
               members = [{{string.Join(", ", ports.Select((port, i) => $"{{ id = {i + 1}, address = \"{AddressAt(port)}\" }}"))}}]
               data-directory = {{HoconText.Quote(Path.Combine(folder, $"node-{own + 1}"))}}
+              snapshot.bytes = {{(machine == typeof(OnDisk) ? 16 : 64)}} MiB
               groups.registers { state-machine = "{{machine.AssemblyQualifiedName}}", count = {{groups}} }
             }
             """);
