@@ -7,7 +7,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>
 /// scripts/bench and scripts/soak: what they make of their options and figures, and that nothing that they start outlives them.
 /// </summary>
-[Trait("Pair", "none")]
+[Trait("Pair", "neither")]
 public class BenchTests : RealProcesses
 {
     [Fact]

@@ -12,7 +12,7 @@ public sealed class FactWithDebootstrapAttribute : FactAttribute
 
 /// <summary>Checks what is in deploy/; <see cref="KubernetesTests"/> has the manifests.</summary>
 [Trait("Circle", "outer")]
-[Trait("Pair", "none")]
+[Trait("Pair", "neither")]
 public sealed class DeploymentTests : RealProcesses
 {
     [FactWithDebootstrap]

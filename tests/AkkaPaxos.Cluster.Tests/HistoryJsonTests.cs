@@ -2,7 +2,7 @@ using AkkaPaxos.TestKit.Linearizability;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-[Trait("Pair", "none")]
+[Trait("Pair", "neither")]
 public sealed class HistoryJsonTests
 {
     [Theory]

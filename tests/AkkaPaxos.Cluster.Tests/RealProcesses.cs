@@ -20,8 +20,8 @@ public sealed class Alone
 /// <summary>
 /// A base for tests with node processes: a folder that goes with the test, an address of the cluster's own, and generous patience. Nodes
 /// run on one of two pairs: Akka's remoting and SQL, or direct links and the log. The inner circle has each test on one of them; with
-/// AKKAPAXOS_PAIR=other all are on the one that they are not on there. A class that takes neither is <c>[Trait("Pair", "none")]</c>, and
-/// does not run twice.
+/// AKKAPAXOS_PAIR=other all are on the one that they are not on there. A class that takes neither is <c>[Trait("Pair", "neither")]</c>,
+/// and does not run twice.
 /// </summary>
 public abstract class RealProcesses : IDisposable
 {
