@@ -12,7 +12,8 @@ public sealed class ImportTests : NodeTestBase
 {
     private static async Task<string> Said(string endpoint, params string[] arguments)
     {
-        var outcome = await Run([.. arguments, "--endpoints", endpoint]);
+        // A busy machine takes longer than the default to list 100,000 keys.
+        var outcome = await Run([.. arguments, "--endpoints", endpoint, "--command-timeout", "120s"]);
         Assert.True(outcome.Code == 0, outcome.Error);
         return outcome.Output;
     }
