@@ -104,8 +104,10 @@ public sealed class ExperimentTests
     [Fact]
     public void Without_the_experiments_all_else_builds()
     {
+        // scripts/pack leaves copies of the templates' projects in obj.
         var projects = Directory.EnumerateFiles(Experiment.Home, "*.csproj", SearchOption.AllDirectories)
-            .Where(p => !Path.GetRelativePath(Experiment.Home, p).StartsWith('.')).ToDictionary(p => Path.GetFileName(p), File.ReadAllText);
+            .Where(p => !Path.GetRelativePath(Experiment.Home, p).Split(Path.DirectorySeparatorChar).Any(f => f is "obj" or ['.', ..]))
+            .ToDictionary(p => Path.GetFileName(p), File.ReadAllText);
         Assert.True(projects.Count > 10);
         // Released.Tests has files that were released, and some name experiments.
         Assert.Equal(
