@@ -54,6 +54,18 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
+    public void A_cluster_of_one_forgets_what_its_snapshot_has()
+    {
+        var cluster = SimulatedCluster.Start(1, 1, SimulationSettings.Calm with { Protocol = Truncating });
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+        var promise = Assert.IsType<Promise>(Assert.Single(cluster.Ask("n1", "acceptor", new Prepare(new(0, new(1)), 1))));
+        Assert.InRange(promise.TruncatedBelow, cluster.Chosen / 2, cluster.Chosen + 1);
+        cluster.Crash("n1");
+        cluster.Restart("n1");
+        Assert.Empty(cluster.Run(TimeSpan.FromSeconds(2)).Violations);
+    }
+
+    [Fact]
     public void The_log_begins_segments_and_is_rid_of_them()
     {
         var (begun, gone) = (0L, 0L);

@@ -177,6 +177,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     {
         Attend(Sender);
         (_executed, _hasFiles) = (Math.Max(_executed, replica.SlotOut), replica.HasFiles);
+        if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever give the occasion
         if (replica.SlotOut < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self); // this actor may have ended before it told
         if (_isTaking || _writer is not null || _tick < _saveAgainAt) return;
         if (!IsBad && _waiting.Count == 0 && (replica.SlotOut <= SavedSlot
@@ -340,6 +341,11 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     {
         if (peer.From == _context.Self) return;
         _peers[peer.From] = peer.SnapshotSlot;
+        TruncateCovered();
+    }
+
+    private void TruncateCovered()
+    {
         var covered = Covered();
         if (covered <= _truncatedBelow) return;
         _truncatedBelow = covered;
