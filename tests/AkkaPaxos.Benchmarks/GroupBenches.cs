@@ -111,8 +111,9 @@ internal static class GroupBenches
             await cluster.Fill(count, ValueBytes, cancel);
             var work = new Work("put", Callers, 5, 5, ValueBytes, count);
             var calm = Faultless(await cluster.Measure(work, cancel));
-            var killed = Faultless(await cluster.MeasureOverKill(work with { Seconds = 30 }, cancel));
-            Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {killed.MaxMs / 1000:N2} |");
+            var killed = await cluster.MeasureOverKill(work with { Seconds = 30 }, cancel);
+            var wait = killed.Errors == 0 ? $"{killed.MaxMs / 1000:N2}" : $"{killed.Errors} writes had no answer in the end";
+            Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {wait} |");
         }
     }
 
