@@ -11,14 +11,15 @@ using AkkaPaxos.MultiPaxos;
 //   Client   Batcher  Replica  Leader   Proxy leader      Acceptor          Replica
 //     c        r3       r1       l1         l2       a1 a2 a3 a4 a5 a6   r1 r2 r3 ...
 //     X------->|        |        |          |        |  |  |  |  |  |    |  |  |        Request(V)
-// | X------->| | | | | | | | | | | | Forward(V), with what else has gathered at node 3 Batcher.cs, 4.1
+//     |        X------->|        |          |        |  |  |  |  |  |    |  |  |        Forward(V), and what else has gathered
 //     |        |        X------->|          |        |  |  |  |  |  |    |  |  |        Propose(1, V)
-// | | | X--------->| | | | | | | | | | Accept(1.1, 1, V): the next slot goes to l3 this file, 3.1
-// | | | | X--------|->|--|--|->| | | | | Accept(1.1, 1, V) to the column of l2 ProxyLeader.cs, 3.1 and 3.2
+//     |        |        |        X--------->|        |  |  |  |  |  |    |  |  |        Accept(1.1, 1, V): the next slot goes to l3
+//     |        |        |        |          X--------|->|--|--|->|  |    |  |  |        Accept(1.1, 1, V) to the column of l2
 //     |        |        |        |          |<-------|--X--|--|--X  |    |  |  |        Accepted(1.1, 1)
 //     |        |        |        |          X--------|--|--|--|--|--|--->|->|->|        Decision(1, 1.1, V)
-// |<-------|--------|--------|----------|--------|--|--|--|--|--|----|--|--X        Response: each replica answers its own clients      3.3
+//     |<-------|--------|--------|----------|--------|--|--|--|--|--|----|--|--X        Response: each replica answers its own clients
 //
+// Batcher.cs has the paper's section 4.1, this file the leader of 3.1, and ProxyLeader.cs the proxies of 3.1 and the grid of 3.2.
 // A linearizable read asks a row of acceptors how far they are, and not the leader (3.4): QuorumReads/QuorumReadReplica.cs, from which the
 // batcher is derived.
 

@@ -10,7 +10,7 @@ using AkkaPaxos.MultiPaxos;
 //     X------->|              |                     |           |      Request(V)
 //     |        X------------->|                     |           |      Request(V), in the client's name
 //     |<----------------------X                     |           |      Response
-// | |<-------------X                     |           |      Progress(41, 30): node 1 has executed 40 slots, and 29 are in its snapshot
+//     |        |<-------------X                     |           |      Progress(41, 30): 40 slots executed, 29 in a snapshot
 //     |        X----------------------------------->|           |      Progress(41, 30)
 //     |        |              |                     X---------->|      Truncate(30), once all others have so many in theirs
 

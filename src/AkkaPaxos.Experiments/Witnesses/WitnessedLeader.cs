@@ -16,10 +16,10 @@ using AkkaPaxos.MultiPaxos;
 //     |        |        |        |        |  !  |    |  !     node 2 is gone
 //     |        |        |        X------->|->x  |    |        Accept(1.1, 2, W)
 //     |        |        |        X------------->|    |        Accept(1.1, 2, W), a resend-interval later: a3 is woken
-// | | | |<-------X-----X    |        Accepted(1.1, 2); the next slots go to a1 and a3, and after a hundred a2 is tried again
+//     |        |        |        |<-------X-----X    |        Accepted(1.1, 2)
 //
-// In the paper the cluster then takes the silent node out of its configuration, so that the witnesses sleep again. Here an operator does
-// so.
+// The next slots go to a1 and a3, and after a hundred a2 is tried again. In the paper the cluster takes the silent node out of its
+// configuration, so that the witnesses sleep again. Here an operator does so.
 
 namespace AkkaPaxos.Experiments.Witnesses;
 
