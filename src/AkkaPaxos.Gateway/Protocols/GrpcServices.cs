@@ -22,15 +22,25 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
 {
     private readonly Action<Exception, string> _log;
     private readonly UnaryCalls _unary;
-    private readonly ServiceProvider _provider;
-    private readonly RequestDelegate _serve;
-    private readonly FrozenDictionary<string, Endpoint> _methods; // by path
+    // To set the library up takes a fifth of a node's start, so the first stream does that.
+    private readonly Lazy<Library> _library;
     private int _streams;
+
+    /// <summary>gRPC's library, with the part of ASP.NET that it needs.</summary>
+    /// <param name="Provider">Has the services.</param>
+    /// <param name="Route">Serves any request, by ASP.NET's routing.</param>
+    /// <param name="Methods">The methods, by path.</param>
+    private sealed record Library(ServiceProvider Provider, RequestDelegate Route, FrozenDictionary<string, Endpoint> Methods);
 
     public GrpcServices(EtcdServices services, GatewaySettings settings, ByteBudget underWay, GatewayMeter meter,
         Action<Exception, string> log)
     {
         (_log, _unary) = (log, new UnaryCalls(services, settings, underWay, meter, log));
+        _library = new(() => SetUp(services, settings));
+    }
+
+    private Library SetUp(EtcdServices services, GatewaySettings settings)
+    {
         var collection = new ServiceCollection();
         collection.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance).AddSingleton(typeof(ILogger<>), typeof(NullLogger<>))
             .AddSingleton(new DiagnosticListener("AkkaPaxos.Gateway"));
@@ -44,8 +54,8 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
             options.Interceptors.Add<GrpcServices>();
         });
         collection.AddGrpcReflection();
-        _provider = collection.BuildServiceProvider();
-        var application = new ApplicationBuilder(_provider);
+        var provider = collection.BuildServiceProvider();
+        var application = new ApplicationBuilder(provider);
         application.UseRouting();
         List<Endpoint> all = [];
         application.UseEndpoints(endpoints =>
@@ -62,9 +72,9 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
             endpoints.MapGrpcReflectionService();
             all.AddRange(endpoints.DataSources.SelectMany(source => source.Endpoints));
         });
-        _serve = application.Build();
-        _methods = all.OfType<RouteEndpoint>().Where(method => method.RoutePattern.Parameters.Count == 0)
+        var methods = all.OfType<RouteEndpoint>().Where(method => method.RoutePattern.Parameters.Count == 0)
             .ToFrozenDictionary(method => method.RoutePattern.RawText!, Endpoint (method) => method);
+        return new Library(provider, application.Build(), methods);
     }
 
     /// <summary>How many streams for watches and leases are open.</summary>
@@ -78,16 +88,17 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
 
     private Task ServeStream(HttpContext context)
     {
-        context.RequestServices = _provider;
+        var (provider, route, methods) = _library.Value;
+        context.RequestServices = provider;
         // A method is found by its path alone, which costs less than ASP.NET's routing; that serves all other requests.
         if (context.Request.Path.Value is not { } path
-            || !_methods.TryGetValue(path, out var method) || !HttpMethods.IsPost(context.Request.Method)) return _serve(context);
+            || !methods.TryGetValue(path, out var method) || !HttpMethods.IsPost(context.Request.Method)) return route(context);
         context.SetEndpoint(method);
         return method.RequestDelegate!(context);
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _provider.DisposeAsync();
+    public ValueTask DisposeAsync() => _library.IsValueCreated ? _library.Value.Provider.DisposeAsync() : ValueTask.CompletedTask;
 
     /// <inheritdoc/>
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
