@@ -15,7 +15,7 @@ namespace AkkaPaxos.Kv;
 /// one with each request that writes. A key has the revisions of its creation and of its last write, and the number of its writes. A client
 /// can read a key at each revision since the last compaction.
 /// </summary>
-public sealed class KvStateMachine : IStateMachine, IWithUpkeep
+public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;
@@ -43,8 +43,6 @@ public sealed class KvStateMachine : IStateMachine, IWithUpkeep
     private long _readable;
     private long _answerBytes;
 
-    // The last read that LongQuery has parsed and left to Query, which comes next and need not parse it again.
-    private (ReadOnlyMemory<byte> Query, Operation? Op) _asked;
     // Cancels a read beside the log.
     private readonly CancellationToken _cancel;
 
@@ -83,12 +81,18 @@ public sealed class KvStateMachine : IStateMachine, IWithUpkeep
     }
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Answer(query, null);
+
+    ReadOutcome IReadsInOneStep.Read(ReadOnlyMemory<byte> query)
+    {
+        var op = TryParse(query);
+        return AsWork(query, op) is { } work ? new(default, work) : new(Answer(query, op));
+    }
+
+    private ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> query, Operation? parsed)
     {
         _keys.Tidy(ChangesTidiedByQuery); // no answer changes with it
-        var (asked, op) = _asked;
-        _asked = default;
-        return Execute(query, mayWrite: false, asked.Equals(query) ? op : null);
+        return Execute(query, mayWrite: false, parsed);
     }
 
     private ReadOnlyMemory<byte> Execute(ReadOnlyMemory<byte> operation, bool mayWrite, Operation? parsed)
@@ -430,15 +434,12 @@ public sealed class KvStateMachine : IStateMachine, IWithUpkeep
 
     /// <inheritdoc/>
     /// <remarks>Such a read has a frozen copy of the keys, so that the replica goes on to execute the log meanwhile.</remarks>
-    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query)
+    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => AsWork(query, TryParse(query));
+
+    private Func<CancellationToken, ReadOnlyMemory<byte>>? AsWork(ReadOnlyMemory<byte> query, Operation? op)
     {
-        if (TryParse(query) is not { } op) return null;
-        if (op.ToRequestOp() is not { } request
-            || KvRules.Writes(request) || Refusal(op, request) is not null || KeysToLookAt(request) <= KeysAtOnce)
-        {
-            _asked = (query, op);
-            return null;
-        }
+        if (op?.ToRequestOp() is not { } request
+            || KvRules.Writes(request) || Refusal(op, request) is not null || KeysToLookAt(request) <= KeysAtOnce) return null;
         var (keys, revision, hasHistory) = (_keys.Freeze(), _revision, _hasHistory);
         (op.User, op.AuthRevision) = ("", 0); // the rights are checked, and the copy has no users
         return cancel => new KvStateMachine(keys, revision, hasHistory, cancel).Execute(query, mayWrite: false, op);

@@ -76,3 +76,15 @@ public interface IStateMachine : IStateInOnePart
     /// </summary>
     ulong Checksum { get; }
 }
+
+/// <summary>What becomes of a read: it is answered, or it is work for another thread.</summary>
+/// <param name="Answer">The answer of <see cref="IStateMachine.Query"/>, where there is no work.</param>
+/// <param name="Work">What <see cref="IStateMachine.LongQuery"/> gives.</param>
+internal readonly record struct ReadOutcome(ReadOnlyMemory<byte> Answer, Func<CancellationToken, ReadOnlyMemory<byte>>? Work = null);
+
+/// <summary>A state machine that has to parse a read to know whether it takes long, and so answers a short one in the same step.</summary>
+internal interface IReadsInOneStep
+{
+    /// <summary>Does what <see cref="IStateMachine.LongQuery"/> and then <see cref="IStateMachine.Query"/> do.</summary>
+    ReadOutcome Read(ReadOnlyMemory<byte> query);
+}

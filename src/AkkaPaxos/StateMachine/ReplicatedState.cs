@@ -127,6 +127,10 @@ public class ReplicatedState
     /// <summary>A read that takes long, as work for another thread; null where <see cref="Query"/> answers in no time.</summary>
     public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => _application.LongQuery(query);
 
+    /// <summary>Answers a read, or gives it as work for another thread where it takes long.</summary>
+    internal ReadOutcome Read(ReadOnlyMemory<byte> query) =>
+        _application is IReadsInOneStep reader ? reader.Read(query) : LongQuery(query) is { } work ? new(default, work) : new(Query(query));
+
     /// <summary>
     /// A read that the application answers once there is something to tell; null where <see cref="Query"/> answers at once.
     /// </summary>

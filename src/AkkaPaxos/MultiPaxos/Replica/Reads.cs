@@ -122,8 +122,8 @@ internal sealed class Reads
         read = AsOfNow(read);
         try
         {
-            if (_log.State.LongQuery(read.Query.Operation) is not { } work)
-                return ResultFor(read, _log.State.Query(read.Query.Operation));
+            var (answer, work) = _log.State.Read(read.Query.Operation);
+            if (work is null) return ResultFor(read, answer);
             if (!_long.IsBusy) _reader.Tell(new AnswerLong(read, work, _long.Start(read)), _replica.Self);
             else if (!_long.TryWait(read))
                 Refuse(read, QueryStatus.Overloaded, $"too many long reads wait at node {_context.Self} already");
