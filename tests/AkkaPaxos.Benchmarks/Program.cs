@@ -19,6 +19,7 @@ Options.AddTo(root, Run);
 Hosts.AddTo(root);
 Soak.AddTo(root);
 GroupBenches.AddTo(root);
+Restart.AddTo(root);
 try
 {
     var parsed = root.Parse(args, AkkaPaxos.Cli.Program.Parsing);

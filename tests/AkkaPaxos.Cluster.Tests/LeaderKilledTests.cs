@@ -1,4 +1,6 @@
+using System.Net.Http.Json;
 using AkkaPaxos.Cli;
+using AkkaPaxos.Gateway;
 using Xunit.Abstractions;
 
 namespace AkkaPaxos.Cluster.Tests;
@@ -53,6 +55,38 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
         await load.Stop();
         await cluster.WaitForAgreement(Patience);
         foreach (var node in cluster.Nodes) Assert.Empty(await Kv.Missing(node.Http, load.Acknowledged));
+    }
+
+    [Trait("Circle", "outer")]
+    [Fact]
+    public async Task A_node_goes_on_from_its_own_disk_though_the_others_have_forgotten_what_is_behind_its_snapshot()
+    {
+        using var cluster = Cluster(3, "akkapaxos.snapshot.slots=300", "akkapaxos.snapshot.keep-slots=10");
+        cluster.StartAll();
+        await cluster.WaitForLeader(Patience);
+        var node = cluster.Nodes[0];
+        var (keys, saved) = (0, 1L);
+        // Nodes take turns with their snapshots, so there comes a time when this node's is the oldest by far.
+        while (saved == 1 || (await Task.WhenAll(cluster.Nodes.Skip(1).Select(SnapshotSlot))).Min() < saved + 20)
+        {
+            await Write();
+            saved = await SnapshotSlot(node);
+        }
+        await Task.Delay(TimeSpan.FromSeconds(2)); // the replica tells its acceptor what is decided, which the next write takes to the disk
+        await Write();
+        var agreed = await cluster.WaitForAgreement(Patience);
+
+        LocalCluster.Kill(node);
+        File.Delete(node.LogFile);
+        cluster.Start(node);
+        await cluster.WaitForLeader(Patience);
+
+        Assert.True((await cluster.WaitForAgreement(Patience)).SlotOut >= agreed.SlotOut);
+        Assert.Equal("value", await Kv.Get(node.Http, $"key-{keys}"));
+        Assert.DoesNotContain("fetches a snapshot", await File.ReadAllTextAsync(node.LogFile));
+
+        Task Write() => Until("a write is not taken", () => Kv.TryPut(node.Http, $"key-{++keys}", "value"));
+        static async Task<long> SnapshotSlot(LocalNode of) => (await of.Http.GetFromJsonAsync<NodeReport>("/status"))!.SnapshotSlot;
     }
 
     [Fact]

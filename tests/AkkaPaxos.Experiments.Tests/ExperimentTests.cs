@@ -10,7 +10,7 @@ namespace AkkaPaxos.Experiments.Tests;
 /// <summary>What every experiment has to show, whatever it is: those that come later are tested by their file alone.</summary>
 public sealed class ExperimentTests
 {
-    private static readonly int Seeds = Circles.AreAll ? 100 : 4;
+    private static readonly int Seeds = Circles.AreAll ? 100 : 5;
 
     public static TheoryData<string> Names() => [.. Experiment.All.Select(e => e.Name)];
 

@@ -87,6 +87,42 @@ public class AcceptorTests() : RoleTestBase(GatedJournal.Hocon)
         Assert.Equal(pvalues, pages.SelectMany(p => p.Accepted));
     }
 
+    // ---- what the replica beside it recalls ----
+
+    private IEnumerable<PValue> Recall(IActorRef acceptor, long fromSlot)
+    {
+        acceptor.Tell(new Recall(fromSlot), TestActor);
+        return ExpectMsg<Recalled>(InTime).Entries.Select(d => new PValue(d.Ballot, d.Slot, d.Value!));
+    }
+
+    [Fact]
+    public void Decisions_go_to_the_journal_with_the_next_pvalue_and_are_recalled_up_to_a_gap()
+    {
+        var acceptor = Acceptor();
+        foreach (var slot in (long[])[1, 2, 4]) Accept(acceptor, P(B(1), slot, $"{slot}"));
+        acceptor.Tell(new Decided([new DecidedRun(1, 5, B(1))]));
+        Assert.Empty(Recall(acceptor, 1));
+        Accept(acceptor, P(B(1), 5, "5"));
+        Assert.Equal(4, Gate.Writes.Sum());
+        Assert.Equal([P(B(1), 1, "1"), P(B(1), 2, "2")], Recall(acceptor, 1));
+        Assert.Empty(Recall(acceptor, 3));
+        Assert.Equal([P(B(1), 4, "4")], Recall(acceptor, 4));
+    }
+
+    [Fact]
+    public void A_pvalue_is_recalled_under_the_deciding_ballot_or_a_higher_one_and_not_under_a_lower_one()
+    {
+        var acceptor = Acceptor();
+        Accept(acceptor, P(B(1), 4, "not chosen"));
+        Accept(acceptor, P(B(2), 1, "a"));
+        Accept(acceptor, P(B(2), 2, "b"));
+        Accept(acceptor, P(B(3), 3, "c"));
+        acceptor.Tell(new Decided([new DecidedRun(1, 5, B(2))]));
+        Accept(acceptor, P(B(3), 5, "e"));
+        Accept(acceptor, P(B(4), 2, "b"));
+        Assert.Equal([P(B(2), 1, "a"), P(B(4), 2, "b"), P(B(3), 3, "c")], Recall(acceptor, 1));
+    }
+
     // ---- phase 2 ----
 
     [Fact]

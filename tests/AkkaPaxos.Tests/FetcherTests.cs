@@ -69,6 +69,17 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         return fetcher;
     }
 
+    [Fact]
+    public void It_asks_nobody_while_the_replica_may_get_decisions_from_its_own_disk()
+    {
+        var fetcher = Start();
+        Say(fetcher, 2, 50);
+        Looks(fetcher, 5, At(1) with { IsRecalling = true });
+        ExpectNone<CatchUp>(fetcher, Peer(2));
+        Looks(fetcher, 2, At(40));
+        Assert.Equal(40, Next<CatchUp>(Peer(2)).FromSlot);
+    }
+
     // --- progress ---
 
     [Fact]

@@ -82,6 +82,13 @@ internal sealed class TruncatesTooFar(RoleContext context) : Acceptor(context)
         base.OnCommand(message is Truncate truncate ? new Truncate(truncate.BelowSlot + 5) : message);
 }
 
+/// <summary>This acceptor takes its pvalue of a decided slot for the chosen one, whatever its ballot is (R1).</summary>
+internal sealed class RecallsAnyBallot(RoleContext context) : Acceptor(context)
+{
+    protected override void OnCommand(object message) =>
+        base.OnCommand(message is Decided m ? new Decided([.. m.Runs.Select(run => run with { Ballot = Ballot.Bottom })]) : message);
+}
+
 /// <summary>This acceptor confirms a leader's ballot though it has promised a higher one (linearizability).</summary>
 internal sealed class ConfirmsAnyBallot(RoleContext context) : Acceptor(context)
 {

@@ -42,6 +42,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Acceptor<PromisesWithoutAccepted>("promises-without-accepted", "A3", "promises without telling what it has accepted"),
         Acceptor<TruncatesTooFar>("truncates-too-far", "A3", "truncates a few slots more than a majority has snapshots of"),
         Acceptor<ForgetsTruncation>("forgets-truncation", "A3", "does not read its truncation point back at a restart"),
+        Acceptor<RecallsAnyBallot>("recalls-any-ballot", "R1", "gives its replica a pvalue of a decided slot, whatever its ballot is")
+        with { Under = LongLogs },
         Acceptor<ConfirmsAnyBallot>("confirms-any-ballot", "linearizability",
             "confirms a leader's ballot though it has promised a higher one"),
         Acceptor<BreaksItsLease>("breaks-its-lease", "linearizability", "promises another leader's ballot while it is bound by a lease")
@@ -215,9 +217,18 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
             .WithReadLease(TimeSpan.FromSeconds(6)) with
         { PartitionTime = TimeSpan.FromSeconds(8) };
 
-    // A leader that ignores the drift of clocks does harm only where they drift far.
-    private static SimulationSettings LeaseAndDrift(SimulationSettings drawn) =>
-        (Lease(drawn) with { ClockDrift = 0.3 }).WithReadLease(TimeSpan.FromSeconds(2.5));
+    // A leader that ignores the drift of clocks does harm only where they drift far, and another one takes over before this one has
+    // noticed that it is cut off. So the lease is about as long as that takes, and partitions are the only faults that delay anybody.
+    private static SimulationSettings LeaseAndDrift(SimulationSettings drawn) => (Lease(drawn).WithoutFaults() with
+    {
+        ClockDrift = 0.49,
+        Clients = 4,
+        Think = TimeSpan.FromMilliseconds(60),
+        LeaderPriorities = null,
+        Partitions = TimeSpan.FromSeconds(0.7),
+        PartitionTime = TimeSpan.FromSeconds(2),
+        Protocol = (drawn.Protocol ?? MultiPaxosNode.Settings()) with { LeaderJitter = 0.5 },
+    }).WithReadLease(TimeSpan.FromSeconds(1.1));
 
     // These flaws show only where members change and disks are lost.
     private static SimulationSettings Changes(SimulationSettings drawn) => drawn with
@@ -226,6 +237,16 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         LostDisks = TimeSpan.FromSeconds(1),
         Questions = Math.Max(drawn.Questions, 0.4),
         Protocol = (drawn.Protocol ?? MultiPaxosNode.Settings()) with { Window = Math.Min(drawn.Protocol?.Window ?? 8, 8) },
+    };
+
+    // A leader that is cut off leaves pvalues that are not chosen. A replica recalls them if it starts again before its next snapshot.
+    private static SimulationSettings LongLogs(SimulationSettings drawn) => drawn with
+    {
+        Partitions = TimeSpan.FromSeconds(1.5),
+        PartitionTime = TimeSpan.FromSeconds(2),
+        Crashes = TimeSpan.FromSeconds(1),
+        Downtime = TimeSpan.FromMilliseconds(100),
+        Protocol = (drawn.Protocol ?? MultiPaxosNode.Settings()) with { SnapshotSlots = 20_000 },
     };
 
     private static SimulationSettings OlderDisks(SimulationSettings drawn) =>

@@ -275,6 +275,9 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             case Decisions m:
                 foreach (var decision in m.Entries) Decided(node, decision);
                 break;
+            case Recalled m:
+                foreach (var decision in m.Entries) Decided(node, decision);
+                break;
             case Promise m: Promised(node, m, to, toName); break;
             case Accepted m: AnsweredAccept(node, m, to, toName); break;
             case Progress m: Progressed(node, m); break;

@@ -299,7 +299,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         if (Events.IsKept && Driver.Running is not null && node.Current is { } life)
             Events.ToldWithin(Now, node.Name, life.Speaker(envelope.Sender?.Path), cell.Self.Path, envelope.Message);
         if (envelope.Sender is SimulatedLink) return;
-        if (envelope.Message is Accepted or Promise or Accept or Prepare or Executed or Propose or Decision)
+        if (envelope.Message is Accepted or Promise or Accept or Prepare or Executed or Propose or Decision or Recalled)
             ObserverOf(cell.Self.Path)
                 .Sent(node.Name, envelope.Message, envelope.Sender?.Path, node.Starts, node.Name, cell.Self.Path.Name);
     }
@@ -330,6 +330,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     {
         switch (what)
         {
+            case UnhandledMessage { Message: Decided or Recall }: break; // an acceptor of one's own cannot know these, and need not
             case UnhandledMessage m:
                 Observer.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
                 break;

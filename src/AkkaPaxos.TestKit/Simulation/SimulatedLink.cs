@@ -21,7 +21,9 @@ internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider pr
     protected override void TellInternal(object message, IActorRef sender)
     {
         if (message is null) throw new InvalidMessageException("Message is null");
-        Send(message, sender);
+        // What a replica and the acceptor beside it say about their disk is no step of the protocol, and no scenario holds it back.
+        if (message is MultiPaxos.Decided or MultiPaxos.Recall) provider.ResolveActorRef(path).Tell(message, sender);
+        else Send(message, sender);
     }
 
     /// <summary>Carries death watch over the network, where links stand for the watcher and the watched actor.</summary>

@@ -8,7 +8,11 @@ public sealed record AcceptorPromised(Ballot Ballot) : IPaxosRecord;
 
 /// <summary>In an acceptor's journal: it accepted a pvalue, and with it adopted its ballot.</summary>
 /// <param name="PValue">The pvalue.</param>
-public sealed record AcceptorAccepted(PValue PValue) : IPaxosRecord;
+public sealed record AcceptorAccepted(PValue PValue) : IPaxosRecord
+{
+    /// <summary>The slots that the acceptor has learned to be decided since its last pvalue. So they cost no write of their own.</summary>
+    internal DecidedRun[] Decided { get; init; } = [];
+}
 
 /// <summary>
 /// In an acceptor's journal: it forgot the pvalues of slots that the snapshots of a quorum hold. The entry also has what no pvalue says, so

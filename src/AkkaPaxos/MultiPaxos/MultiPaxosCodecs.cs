@@ -116,8 +116,20 @@ internal sealed class MultiPaxosCodecs : ICodecs
             m => new() { Ballot = m.Ballot.ToProto() },
             p => new(p.Ballot.ToBallot())),
         Codec.Of<AcceptorAccepted, Proto.AcceptorAccepted>("AcceptorAccepted/1",
-            m => new() { Pvalue = m.PValue.ToProto() },
-            p => new(p.Pvalue.ToPValue())),
+            m => new()
+            {
+                Pvalue = m.PValue.ToProto(),
+                Decided =
+                {
+                    m.Decided.Select(r =>
+                        new Proto.DecidedRun { FromSlot = r.FromSlot, BelowSlot = r.BelowSlot, Ballot = r.Ballot.ToProto() }),
+                },
+            },
+            p => new(p.Pvalue.ToPValue())
+            {
+                Decided = p.Decided.Count == 0 ? []
+                    : [.. p.Decided.Select(r => new DecidedRun(r.FromSlot, r.BelowSlot, r.Ballot.ToBallot()))],
+            }),
         Codec.Of<AcceptorTruncated, Proto.AcceptorTruncated>("AcceptorTruncated/1",
             m => new() { BelowSlot = m.BelowSlot, Promised = m.Promised.ToProto(), LongestLeaseTicks = m.LongestLease.Ticks },
             p => new(p.BelowSlot, p.Promised.ToBallot(), new TimeSpan(p.LongestLeaseTicks))),

@@ -28,6 +28,11 @@ namespace AkkaPaxos.MultiPaxos;
 //     |<-CaptureState--|                             a snapshot is due
 //     |-CapturedState->|                             encode a chunk, write, fsync, and so on
 //     |<-SnapshotSaved-|                             the replica forgets decisions
+//
+//   Replica1   Acceptor1
+//     |-Decided---->|                                at each tick, where the replica has executed something
+//     |-Recall----->|                                after the replica's start, once it has its snapshot
+//     |<-Recalled---|                                and so on, until an answer is empty
 
 /// <summary>Fetcher to the other nodes' replicas, again and again: so far is the replica beside me.</summary>
 /// <param name="From">The replica's node.</param>
@@ -95,6 +100,19 @@ public sealed record SnapshotKept(long Slot, long Bytes) : INodeMessage;
 /// <summary>Replica to the fetcher beside it: I have executed what you brought, as far as it goes.</summary>
 /// <param name="SlotOut">The lowest slot that is not executed.</param>
 public sealed record CaughtUp(long SlotOut) : INodeMessage;
+
+/// <summary>Replica to the acceptor beside it: these slots are decided.</summary>
+/// <param name="Runs">The slots that the replica has executed since it last said so.</param>
+internal sealed record Decided(IReadOnlyList<DecidedRun> Runs) : INodeMessage;
+
+/// <summary>Replica to the acceptor beside it: which decisions has your journal? It answers with <see cref="Recalled"/>.</summary>
+/// <param name="FromSlot">The lowest slot that the replica has not executed.</param>
+internal sealed record Recall(long FromSlot) : INodeMessage;
+
+/// <summary>Acceptor to the replica beside it: a page of the pvalues that it knows to have the chosen value.</summary>
+/// <param name="FromSlot">The slot that was asked for.</param>
+/// <param name="Entries">Consecutive slots from that one on.</param>
+internal sealed record Recalled(long FromSlot, IReadOnlyList<Decision> Entries) : INodeMessage;
 
 /// <summary>Replica to the snapshotter beside it: what is on disk? The snapshotter answers with <see cref="RestoreFrom"/>.</summary>
 public sealed record GetState : INodeMessage

@@ -22,7 +22,8 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
     private ActorSystem? _system;
     private string[] _addresses = [];
 
-    private LocalCluster Cluster => _cluster ?? throw new InvalidOperationException("it has not been started");
+    /// <summary>The nodes.</summary>
+    public LocalCluster Cluster => _cluster ?? throw new InvalidOperationException("it has not been started");
 
     /// <inheritdoc/>
     public override async Task Start(string folder, int nodes, CancellationToken cancel)
@@ -35,6 +36,13 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
             .WithFallback(PaxosClient.DefaultConfig()));
         await Connect(1, cancel);
         await UntilDone("AkkaPaxos took no write", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop), cancel);
+    }
+
+    /// <summary>Starts a node that was killed.</summary>
+    public void StartAgain(LocalNode node)
+    {
+        Cluster.Start(node);
+        Own(node.Process!);
     }
 
     /// <inheritdoc/>

@@ -11,7 +11,7 @@ internal sealed class AcceptedPValues
 {
     private readonly SortedList<long, Entry> _bySlot = []; // slots come in about their order, so most are added at the end
 
-    private readonly record struct Entry(PValue PValue, long SequenceNr);
+    private readonly record struct Entry(PValue PValue, long SequenceNr, bool IsChosen);
 
     /// <summary>Slots with a pvalue.</summary>
     public int Count => _bySlot.Count;
@@ -27,10 +27,26 @@ internal sealed class AcceptedPValues
         return found;
     }
 
-    /// <summary>A pvalue takes the place of the slot's earlier one.</summary>
+    /// <summary>A pvalue takes the place of the slot's earlier one. If that had the chosen value, so has this one (A5).</summary>
     /// <param name="pvalue">The pvalue.</param>
     /// <param name="sequenceNr">Where in the journal it stands.</param>
-    public void Set(PValue pvalue, long sequenceNr) => _bySlot[pvalue.Slot] = new Entry(pvalue, sequenceNr);
+    public void Set(PValue pvalue, long sequenceNr) =>
+        _bySlot[pvalue.Slot] = new Entry(pvalue, sequenceNr, _bySlot.GetValueOrDefault(pvalue.Slot).IsChosen);
+
+    /// <summary>Notes which pvalues of some decided slots have the chosen value.</summary>
+    public void Decided(DecidedRun run)
+    {
+        for (var i = FirstIndexFrom(run.FromSlot); i < _bySlot.Count && _bySlot.GetKeyAtIndex(i) < run.BelowSlot; i++)
+            if (_bySlot.GetValueAtIndex(i) is var entry && entry.PValue.Ballot >= run.Ballot)
+                _bySlot.SetValueAtIndex(i, entry with { IsChosen = true });
+    }
+
+    /// <summary>The decisions that are known here from a slot on, without a gap, up to so many bytes but at least one.</summary>
+    public IReadOnlyList<Decision> Decisions(long fromSlot, long pageBytes) =>
+    [
+        .. Page(fromSlot, pageBytes).PValues.TakeWhile((p, i) => p.Slot == fromSlot + i && _bySlot[p.Slot].IsChosen)
+            .Select(p => new Decision(p.Slot, p.Ballot, p.Value)),
+    ];
 
     /// <summary>
     /// The pvalues from a slot on, up to so many bytes but at least one, and where the next page starts; 0 where there is none.

@@ -52,6 +52,7 @@ public class Acceptor : JournaledRole
     private (NodeId Leader, TimeSpan Until) _lease; // until then, by its monotonic clock, it promises no other leader anything
     private TimeSpan _noLeaseBefore;
     private long _bytesSinceSign; // of values, since the leader beside it was told who sends them
+    private readonly DecidedRuns _decided = new(); // go to the journal with the next pvalue
 
     /// <summary>The acceptor of the node that <paramref name="context"/> describes.</summary>
     public Acceptor(RoleContext context) : base(context, "acceptor") => _context = context;
@@ -68,6 +69,8 @@ public class Acceptor : JournaledRole
             case Accept m: OnAccept(m); break;
             case Confirm m: OnConfirm(m); break;
             case Truncate m: OnTruncate(m); break;
+            case Decided m: OnDecided(m); break;
+            case Recall m: OnRecall(m); break;
             case TryJournal: PersistTruncation(); break; // mostly one that is on disk: it shows whether the journal can be written
             default: Unhandled(message); break;
         }
@@ -183,7 +186,7 @@ public class Acceptor : JournaledRole
                 Apply(e);
                 Learn(e.PValue, commander);
             };
-            PersistThen(new AcceptorAccepted(pvalue), pvalue.Value.IsTraced ? Timed(accepted) : accepted);
+            PersistThen(new AcceptorAccepted(pvalue) { Decided = _decided.Take() }, pvalue.Value.IsTraced ? Timed(accepted) : accepted);
         }
     }
 
@@ -240,6 +243,16 @@ public class Acceptor : JournaledRole
             Link.Tell(_context.Self, "leader", _context.Peers.Leader(_context.Self), new StoreStalls(waits));
     }
 
+    // ---- the replica beside it executes the chosen pvalues again after a restart (Recollection.cs); no vote depends on that ----
+
+    private void OnDecided(Decided decided)
+    {
+        foreach (var run in decided.Runs) _decided.Add(run);
+    }
+
+    private void OnRecall(Recall recall) =>
+        Sender.Tell(new Recalled(recall.FromSlot, _accepted.Decisions(recall.FromSlot, _context.Settings.PageBytes)), Self);
+
     // ---- garbage collection (PMMC 4.2) ----
 
     // The replica beside it says that a majority has snapshots of all slots below one (A3).
@@ -247,6 +260,7 @@ public class Acceptor : JournaledRole
     {
         if (truncate.BelowSlot <= _truncatedBelow) return;
         _truncatedBelow = truncate.BelowSlot;
+        _decided.Truncate(_truncatedBelow);
         if (Journal.MayWrite) PersistTruncation(); // otherwise with TryJournal
     }
 
@@ -329,6 +343,7 @@ public class Acceptor : JournaledRole
         Adopt(pvalue.Ballot);
         if (_inFlight.TryGetValue(pvalue.Slot, out var issued) && issued.Ballot == pvalue.Ballot) _inFlight.Remove(pvalue.Slot);
         if (pvalue.Slot >= _truncatedBelowOnDisk) _accepted.Set(pvalue, LastSequenceNr);
+        foreach (var run in e.Decided) _accepted.Decided(run);
     }
 
     private void Apply(AcceptorTruncated e)

@@ -98,6 +98,7 @@ public class Fetcher : UntypedActor, IWithTimers
 
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;
         if (_transfer is not null) AskAgain();
+        if (replica.IsRecalling) return; // another node might send its whole state for what is on the disk here
         if (_lag.Look(_slotOut, replica.Decided, replica.DecidedBy, _looks, PatienceNow) is { } next) Ask(next);
     }
 

@@ -12,8 +12,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// More than in the figure, commands travel in batches, and reads take no slot (<see cref="Reads"/>). The active leader's own replica
 /// proposes. Other replicas pass their commands on to it, and propose for themselves only when nothing comes of that.
-/// The replica starts from a snapshot that its <see cref="Snapshotter"/> keeps. Its <see cref="Fetcher"/> brings the decisions that it
-/// missed.
+/// The replica starts from a snapshot that its <see cref="Snapshotter"/> keeps, and the decisions behind it in its node's journal
+/// (<see cref="Recollection"/>). Its <see cref="Fetcher"/> brings the decisions that it missed.
 /// </remarks>
 public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 {
@@ -41,6 +41,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly Reads _reads;
     private readonly Reconfigurations _reconfigurations;
     private readonly StateLoading _loading;
+    private readonly Recollection _recollection;
     private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // they wait for a slot to be executed
     private bool _flushing;                  // a Flush is in the mailbox
     private long _tick = 1;
@@ -61,6 +62,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _reads = new Reads(Context, context, _link, _leadership, _relay, _log);
         _reconfigurations = NewReconfigurations(context, _log);
         _loading = new StateLoading(Context, context, _link, _log);
+        _recollection = new Recollection(Self, context);
     }
 
     /// <inheritdoc/>
@@ -168,7 +170,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private bool ExecuteDecided()
     {
         var before = SlotOut;
-        while (_log.ExecuteNext(_executed) is { } ballot) _leadership.Led(ballot.Round);
+        while (_log.ExecuteNext(_executed) is { } ballot)
+        {
+            _leadership.Led(ballot.Round);
+            _recollection.Executed(SlotOut - 1, ballot);
+        }
         return SlotOut > before;
     }
 
@@ -246,6 +252,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             case CatchUp m when _relay.TryHelp(m, Sender): break;
             case CatchUp m: Snapshotter.Tell(m, Sender); break; // these decisions are no longer kept here
             case Decisions m: OnDecisions(m); break;
+            case Recalled m: OnRecalled(m); break;
             case ReadLog m when m.FromSlot < SlotOut: Sender.Tell(_log.Read(m.FromSlot), Self); break;
             case ReadLog m: _logReaders.Add((Sender, m.FromSlot)); break;
             case GetSnapshot: Sender.Tell(new CapturedState(SlotOut, _log.State.Snapshot()), Self); break;
@@ -325,6 +332,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _relay.Detour(_requests.ForAllLeaders);
         _reads.Tick(Patience);
         _relay.Tick(Patience);
+        _recollection.Tick(SlotOut);
         AnswerLogReaders();
         TellLeaderExecuted(); // for a leader that was started again
         FillGaps();
@@ -355,15 +363,27 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private void OnDecisions(Decisions decisions)
     {
+        CatchUpBy(decisions.Entries);
+        TellCaughtUp();
+        _relay.FollowOn();
+    }
+
+    private void OnRecalled(Recalled recalled)
+    {
+        if (!_recollection.Answered(recalled)) return;
+        CatchUpBy(recalled.Entries);
+        _recollection.Ask(SlotOut);
+    }
+
+    private void CatchUpBy(IReadOnlyList<Decision> decisions)
+    {
         var before = SlotOut;
-        foreach (var decision in decisions.Entries.Where(d => d.Value is not null))
+        foreach (var decision in decisions.Where(d => d.Value is not null))
         {
             OnDecision(decision);
             ExecuteDecided();
         }
         if (SlotOut > before) AfterExecuting();
-        TellCaughtUp();
-        _relay.FollowOn();
     }
 
     private void TellCaughtUp() => Fetcher.Tell(new CaughtUp(SlotOut), Self);
@@ -389,6 +409,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         ExecuteDecided();
         AfterExecuting();
         TellCaughtUp();
+        _recollection.Ask(SlotOut);
         if (_loading.Leader is { } changed) OnLeaderChanged(changed);
         Stash.UnstashAll();
     }
@@ -406,7 +427,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _slotIn, SlotOut, _log.Highest, _log.DecidedBy, _leadership.Ballot, _leadership.IsLed,
         _log.State.Checksum, _log.SnapshotSlot,
         _log.Uncaptured, _requests.Queued, _proposals.Count, _leadership.Via, _log.AtAgreedSlot)
-    { Epoch = _log.State.Epoch, HasFiles = _log.State.HasFiles };
+    { Epoch = _log.State.Epoch, HasFiles = _log.State.HasFiles, IsRecalling = _recollection.IsUnderWay };
 
     private ReplicaVariables Variables => new([.. _requests.Waiting], [.. _proposals.Values], _log.Values);
 }

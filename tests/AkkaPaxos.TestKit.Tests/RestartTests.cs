@@ -1,0 +1,42 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.TestKit.Tests;
+
+/// <summary>A node that is started again goes on from its own disk, also where the others have forgotten what it needs.</summary>
+public sealed class RestartTests
+{
+    [Theory]
+    [InlineData(JournalModel.Sql)]
+    [InlineData(JournalModel.Log)]
+    public void The_node_with_the_oldest_snapshot_fetches_none(JournalModel journal)
+    {
+        var cluster = SimulatedCluster.Start(1, 3, new SimulationSettings
+        {
+            Journal = journal,
+            StateMachine = () => new AppendMachine(),
+            Protocol = MultiPaxosNode.Settings("snapshot.slots = 60, snapshot.keep-slots = 5, page-bytes = 200"),
+        });
+        for (var i = 0; i < 115; i++)
+        {
+            var write = cluster.Submit("a line that is long enough for snapshots to be due"u8.ToArray());
+            Assert.True(cluster.RunUntil(() => write.IsDone, TimeSpan.FromSeconds(10)));
+            cluster.RunFor(TimeSpan.FromMilliseconds(100));
+        }
+        var nodes = ((string[])["n1", "n2", "n3"]).Select(n => (Name: n, Status: Status(n))).OrderBy(n => n.Status.SnapshotSlot).ToList();
+        var (node, before) = nodes[0];
+        Assert.True(before.SnapshotSlot < nodes[1].Status.SnapshotSlot - 5, "the others still keep the decisions behind its snapshot");
+
+        cluster.Crash(node);
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        cluster.Restart(node);
+        cluster.Quiet();
+
+        Assert.Equal(before.SnapshotSlot, Status(node).SnapshotSlot);
+        Assert.InRange(Status(node).SlotOut, before.SlotOut, before.SlotOut + 1); // another leader may have begun its epoch
+        Assert.DoesNotContain(cluster.Traffic.Keys, sent => sent.Message == typeof(SnapshotOffer));
+        Assert.Empty(cluster.Violations);
+
+        ReplicaStatus Status(string of) => cluster.Ask(of, "replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().Single();
+    }
+}

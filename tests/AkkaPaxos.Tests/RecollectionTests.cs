@@ -1,0 +1,65 @@
+using Akka.Actor;
+using Akka.TestKit;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>What a replica tells the acceptor beside it of decisions, and how it gets them back at its start.</summary>
+public sealed class RecollectionTests : ReplicaTestBase
+{
+    private TestProbe Acceptor => Peers.AcceptorProbe(1);
+
+    private static Decision Opens => new(1, B(1), Value.Batch([new Command(0, 99, 0, default)]));
+
+    private static Decision Slot(long slot) => new(slot, B(1), Value.Batch([C(slot - 1)]));
+
+    [Fact]
+    public void It_tells_each_executed_slot_once_in_a_run_for_each_ballot()
+    {
+        var replica = StartReplica();
+        Decide(replica, 2, C(1));
+        replica.Tell(new Decision(3, B(2, 2), Value.NoOp));
+        Decide(replica, 5, C(2)); // behind a gap
+        Sync(replica);
+        Ticks(replica, 3);
+        Assert.Equal([new DecidedRun(1, 3, B(1)), new DecidedRun(3, 4, B(2, 2))], Assert.Single(Received<Decided>(replica, Acceptor)).Runs);
+    }
+
+    [Fact]
+    public void It_executes_page_after_page_until_the_acceptor_has_no_more()
+    {
+        var replica = StartEmpty();
+        Assert.Equal(new Recall(1), Next<Recall>(Acceptor));
+        replica.Tell(new Recalled(1, [Opens, Slot(2)]));
+        Assert.Equal(new Recall(3), Next<Recall>(Acceptor));
+        replica.Tell(new Recalled(1, [])); // answers an earlier question
+        Assert.True(Sync(replica).IsRecalling);
+
+        replica.Tell(new Recalled(3, [Slot(3)]));
+        Assert.Equal(new Recall(4), Next<Recall>(Acceptor));
+        replica.Tell(new Recalled(4, []));
+        Assert.False(Sync(replica).IsRecalling);
+        Assert.Equal(["c1", "c2"], Lines.Lines);
+        Ticks(replica, 3);
+        ExpectNone<Recall>(replica, Acceptor);
+    }
+
+    [Fact]
+    public void It_asks_again_and_does_without_an_acceptor_that_is_silent_for_five_seconds()
+    {
+        var replica = StartEmpty();
+        Ticks(replica, 33);
+        Assert.True(Sync(replica).IsRecalling);
+        Assert.Equal(Enumerable.Repeat(new Recall(1), 33), Received<Recall>(replica, Acceptor));
+        Ticks(replica, 1);
+        Assert.False(Sync(replica).IsRecalling);
+    }
+
+    [Fact]
+    public void It_waits_for_no_acceptor_where_its_node_has_none()
+    {
+        Peers.Put("acceptor", 1, ActorRefs.Nobody);
+        Assert.False(Sync(StartEmpty()).IsRecalling);
+    }
+}
