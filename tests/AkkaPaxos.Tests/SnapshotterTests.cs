@@ -58,9 +58,9 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         Assert.Equal(parts, read);
     }
 
-    /// <summary>Where the replica beside it says it is.</summary>
+    /// <summary>Where the replica beside it says it is; it has been told of every snapshot up to there.</summary>
     private static ReplicaStatus At(long slotOut, long uncaptured = 1000) =>
-        new(slotOut, slotOut, 0, NodeId.None, B(1), true, 0, 1, uncaptured, 0, 0);
+        new(slotOut, slotOut, 0, NodeId.None, B(1), true, 0, slotOut, uncaptured, 0, 0);
 
     /// <summary>A progress interval passes, at which the replica says that it is there.</summary>
     private void Look(IActorRef snapshotter, ReplicaStatus status)
@@ -124,6 +124,17 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         ExpectNotDue(snapshotter, At(21));
         Look(snapshotter, At(22));
         Replica.ExpectMsg<CaptureState>(InTime);
+    }
+
+    [Fact]
+    public void A_replica_that_has_not_heard_of_the_snapshot_on_disk_is_told_again_though_it_is_beyond_it()
+    {
+        Settings = Settings with { SnapshotSlots = 10 };
+        var snapshotter = Start();
+        Take(snapshotter, 20, [1, 2, 3]);
+        Look(snapshotter, At(25) with { SnapshotSlot = 1 });
+        Replica.ExpectMsg(new SnapshotSaved(20), InTime);
+        ExpectNotDue(snapshotter, At(25) with { SnapshotSlot = 20 });
     }
 
     [Fact]

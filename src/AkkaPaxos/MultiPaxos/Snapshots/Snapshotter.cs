@@ -178,7 +178,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         Attend(Sender);
         (_executed, _hasFiles) = (Math.Max(_executed, replica.SlotOut), replica.HasFiles);
         if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever give the occasion
-        if (replica.SlotOut < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self); // this actor may have ended before it told
+        // This actor may have ended before it told. A change of the members waits until replicas report the snapshot (M3).
+        if (replica.SnapshotSlot < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self);
         if (_isTaking || _writer is not null || _tick < _saveAgainAt) return;
         if (!IsBad && _waiting.Count == 0 && (replica.SlotOut <= SavedSlot
             || !((IsDue(replica) && !IsInUse(replica)) || IsDueAsOthersVote(replica) || _saveAgainAt is not null))) return;
