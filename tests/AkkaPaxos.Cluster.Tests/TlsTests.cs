@@ -301,15 +301,10 @@ public sealed partial class TlsTests : RealProcesses
         var (first, folder) = (cluster.Nodes[0], cluster.Certificates!);
         var user = FilesOf(folder, "root");
         var etcdctl = EtcdctlOf(cluster, first.Endpoint, "root");
-        using var watch = etcdctl.Start("watch", "a");
+        using var watch = etcdctl.Start("watch", "a", "--rev", "1"); // it may begin after the first put
         async Task Seen(string value)
         {
-            // The watch may begin a moment after its process has.
-            await Until($"{value} is not seen", async () =>
-            {
-                Assert.Equal("OK\n", await etcdctl.Run("put", "a", value));
-                return watch.StandardOutput.Peek() >= 0;
-            });
+            Assert.Equal("OK\n", await etcdctl.Run("put", "a", value));
             string? line;
             do line = await watch.StandardOutput.ReadLineAsync().WaitAsync(Patience);
             while (line != value);
