@@ -47,9 +47,11 @@ public sealed class ExperimentTests
 
     /// <summary>
     /// 576: a replica asked its acceptor, which votes only since a change and has accepted nothing, again and again without end.
+    /// 100: the simulation took what a leader passed on to its proxy for the latest word of the replica.
     /// </summary>
     [Theory]
     [InlineData("quorum-reads", 576)]
+    [InlineData("compartmentalized", 100)]
     public void A_seed_that_has_found_a_fault_finds_none(string name, int seed) =>
         Assert.Null(Campaign.Run([Experiment.Named(name).Case(seed)], 1).Failed);
 

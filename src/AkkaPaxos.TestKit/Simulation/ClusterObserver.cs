@@ -282,7 +282,8 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             case Accepted m: AnsweredAccept(node, m, to, toName); break;
             case Progress m: Progressed(node, m); break;
             case Reconfigure { Force: true } m: _insisted.Add(m.Changes); break;
-            case Executed m: _slotOut[node] = m.SlotOut; break;
+            // A leader may pass this on to a child, when the replica has told it of a later slot already.
+            case Executed m when toName.EndsWith("leader", StringComparison.Ordinal): _slotOut[node] = m.SlotOut; break;
             case Propose m:
                 var slotOut = _slotOut.GetValueOrDefault(node, 1);
                 if (m.Value.Configuration is { } configuration) CheckChange(node, configuration);
