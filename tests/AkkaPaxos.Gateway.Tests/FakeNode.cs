@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
@@ -6,7 +7,7 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Gateway.Tests;
 
 /// <summary>A node without Paxos, with a store of its own, and switches for failures.</summary>
-internal sealed class FakeNode : IKvBackend
+internal class FakeNode : IKvBackend
 {
     private TaskCompletionSource _executed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _url;
@@ -63,9 +64,11 @@ internal sealed class FakeNode : IKvBackend
         }
     }
 
-    public async Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancel)
+    public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancel) =>
+        Next(Machine.HeldQuery(query)!, cancel);
+
+    protected async Task<ReadOnlyMemory<byte>> Next(Func<bool, ReadOnlyMemory<byte>?> held, CancellationToken cancel)
     {
-        var held = Machine.HeldQuery(query)!;
         while (true)
         {
             if (Failure is not null) throw Failure;
@@ -163,5 +166,18 @@ internal sealed class FakeNode : IKvBackend
         if (Failure is not null) throw Failure;
         if (Stalled && !local) await Task.Delay(Timeout.Infinite, cancel);
         lock (Machine) return answer();
+    }
+}
+
+/// <summary>A <see cref="FakeNode"/> that pushes the store's changes as a real node does; the other one is asked again and again.</summary>
+internal sealed class PushingNode : FakeNode, IKvBackend
+{
+    public int Subscribed { get; private set; }
+
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query,
+        [EnumeratorCancellation] CancellationToken cancel)
+    {
+        Subscribed++;
+        for (var held = Machine.HeldQuery(query)!; ;) yield return await Next(held, cancel);
     }
 }

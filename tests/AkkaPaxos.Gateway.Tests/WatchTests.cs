@@ -16,7 +16,7 @@ public sealed class WatchTests : IAsyncLifetime
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 
-    private readonly FakeNode _node = new();
+    private readonly PushingNode _node = new();
     private HttpGateway _gateway = null!;
     private GrpcChannel _channel = null!;
     private AsyncDuplexStreamingCall<WatchRequest, WatchResponse> _watch = null!;
@@ -58,6 +58,26 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal((0, true, 5), (cancelled.WatchId, cancelled.Canceled, cancelled.Header.Revision));
         Put("a", "3");
         Assert.Equal(["1 6 put a=3"], await Next(1));
+    }
+
+    [Fact]
+    public async Task The_node_is_asked_once_for_all_changes_and_anew_only_for_the_first_watch_that_wants_previous_values()
+    {
+        await Create(new() { Key = Bytes("a") });
+        for (var revision = 2; revision <= 4; revision++)
+        {
+            Put("a", "1");
+            Assert.Equal([$"0 {revision} put a=1"], await Next(1));
+        }
+        Assert.Equal(1, _node.Subscribed);
+
+        await Create(new() { Key = Bytes("a"), PrevKv = true });
+        for (var revision = 5; revision <= 7; revision++)
+        {
+            Put("a", "1");
+            Assert.Equal([$"0 {revision} put a=1", $"1 {revision} put a=1 was 1"], (await Next(2)).Order());
+        }
+        Assert.Equal(2, _node.Subscribed);
     }
 
     [Fact]

@@ -134,6 +134,17 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public void A_held_read_of_changes_goes_on_behind_each_answer()
+    {
+        var held = _store.Machine.HeldQuery(KvOperations.Encode(new Operation { Events = new() { StartRevision = 6, MaxBytes = 1 } }))!;
+        string? Told() => held(false) is { } answer ? string.Join(' ', Keys(KvOperations.Decode(answer).Events)) : null;
+
+        Assert.Equal(("c", "a", null), (Told(), Told(), Told()));
+        _store.Apply(Put("d", "1"));
+        Assert.Equal(("d", null), (Told(), Told()));
+    }
+
+    [Fact]
     public void A_question_for_changes_looks_at_some_thousands_and_says_where_to_go_on()
     {
         var store = new Store();

@@ -50,14 +50,16 @@ public sealed class ListMachine : IStateMachine
         };
     }
 
-    /// <summary>A read like "more than 3" is answered with all lines once there are more.</summary>
+    /// <summary>A read like "more than 3" is answered with all lines once there are more, and again whenever there are more.</summary>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query)
     {
         if (Encoding.UTF8.GetString(query.Span).Split("more than ") is not ["", var lines]) return null;
+        var told = int.Parse(lines);
         return isLate =>
         {
-            if (isLate || _lines.Count > int.Parse(lines)) return Query(query);
-            return null;
+            if (!isLate && _lines.Count <= told) return null;
+            told = _lines.Count;
+            return Query(query);
         };
     }
 

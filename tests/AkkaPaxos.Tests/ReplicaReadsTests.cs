@@ -162,6 +162,82 @@ public sealed class ReplicaReadsTests : ReplicaTestBase
         Assert.False(asker.HasMessages);
     }
 
+    // ---- subscriptions ----
+
+    private IAsyncEnumerator<ReadOnlyMemory<byte>> Subscribe(IActorRef replica, string query = "more than 0") =>
+        Subscriptions.Add(Encoding.UTF8.GetBytes(query), () => replica, default).GetAsyncEnumerator();
+
+    /// <summary>The next answer to a subscriber; null where they end.</summary>
+    private static async Task<string?> Told(IAsyncEnumerator<ReadOnlyMemory<byte>> answers) =>
+        await answers.MoveNextAsync().AsTask().WaitAsync(InTime) ? Text(answers.Current) : null;
+
+    [Fact]
+    public async Task A_subscriber_is_told_what_there_is_and_then_of_each_execution_without_asking_again()
+    {
+        var replica = StartReplica();
+        Decide(replica, 2, C(1));
+        await using var answers = Subscribe(replica);
+        Assert.Equal("c1", await Told(answers));
+        var next = Told(answers);
+        Ticks(replica, 20);
+        Assert.False(next.IsCompleted);
+        Decide(replica, 3, C(2));
+        Assert.Equal("c1,c2", await next);
+    }
+
+    [Fact]
+    public async Task A_slow_subscriber_holds_nothing_up_and_is_told_what_has_gathered_in_one_answer()
+    {
+        var replica = StartReplica();
+        Decide(replica, 2, C(1));
+        await using var answers = Subscribe(replica);
+        Assert.Equal("c1", await Told(answers));
+        for (var sequence = 2; sequence <= 5; sequence++) Decide(replica, sequence + 1, C(sequence));
+        Assert.Equal(7, Sync(replica).SlotOut);
+        Assert.Equal("c1,c2", await Told(answers));
+        Assert.Equal("c1,c2,c3,c4,c5", await Told(answers));
+    }
+
+    [Fact]
+    public async Task A_subscription_ends_with_the_state_that_it_was_answered_from_and_the_next_waits_for_the_new_one()
+    {
+        var replica = StartReplica();
+        Decide(replica, 2, C(1));
+        await using var old = Subscribe(replica);
+        Assert.Equal("c1", await Told(old));
+        var again = StartWaiting();
+        Assert.Null(await Told(old));
+        Watch(replica);
+        Sys.Stop(replica);
+        ExpectTerminated(replica, InTime);
+
+        await using var answers = Subscribe(ActorRefs.Nobody); // no replica hears of it
+        var first = Told(answers);
+        HandOver(again, null);
+        Decide(again, 1, new Command(0, 99, 0, default));
+        Decide(again, 2, C(1, "again"));
+        Assert.Equal("again", await first);
+    }
+
+    [Fact]
+    public async Task A_subscription_to_a_read_that_is_not_held_has_one_answer()
+    {
+        var replica = StartReplica();
+        Decide(replica, 2, C(1));
+        await using var answers = Subscribe(replica, "");
+        Assert.Equal(("c1", null), (await Told(answers), await Told(answers)));
+    }
+
+    [Fact]
+    public async Task A_subscription_that_the_state_machine_fails_on_ends_with_the_failure_and_the_replica_goes_on()
+    {
+        var replica = StartReplica();
+        await using var answers = Subscribe(replica, "more than many");
+        await Assert.ThrowsAsync<FormatException>(() => Told(answers));
+        Decide(replica, 2, C(1));
+        Assert.Equal(3, Sync(replica).SlotOut);
+    }
+
     // ---- long reads ----
 
     private static QueryRequest AskLong(params long[] ids) => new([.. ids.Select(id => new Query(id, true, ListMachine.LongRead))]);

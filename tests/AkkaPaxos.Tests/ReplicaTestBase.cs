@@ -27,6 +27,9 @@ public abstract class ReplicaTestBase() : RoleTestBase(Hocon, virtualTime: true)
     /// <summary>The application of the replica that was started last.</summary>
     protected ListMachine Lines { get; private set; } = new();
 
+    /// <summary>Those whom the replicas tell what they execute.</summary>
+    private protected Subscriptions Subscriptions { get; } = new();
+
     /// <summary>A replica that has executed nothing.</summary>
     protected IActorRef StartEmpty(int node = 1) => StartFrom(null, node);
 
@@ -56,7 +59,7 @@ public abstract class ReplicaTestBase() : RoleTestBase(Hocon, virtualTime: true)
     /// <summary>A replica that waits for its state.</summary>
     protected IActorRef StartWaiting(int node = 1)
     {
-        var context = Node(node) with { StateMachine = () => Lines = new ListMachine() };
+        var context = Node(node) with { StateMachine = () => Lines = new ListMachine(), Subscriptions = Subscriptions };
         var replica = Sys.ActorOf(Props.Create(typeof(Replica), context), $"replica-of-{node}-{Guid.NewGuid():N}");
         Peers.Put("replica", node, replica);
         return replica;

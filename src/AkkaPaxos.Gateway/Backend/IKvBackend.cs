@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 
@@ -49,6 +50,17 @@ public interface IKvBackend
     /// <param name="query">Which changes, an <see cref="Kv.EventsRequest"/>.</param>
     /// <param name="cancel">Gives up.</param>
     Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancel);
+
+    /// <summary>
+    /// Tells the changes of this node's store as they are executed, each answer from where the one before it ended. The answers may end at
+    /// any time, and then the caller subscribes anew; a backend that pushes nothing gives the one of <see cref="HeldQuery"/>.
+    /// </summary>
+    /// <param name="query">Which changes, an <see cref="Kv.EventsRequest"/>.</param>
+    /// <param name="cancel">Gives up.</param>
+    async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        yield return await HeldQuery(query, cancel);
+    }
 
     /// <summary>Hands over this node's whole state as it is now, encoded while it is sent; one at a time.</summary>
     /// <param name="send">Is given the log's name and the state, and returns when it has sent all of that.</param>

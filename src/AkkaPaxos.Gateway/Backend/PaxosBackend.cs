@@ -86,6 +86,10 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancel) => _paxos.HeldQuery(query, cancel);
 
     /// <inheritdoc/>
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, CancellationToken cancel) =>
+        _paxos.Subscribe(query, cancel);
+
+    /// <inheritdoc/>
     public Task MoveLeader(int node, CancellationToken cancel) => _paxos.MoveLeader(new NodeId(node), cancel);
 
     /// <inheritdoc/>

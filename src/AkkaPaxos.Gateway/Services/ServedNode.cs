@@ -117,9 +117,9 @@ internal sealed class ServedNode
     public Task<EventsResponse> Changes(EventsRequest request, CancellationToken cancel) =>
         AskHere<EventsResponse>(new Operation { Events = request }, cancel);
 
-    /// <summary>The same, once there are changes, or after about a second.</summary>
-    public async Task<EventsResponse> NextChanges(EventsRequest request, CancellationToken cancel) =>
-        Answer<EventsResponse>(await Backend.HeldQuery(KvOperations.Encode(new Operation { Events = request }), cancel));
+    /// <summary>The same and those that follow, as the node executes them; see <see cref="IKvBackend.Subscribe"/>.</summary>
+    public IAsyncEnumerable<EventsResponse> Subscribe(EventsRequest request, CancellationToken cancel) =>
+        Backend.Subscribe(KvOperations.Encode(new Operation { Events = request }), cancel).Select(Answer<EventsResponse>);
 
     private T Answer<T>(ReadOnlyMemory<byte> answer) where T : class, IMessage
     {

@@ -4,8 +4,9 @@ using Google.Protobuf;
 namespace AkkaPaxos.Gateway.Watches;
 
 /// <summary>
-/// Gives the store's changes to all watches of a node. It reads each change once, and hands it to the watchers of that key only. A watcher
-/// whose client is too slow leaves the hub, reads the changes from the store at its own pace, and joins again once it has caught up.
+/// Gives the store's changes to all watches of a node. The replica tells it each change once, and it hands that to the watchers of the key
+/// only. A watcher whose client is too slow leaves the hub, reads the changes from the store at its own pace, and joins again once it has
+/// caught up.
 /// </summary>
 internal sealed class WatchHub : IAsyncDisposable
 {
@@ -18,7 +19,7 @@ internal sealed class WatchHub : IAsyncDisposable
     private readonly Lock _lock = new(); // guards all below, and what a joined watcher is sent
     private readonly WatchersByKey _watchers = new();
     private TaskCompletionSource _isWatched = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _wantPrevious;
+    private bool _wantsPrevious; // a watcher has asked for prev_kv since there last were none
     private long _next = 1; // the first revision whose events the watchers have not got
 
     public WatchHub(ServedNode node)
@@ -50,7 +51,7 @@ internal sealed class WatchHub : IAsyncDisposable
             if (watcher.Next < _next) return false;
             _watchers.Add(watcher);
             watcher.HasJoined = true;
-            if (watcher.Request.PrevKv) _wantPrevious++;
+            _wantsPrevious |= watcher.Request.PrevKv;
             _isWatched.TrySetResult();
             return true;
         }
@@ -96,8 +97,7 @@ internal sealed class WatchHub : IAsyncDisposable
         if (!watcher.HasJoined) return;
         watcher.HasJoined = false;
         _watchers.Remove(watcher);
-        if (watcher.Request.PrevKv) _wantPrevious--;
-        if (_watchers.Count == 0) _isWatched = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (_watchers.Count == 0) (_isWatched, _wantsPrevious) = (new(TaskCreationOptions.RunContinuationsAsynchronously), false);
     }
 
     private async Task Run()
@@ -123,19 +123,22 @@ internal sealed class WatchHub : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for changes, and gives them to their watchers.</summary>
+    /// <summary>Gives the changes to their watchers as they come, until nobody watches or the subscription does not fit any more.</summary>
     private async Task TellChanges()
     {
         EventsRequest request;
-        lock (_lock) request = new EventsRequest { StartRevision = _next, MaxBytes = BytesAtOnce, PrevKv = _wantPrevious > 0 };
-        var changes = await _node.NextChanges(request, _stopping.Token);
-        lock (_lock)
-        {
-            // This node has taken another one's snapshot. Each watcher finds out for itself whether it has missed changes.
-            if (changes.CompactRevision > request.StartRevision) LeaveAllBehind();
-            else Tell(changes.Events, request.PrevKv);
-            _next = Math.Max(_next, changes.NextRevision);
-        }
+        lock (_lock) request = new EventsRequest { StartRevision = _next, MaxBytes = BytesAtOnce, PrevKv = _wantsPrevious };
+        var from = request.StartRevision;
+        await foreach (var changes in _node.Subscribe(request, _stopping.Token))
+            lock (_lock)
+            {
+                // This node has taken another one's snapshot. Each watcher finds out for itself whether it has missed changes.
+                if (changes.CompactRevision > from) LeaveAllBehind();
+                else Tell(changes.Events, request.PrevKv);
+                from = changes.NextRevision;
+                _next = Math.Max(_next, from);
+                if (_watchers.Count == 0 || _wantsPrevious != request.PrevKv) return;
+            }
     }
 
     private void Tell(IReadOnlyList<Event> changes, bool hasPrevious)

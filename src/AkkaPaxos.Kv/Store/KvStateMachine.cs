@@ -512,7 +512,7 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, IWithUpkeep
     }
 
     /// <inheritdoc/>
-    /// <remarks>A read of changes waits until there are some: so the gateway's watches get them.</remarks>
+    /// <remarks>A read of changes waits until there are some, and goes on behind each answer: so watches get each change once.</remarks>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query)
     {
         if (TryParse(query) is not { } op) return null;
@@ -520,11 +520,10 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, IWithUpkeep
         {
             if (asked.StartRevision > _revision && !isLate) return null;
             var result = Execute(op, mayWrite: false);
-            // The watch wants none of the changes so far, so the next look begins behind them.
             var isNews = result.Events is not { } changes
                 || changes.Events.Count > 0 || changes.CompactRevision > asked.StartRevision || changes.NextRevision <= _revision;
+            asked.StartRevision = result.Events?.NextRevision ?? asked.StartRevision;
             if (isNews || isLate) return result.ToByteArray();
-            asked.StartRevision = result.Events!.NextRevision;
             return null;
         };
     }

@@ -63,6 +63,7 @@ public sealed class Paxos : IExtension
     private readonly PeerDirectory _peers;
     private readonly PaxosSession _session;
     private readonly MasterLease _masterLease = new();
+    private readonly Subscriptions _subscriptions = new();
     private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _diskLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -77,7 +78,8 @@ public sealed class Paxos : IExtension
         Action<NodeFailedException> failed = why => _failed.TrySetResult(why);
         Action<string> diskLost = why => _diskLost.TrySetResult(why);
         Func<Task> handOver = HandOver;
-        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver, _masterLease);
+        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver, _masterLease,
+            _subscriptions);
         shared.Top.Tell(new StartGroup(Settings, node, failed));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
@@ -190,6 +192,10 @@ public sealed class Paxos : IExtension
     /// <param name="cancellation">Stops the waiting.</param>
     public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancellation = default) =>
         _session.HeldQuery(query, cancellation);
+
+    /// <inheritdoc cref="Subscriptions.Add"/>
+    internal IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, CancellationToken cancel) =>
+        _subscriptions.Add(query, () => _peers.Replica(Settings.NodeId), cancel);
 
     /// <summary>
     /// Makes a node lead: it overtakes the one that does, whose ballot is given up, and goes on with what that one had under way.

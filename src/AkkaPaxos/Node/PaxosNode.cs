@@ -67,6 +67,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
     private readonly MasterLease _master;
+    private readonly Subscriptions _subscriptions;
     private readonly Rest _rest = new();
     private NodeState _state;
     private string? _whyStopped;
@@ -80,10 +81,11 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     /// </param>
     /// <param name="handOver">Has another node lead, where this one does; ends soon in any case.</param>
     /// <param name="master">Where the leader says until when this node is the master.</param>
+    /// <param name="subscriptions">Where the replica finds those whom it tells what it executes.</param>
     public PaxosNode(PaxosSettings settings, PeerDirectory peers, StoresSetup stores, Action<NodeFailedException> failed,
-        Action<string> diskLost, Func<Task> handOver, MasterLease master)
+        Action<string> diskLost, Func<Task> handOver, MasterLease master, Subscriptions subscriptions)
     {
-        _master = master;
+        (_master, _subscriptions) = (master, subscriptions);
         (_settings, _peers, _stores, _failed, _diskLost, _handOver) = (settings, peers, stores, failed, diskLost, handOver);
         _roles = [.. settings.Roles.Select(name => new NodeRole(name))];
         _gate = new DiskGate(settings, stores.HasPredecessor);
@@ -231,6 +233,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             Store = role.Journal,
             Dropped = _dropped,
             Master = _master,
+            Subscriptions = _subscriptions,
             Rest = _rest,
             WritesAfter = writesAfter,
             Disk = Disk,

@@ -44,6 +44,9 @@ public sealed record RoleContext(
     /// <summary>Where the replica tells the other roles of its node that there is nothing to do.</summary>
     internal Rest Rest { get; init; } = new();
 
+    /// <summary>Where the replica finds those in its own process whom it tells what it executes.</summary>
+    internal Subscriptions Subscriptions { get; init; } = new();
+
     /// <summary>PMMC's WINDOW: as the node is set, and never beyond the slots whose configuration is known.</summary>
     public long Window => Math.Min(Settings.Window, Membership.Latest.Window);
 

@@ -61,6 +61,7 @@ internal sealed class Reads
             case LongAnswer m: OnLongAnswer(m); return true;
             case FetchAnswer m: SendPart(m); return true;
             case Withdraw m: Withdraw([.. m.Ids]); return true;
+            case Subscriptions.HasRoom: Push(); return true;
             default: return false;
         }
     }
@@ -139,8 +140,10 @@ internal sealed class Reads
     private PendingRead AsOfNow(PendingRead read) => read with { Epoch = _log.State.Epoch };
 
     // A read changes nothing, so the replica goes on. Its client gets no answer rather than a wrong one.
-    private void Failed(PendingRead read, Exception failure) =>
-        _logger.Error(failure, "the state machine failed to answer a read of {0} bytes", read.Query.Operation.Length);
+    private void Failed(ReadOnlyMemory<byte> query, Exception failure) =>
+        _logger.Error(failure, "the state machine failed to answer a read of {0} bytes", query.Length);
+
+    private void Failed(PendingRead read, Exception failure) => Failed(read.Query.Operation, failure);
 
     // ---- linearizable reads ----
 
@@ -171,9 +174,15 @@ internal sealed class Reads
     {
         Answer(_linearizable.TakeReady(_log.SlotOut));
         AnswerHeld();
+        Push();
     }
 
-    // ---- held reads ----
+    // ---- held reads: a client's are answered once, and those of the node's own process again and again ----
+
+    private void Push()
+    {
+        if (IsKnown) _context.Subscriptions.Push(_log.State, Failed);
+    }
 
     private void Hold(PendingRead read)
     {

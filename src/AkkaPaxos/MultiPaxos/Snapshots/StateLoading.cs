@@ -51,6 +51,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
     public void Begin()
     {
         (IsOver, Leader) = (false, null);
+        context.Subscriptions.End();
         _store.Reads();
         Ask();
     }
