@@ -3,9 +3,7 @@ using AkkaPaxos.Cli;
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>What is measured: the same for every contender.</summary>
-/// <param name="Op">
-/// put, or get (linearizable); put-watched is put while many watch one of the keys, put-idle while many more watch others.
-/// </param>
+/// <param name="Op">What a caller does, as <c>--op</c> names it.</param>
 /// <param name="Clients">Closed-loop callers at once.</param>
 /// <param name="Seconds">How long.</param>
 /// <param name="WarmUp">Seconds of the same before it.</param>

@@ -10,6 +10,7 @@ internal sealed record Options(
     string? Plot, string? Grow, string Directory, bool IsSmoke, int? Join)
 {
     private static readonly string[] Operations = ["put", "get"], BesideWatchers = ["put-watched", "put-idle"];
+    private static readonly string[] OfGrpc = [.. BesideWatchers, "put-told", "get-follower"];
 
     /// <summary>Whether only the warm figures are asked for.</summary>
     public bool WarmOnly => Embedded || Grpc || Against is not null || Plot is not null || Grow is not null;
@@ -24,7 +25,7 @@ internal sealed record Options(
         var grpc = new Option<bool>("--grpc")
         {
             Description = "Compares with etcd by way of its API alone: one and the same client, so that only the servers differ. "
-                + "--clients is 1,256 then unless given, and --op all four.",
+                + "--clients is 1,256 then unless given, and --op put,get,put-watched,put-idle.",
         };
         var h2load = new Option<bool>("--h2load")
         {
@@ -36,9 +37,11 @@ internal sealed record Options(
             if (r.GetValue(h2load) && H2Load.Missing is { } missing) r.AddError($"--h2load: {missing}");
         });
         var ops = List("--op",
-            "put, get (linearizable), or both with a comma between; with --grpc also put-watched, while 1,000 watch one of the keys, and "
-                + "put-idle, while 10,000 watch others.", "put,get");
-        ops.Validators.Add(r => Each(r, ops, op => Operations.Contains(op) || (r.GetValue(grpc) && BesideWatchers.Contains(op)),
+            "put, get (linearizable), or both with a comma between. With --grpc also put-watched, while 1,000 watch one of the keys; "
+                + "put-idle, while 10,000 watch others; put-told, until the writer's own watch has told of it. With --grpc or --h2load "
+                + "also get-follower, at a node that does not lead.", "put,get");
+        ops.Validators.Add(r => Each(r, ops,
+            op => Operations.Contains(op) || (r.GetValue(grpc) && OfGrpc.Contains(op)) || (r.GetValue(h2load) && op == "get-follower"),
             "put, get or put,get"));
         var seconds = Number("--seconds", "Length of a measurement.", 5, 1, 3600);
         var warmUp = Number("--warm-up",

@@ -33,6 +33,7 @@ public class BenchTests : RealProcesses
     [InlineData("--embedded", "256", "put,get", 5)]
     [InlineData("--embedded --clients 4", "4", "put,get", 5)]
     [InlineData("--grpc", "1,256", "put,get,put-watched,put-idle", 5)]
+    [InlineData("--grpc --op put-told,get-follower", "1,256", "put-told,get-follower", 5)]
     [InlineData("--plot x.svg", "1,2,4,8,16,32,64,128,256,512,1024", "put", 5)]
     [InlineData("--plot x.svg --clients 1,16 --op get", "1,16", "get", 5)]
     [InlineData("--smoke --rounds 7", "64", "put,get", 1)]

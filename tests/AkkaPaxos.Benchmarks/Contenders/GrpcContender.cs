@@ -56,6 +56,8 @@ internal abstract class GrpcContender : ClientContender
     /// <inheritdoc/>
     public override async Task<Figures> Measure(Work work, CancellationToken cancel)
     {
+        if (work.Op == "get-follower") return await MeasureAtFollower(work with { Op = "get" }, cancel) with { Op = work.Op };
+        if (work.Op == "put-told") return await MeasureUntilTold(work, cancel);
         if (!work.ByH2Load) return await base.Measure(work, cancel);
         await Connect(1, cancel);
         Task<ClosedLoop.Outcome> Run(double seconds) =>
@@ -64,6 +66,44 @@ internal abstract class GrpcContender : ClientContender
         var cpu = Cpu();
         var run = await Run(work.Seconds);
         return Figures.Of(work, run, null, Cpu() - cpu);
+    }
+
+    private async Task<Figures> MeasureAtFollower(Work work, CancellationToken cancel)
+    {
+        var leader = _target;
+        _target = (leader + 1) % _nodes.Count;
+        var figures = await Measure(work, cancel);
+        _target = leader;
+        return figures;
+    }
+
+    // Each caller writes a key of its own, and goes on once its watch has told of that write.
+    private async Task<Figures> MeasureUntilTold(Work work, CancellationToken cancel)
+    {
+        await Connect(work.Clients, cancel);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var (watch, value) = (new WatchClient(Channel(Leader)), ByteString.CopyFrom(new byte[work.ValueSize]));
+        List<(ByteString Key, IAsyncStreamReader<WatchResponse> Told)> callers = [];
+        while (callers.Count < work.Clients)
+        {
+            var (key, call) = (ByteString.CopyFromUtf8($"told-{callers.Count}"), watch.Watch(cancellationToken: ended.Token));
+            await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new() { Key = key } }, cancel);
+            await call.ResponseStream.MoveNext(cancel);
+            callers.Add((key, call.ResponseStream));
+        }
+        if (work.WarmUp > 0) await ClosedLoop.Run(work.Clients, 1, work.WarmUp, PutUntilTold, cancel);
+        var cpu = Cpu();
+        var run = await ClosedLoop.Run(work.Clients, 1, work.Seconds, PutUntilTold, cancel);
+        await ended.CancelAsync();
+        return Figures.Of(work, run, null, Cpu() - cpu);
+
+        async Task PutUntilTold(int client, int _, CancellationToken stop)
+        {
+            var ((key, told), kv) = (callers[client], _clients[_target][client % _clients[_target].Length]);
+            var put = await kv.PutAsync(new PutRequest { Key = key, Value = value }, cancellationToken: stop);
+            while (told.Current.Events is not [.., var last] || last.Kv.ModRevision < put.Header.Revision)
+                if (!await told.MoveNext(cancel)) throw new IOException($"{Leader} has ended a watch");
+        }
     }
 
     /// <summary>Shorter than etcd's own 7 s, after which it refuses what a leader that is gone was to do.</summary>
