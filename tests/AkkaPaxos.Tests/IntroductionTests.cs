@@ -145,6 +145,25 @@ public sealed class IntroductionTests : RoleTestBase
     }
 
     [Fact]
+    public void A_founders_hello_that_comes_after_the_founding_is_no_cause_for_a_warning_and_a_copy_from_before_it_is()
+    {
+        var (node, again) = (new NodeId(2), StartOf(2).Next(isDone: false, 7));
+        string? Against(DiskMemory memory, DiskStart start)
+        {
+            var standing = new DiskStanding(_settings);
+            standing.Remember(memory);
+            var (reason, news) = standing.Claimed(node, Claim(2, DiskStage.Empty) with { Start = start });
+            Assert.Empty(news);
+            return reason;
+        }
+
+        Assert.Null(Against(Founded, StartOf(2)));
+        Assert.Null(Against(Founded.With(new PeerStarted(node, again)), again));
+        Assert.StartsWith("its disk 0000000000000002 is empty", Against(Founded.With(new PeerStarted(node, StartOf(2))), again));
+        Assert.StartsWith("its disk 0000000000000007 is empty", Against(Founded, StartOf(7)));
+    }
+
+    [Fact]
     public void A_disk_that_others_have_seen_further_ends_what_runs_already()
     {
         _introduction.Tell(Founded);

@@ -124,7 +124,7 @@ internal sealed class DiskStanding
         _compared.Remove(from);
         _claims[from] = claim;
         if (Memory is { IsMember: false } && claim.Stage == DiskStage.Member) _starts.Compare(from, claim);
-        if (Memory is not { IsMember: true } || claim.Stage == DiskStage.Unknown) return (null, []);
+        if (Memory is not { IsMember: true } || claim.Stage == DiskStage.Unknown || IsLate(Memory, from, claim)) return (null, []);
         if (Against(from, claim) is { } reason) return (reason, []);
         // That disk is about to become a member's.
         if (claim.Stage != DiskStage.Member) return (null, []);
@@ -133,6 +133,12 @@ internal sealed class DiskStanding
         _compared.Add(from);
         return (null, _starts.Heard(from, claim));
     }
+
+    // A founder's hello from before the founding may come after it: this node may have learned of the founding from a third one, and links
+    // overtake remoting. A copy of the disk from that time says "empty" too, but in a further start.
+    private static bool IsLate(DiskMemory memory, NodeId from, DiskClaim claim) =>
+        claim.Stage == DiskStage.Empty && claim.Start.Disk == memory.Founding?.Find(from)?.Disk
+        && (claim.Start.Before.IsEmpty || claim.Start == memory.Peers.GetValueOrDefault(from));
 
     /// <summary>What this node says of its own disk, with the members as far as the disk has them on record.</summary>
     public DiskClaim Claim()
