@@ -36,7 +36,6 @@ public sealed class HttpGateway : IAsyncDisposable
 
     private static readonly TimeSpan ServingCheck = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan StartsWithin = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan StreamsEndIn = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan OtherNodeAnswersIn = TimeSpan.FromSeconds(1);
 
     private readonly IKvBackend _backend;
@@ -303,12 +302,8 @@ public sealed class HttpGateway : IAsyncDisposable
     {
         _answers.IsDraining = true;
         await _port.Refuse();
-        await _services.DisposeAsync(); // watches and leases' renewals go on at other nodes
-        // Kestrel may cut off a stream that ends while its connection does, and the client is not told why.
-        for (var clock = Stopwatch.StartNew(); _grpc.Streams > 0 && clock.Elapsed < StreamsEndIn; await Task.Delay(5))
-        {
-        }
         await _port.Drain();
+        await _services.DisposeAsync(); // watches and leases' renewals go on at other nodes
         for (var clock = Stopwatch.StartNew(); _port.Open > 0 && clock.Elapsed < patience; await Task.Delay(5))
             if (_answers.MillisecondsSinceLast >= quiet.TotalMilliseconds) return;
     }

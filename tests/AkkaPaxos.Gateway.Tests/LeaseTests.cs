@@ -93,7 +93,8 @@ public sealed class LeaseTests : IAsyncLifetime
         Assert.True(await other.ResponseStream.MoveNext(default));
         var next = other.ResponseStream.MoveNext(default);
         await _gateway.Drain(TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(60)).WaitAsync(TimeSpan.FromSeconds(30));
-        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => next)).StatusCode);
+        var ended = await Assert.ThrowsAsync<RpcException>(() => next);
+        Assert.True(ended.StatusCode == StatusCode.Unavailable, $"{ended.Status}");
     }
 
     [Fact]

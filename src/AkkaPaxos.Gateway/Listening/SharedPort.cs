@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace AkkaPaxos.Gateway;
@@ -66,9 +68,33 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
             await next(connection);
             return;
         }
-        using var told = _draining.Token.Register(() => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose());
+        var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
+        var transport = connection.Transport;
+        connection.Transport = new KeptOpen(transport);
+        using var told = _draining.Token.Register(lifetime.RequestClose);
         await next(connection);
+        if (lifetime.ConnectionClosedRequested.IsCancellationRequested) await UntilClientCloses(transport.Input);
     };
+
+    // Kestrel would close a connection right behind its last answer. .NET's client then loses the status of a stream that it has not ended
+    // itself, and reports Internal (findings/dotnet-http2-status-lost-at-close.sh). A client that stays is cut off when Kestrel stops.
+    private static async Task UntilClientCloses(PipeReader input)
+    {
+        try
+        {
+            // Kestrel has cancelled its last read, which may end the first one here.
+            for (var isOpen = true; isOpen;)
+            {
+                var read = await input.ReadAsync();
+                input.AdvanceTo(read.Buffer.End);
+                isOpen = !read.IsCompleted;
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException or InvalidOperationException)
+        {
+            // The connection is gone.
+        }
+    }
 
     private async Task Accept(IConnectionListener listener, Func<ConnectionContext, Task> hand)
     {
@@ -112,6 +138,31 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
             var isKnown = !isSo || start.Length == 3 || read.IsCompleted;
             input.AdvanceTo(read.Buffer.Start, isKnown ? read.Buffer.Start : read.Buffer.End);
             if (isKnown) return isSo && start.Length == 3;
+        }
+    }
+
+    /// <summary>A connection's transport whose input can still be read when Kestrel is done with it.</summary>
+    private sealed class KeptOpen(IDuplexPipe transport) : PipeReader, IDuplexPipe
+    {
+        public PipeReader Input => this;
+
+        public PipeWriter Output => transport.Output;
+
+        public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+            transport.Input.ReadAsync(cancellationToken);
+
+        public override bool TryRead(out ReadResult result) => transport.Input.TryRead(out result);
+
+        public override void AdvanceTo(SequencePosition consumed) => transport.Input.AdvanceTo(consumed);
+
+        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) =>
+            transport.Input.AdvanceTo(consumed, examined);
+
+        public override void CancelPendingRead() => transport.Input.CancelPendingRead();
+
+        public override void Complete(Exception? exception = null)
+        {
+            // The transport completes its input itself, when the connection is disposed of.
         }
     }
 

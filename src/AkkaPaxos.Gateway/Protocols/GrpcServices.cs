@@ -24,7 +24,6 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     private readonly UnaryCalls _unary;
     // To set the library up takes a fifth of a node's start, so the first stream does that.
     private readonly Lazy<Library> _library;
-    private int _streams;
 
     /// <summary>gRPC's library, with the part of ASP.NET that it needs.</summary>
     /// <param name="Provider">Has the services.</param>
@@ -77,9 +76,6 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
         return new Library(provider, application.Build(), methods);
     }
 
-    /// <summary>How many streams for watches and leases are open.</summary>
-    public int Streams => Volatile.Read(ref _streams);
-
     /// <summary>Whether a request is one of gRPC.</summary>
     public static bool IsFor(HttpRequest request) => request.ContentType?.StartsWith("application/grpc", StringComparison.Ordinal) == true;
 
@@ -114,12 +110,6 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
         IAsyncStreamReader<TRequest> requestStream, IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context, DuplexStreamingServerMethod<TRequest, TResponse> continuation)
     {
-        Interlocked.Increment(ref _streams);
-        context.GetHttpContext().Response.OnCompleted(() =>
-        {
-            Interlocked.Decrement(ref _streams);
-            return Task.CompletedTask;
-        });
         CompressAsAsked(context);
         return Explain(context, () => continuation(requestStream, responseStream, context));
     }

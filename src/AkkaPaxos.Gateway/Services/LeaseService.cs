@@ -45,8 +45,8 @@ internal sealed class LeaseService(ServedNode node, CancellationToken stopping) 
             CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         try
         {
-            await foreach (var renewal in renewals.Reader.ReadAllAsync(ended.Token))
-                await responseStream.WriteAsync(await renewal, ended.Token);
+            // A write that has begun is not cancelled, as gRPC's library would reset the stream, and the client would not be told why.
+            await foreach (var renewal in renewals.Reader.ReadAllAsync(ended.Token)) await responseStream.WriteAsync(await renewal);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {

@@ -43,8 +43,9 @@ internal sealed class StoreForCaller(ServedNode node, WatchHub hub, ServerCallCo
     public async IAsyncEnumerable<WatchResponse> Watch(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancel)
     {
         var responses = Channel.CreateBounded<WatchResponse>(1);
-        var stream = new WatchStream(node, hub, new Writer(responses.Writer), context, int.MaxValue);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, context.CancellationToken, hub.Stopping);
+        var stream = new WatchStream(node, hub, response => responses.Writer.WriteAsync(response, ended.Token).AsTask(), context,
+            int.MaxValue);
         var sending = Send(stream, responses.Writer, ended.Token);
         try
         {
@@ -73,15 +74,5 @@ internal sealed class StoreForCaller(ServedNode node, WatchHub hub, ServerCallCo
         {
             responses.TryComplete(e);
         }
-    }
-
-    private sealed class Writer(ChannelWriter<WatchResponse> to) : IServerStreamWriter<WatchResponse>
-    {
-        public WriteOptions? WriteOptions { get; set; }
-
-        public Task WriteAsync(WatchResponse message) => to.WriteAsync(message).AsTask();
-
-        public Task WriteAsync(WatchResponse message, CancellationToken cancellationToken) =>
-            to.WriteAsync(message, cancellationToken).AsTask();
     }
 }

@@ -18,7 +18,7 @@ internal sealed class WatchService(ServedNode node, WatchHub hub, int fragmentBy
         ServerCallContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, hub.Stopping);
-        var stream = new WatchStream(node, hub, responseStream, context, fragmentBytes);
+        var stream = new WatchStream(node, hub, responseStream.WriteAsync, context, fragmentBytes);
         await using var progress = new Timer(_ => stream.TellQuiet(), null, quiet, quiet);
         var receiving = Receive(requestStream, stream, ended.Token);
         var needsLeader = node.RequireLeader(context, ended.Token);

@@ -8,8 +8,8 @@ namespace AkkaPaxos.Gateway.Watches;
 /// The watches that a client has on one stream. Their responses wait in one queue, and one task sends them: so progress notifications come
 /// behind the events that they cover.
 /// </summary>
-internal sealed class WatchStream(ServedNode node, WatchHub hub, IServerStreamWriter<WatchResponse> client,
-    ServerCallContext context, int fragmentBytes)
+internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchResponse, Task> write, ServerCallContext context,
+    int fragmentBytes)
 {
     /// <summary>Bytes of events that may wait for the client. Beyond that the watchers leave the hub, and read from the store.</summary>
     private const long MaxWaiting = 4 << 20;
@@ -182,7 +182,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, IServerStreamWr
             if (response is not null)
             {
                 if (watcher is not null) Interlocked.Add(ref _waiting, -response.CalculateSize());
-                if (watcher is not { IsCancelled: true }) await client.WriteAsync(response, cancel);
+                if (watcher is not { IsCancelled: true }) await Write(response, cancel);
             }
             else if (watcher is { IsCancelled: false }) await ReadSome(watcher, cancel);
             else if (watcher is null) await TellProgress(cancel);
@@ -199,6 +199,10 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, IServerStreamWr
             foreach (var watcher in _watchers.Values) hub.Cancel(watcher);
     }
 
+    // A write that has begun is not cancelled. gRPC's library would reset the stream, and etcd's clients give their watches up after that.
+    private Task Write(WatchResponse response, CancellationToken cancel) =>
+        cancel.IsCancellationRequested ? Task.FromCanceled(cancel) : write(response);
+
     private void Send(WatchResponse response) => Answer(new Item(response, null));
 
     private void Answer(Item item)
@@ -213,7 +217,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, IServerStreamWr
         if (was.CompactRevision > watcher.Next)
         {
             hub.Cancel(watcher); // the watch_id stays taken until the client cancels the watch, as with etcd
-            await client.WriteAsync(new WatchResponse
+            await Write(new WatchResponse
             {
                 Header = node.Header(),
                 WatchId = watcher.Id,
@@ -223,7 +227,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, IServerStreamWr
             return;
         }
         foreach (var response in Responses(watcher, [.. was.Events.Select(watcher.Request.Sees).OfType<Event>()]))
-            if (!watcher.IsCancelled) await client.WriteAsync(response, cancel);
+            if (!watcher.IsCancelled) await Write(response, cancel);
         watcher.Next = Math.Max(watcher.Next, was.NextRevision);
         if (!hub.TryJoin(watcher, was.Header.Revision)) ReadOn(watcher);
     }
