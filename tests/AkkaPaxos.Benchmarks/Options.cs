@@ -114,6 +114,9 @@ internal sealed record Options(
             string[] besides = [.. ((Option[])[embedded, grpc, h2load, against]).Where(o => result.GetResult(o) is { Implicit: false })
                 .Select(o => o.Name)];
             if (besides.Length > 1) result.AddError($"{string.Join(" and ", besides)} cannot be given together");
+            if (result.GetResult(nodes)?.Tokens is [{ Value: "1" }] && result.GetResult(ops)?.Tokens is [var named]
+                && named.Value.Contains("get-follower", StringComparison.Ordinal))
+                result.AddError("--op get-follower needs a node that does not lead: give --nodes 2 or more");
             if (result.GetValue(grow) is null) return;
             foreach (var option in (Option[])[clients, ops, valueSize, keys, nodes, embedded, grpc, h2load, against, json, plot, smoke])
                 if (result.GetResult(option) is { Implicit: false }) result.AddError($"--grow and {option.Name} cannot be given together");

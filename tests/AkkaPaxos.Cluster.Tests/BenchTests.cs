@@ -57,6 +57,7 @@ public class BenchTests : RealProcesses
     [InlineData("--plot /no/such/x.svg", "--plot: the folder of /no/such/x.svg does not exist")]
     [InlineData("--embedded --against HEAD", "--embedded and --against cannot be given together")]
     [InlineData("--op put-idle", "--op: put-idle is not put, get or put,get")]
+    [InlineData("--grpc --op get-follower --nodes 1", "--op get-follower needs a node that does not lead: give --nodes 2 or more")]
     [InlineData("--grpc --against HEAD", "--grpc and --against cannot be given together")]
     public void What_options_cannot_be_is_said(string line, string error)
     {

@@ -81,6 +81,23 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backend_that_pushes_nothing_is_asked_for_each_change()
+    {
+        var node = new FakeNode();
+        await using var gateway = await HttpGateway.StartAsync(node,
+            new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway.port = 0")));
+        using var channel = GrpcChannel.ForAddress(gateway.Address);
+        _watch.Dispose();
+        _watch = new WatchClient(channel).Watch();
+        await Create(new() { Key = Bytes("a") });
+        for (var revision = 2; revision <= 4; revision++)
+        {
+            node.Apply(KvOperations.Encode(new PutRequest { Key = Bytes("a"), Value = Bytes("1") }));
+            Assert.Equal([$"0 {revision} put a=1"], await Next(1));
+        }
+    }
+
+    [Fact]
     public async Task What_was_comes_first_and_a_transaction_is_one_response()
     {
         Put("a", "1");

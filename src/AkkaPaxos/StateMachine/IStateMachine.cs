@@ -43,6 +43,10 @@ public interface IStateMachine : IStateInOnePart
     /// true it gives one in any case, as the client has waited long enough to want a sign of life. Null: <see cref="Query"/> answers it at
     /// once.
     /// </returns>
+    /// <remarks>
+    /// For the store's watches the node goes on calling the function after an answer, and expects what has happened since. A state machine
+    /// that wraps the store passes each call on, and keeps no answer.
+    /// </remarks>
     Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query) => null;
 
     /// <summary>
