@@ -1,44 +1,45 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
 namespace AkkaPaxos.Cli;
 
 /// <summary>
-/// Finds free ports of the loopback address. None is from the range that the system gives to outgoing connections: such a connection could
-/// take a server's port while the server restarts.
+/// Finds free ports of the loopback address, which stay free while their servers start or restart. None is from the range that the system
+/// gives to outgoing connections, none is where another one's node has its direct links, and none is given twice while this process lives.
 /// </summary>
 internal static class LocalPorts
 {
-    private const int First = 20_000;
-    private const int FirstOutgoing = 32_768; // Linux's; others' are higher
+    // A node's direct links listen 1000 above its remoting, so only every other thousand is given. Linux's outgoing ports begin at 32,768.
+    private static readonly int[] Thousands = [20_000, 22_000, 24_000, 26_000, 28_000, 30_000];
     private const int MostTries = 10_000;
+
+    // The UDP port of the same number tells every process that looks for ports in this way that the TCP port is given.
+    private static readonly ConcurrentBag<Socket> Claims = [];
 
     /// <summary>Finds several free ports, all different.</summary>
     /// <exception cref="SocketException">There are not enough free ports.</exception>
-    public static int[] Free(int count)
+    public static int[] Free(int count) => [.. Enumerable.Range(0, count).Select(_ => Claim())];
+
+    private static int Claim()
     {
-        // All ports are bound at the same time, so that no two are the same.
-        var listeners = new List<TcpListener>();
-        try
+        for (var tried = 0; ; tried++)
         {
-            for (var tried = 0; listeners.Count < count; tried++)
+            var at = new IPEndPoint(IPAddress.Loopback, Thousands[Random.Shared.Next(Thousands.Length)] + Random.Shared.Next(1000));
+            var claim = new Socket(at.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            try
             {
-                var listener = new TcpListener(IPAddress.Loopback, Random.Shared.Next(First, FirstOutgoing));
-                try
-                {
-                    listener.Start();
-                    listeners.Add(listener);
-                }
-                catch (SocketException) when (tried < MostTries)
-                {
-                    listener.Dispose(); // the port is taken
-                }
+                claim.Bind(at);
+                // This socket does not listen: a process that is being started would hold the port with its copy of one that does.
+                using var probe = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+                probe.Bind(at);
+                Claims.Add(claim);
+                return at.Port;
             }
-            return [.. listeners.Select(l => ((IPEndPoint)l.LocalEndpoint).Port)];
-        }
-        finally
-        {
-            foreach (var listener in listeners) listener.Dispose();
+            catch (SocketException) when (tried < MostTries)
+            {
+                claim.Dispose(); // the port is taken
+            }
         }
     }
 }
