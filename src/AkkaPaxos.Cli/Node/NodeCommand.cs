@@ -154,7 +154,8 @@ internal static class NodeCommand
                 var serving = Serve(paxos, gateway, log, ended.Token);
                 List<Task> ends = [serving, paxos.DiskLost, paxos.Failed, system.WhenTerminated, WhenCancelled(cancel)];
                 var first = await Task.WhenAny(ends);
-                while (first == serving || (first == paxos.DiskLost && !MayPutAside(emptied, settings, log)))
+                while (first == serving || (first == paxos.DiskLost && !MayPutAside(emptied, settings, log))
+                    || (first == paxos.Failed && (await paxos.Failed).ReplicaFailure is not null)) // the acceptor keeps voting
                 {
                     await first; // it may have failed
                     ends.Remove(first);

@@ -15,7 +15,7 @@ namespace AkkaPaxos.Kv;
 /// one with each request that writes. A key has the revisions of its creation and of its last write, and the number of its writes. A client
 /// can read a key at each revision since the last compaction.
 /// </summary>
-public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, IWithUpkeep
+public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;

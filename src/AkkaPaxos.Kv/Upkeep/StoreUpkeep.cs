@@ -59,7 +59,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
             await look(either.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException
-            or OverloadedException or OutcomeUnknownException or SessionsForgottenException)
+            or OverloadedException or OutcomeUnknownException or SessionsForgottenException or NodeFailedException)
         {
             // The upkeep is stopped, or the cluster does not answer, which the node itself reports.
         }

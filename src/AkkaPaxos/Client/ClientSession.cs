@@ -79,7 +79,12 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Flush: TakeCalls(); Send(); WithdrawCanceled(); break;
+            case Flush:
+                TakeCalls();
+                if (_calls.Failure is { } failure) FailAll(failure);
+                Send();
+                WithdrawCanceled();
+                break;
             case Response response: Answered(response); break;
             case QueryResponse response: Answered(response); break;
             case AnswerPart part: Answered(part); break;
@@ -105,6 +110,25 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             }
         }
         if (!_isTicking) TickLater();
+    }
+
+    // A command that was sent may be in the log. Other nodes execute it then, and so does this one once it runs again.
+    private void FailAll(Exception failure)
+    {
+        foreach (var call in _commands.Values)
+            call.Fail(new OutcomeUnknownException($"the command may have been executed or may still be; {failure.Message}"));
+        foreach (var call in _again.Values.Concat(_waiting))
+        {
+            _calls.Left(call);
+            call.Fail(failure);
+        }
+        foreach (var call in _reads.Values) call.Fail(failure);
+        _commands.Clear();
+        _again.Clear();
+        _waiting.Clear();
+        _reads.Clear();
+        _newReads.Clear();
+        (_session, _token, _forgotten, _bytesInFlight) = (0, 0, false, 0);
     }
 
     private void Send()
@@ -279,6 +303,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 case QueryStatus.Ok: call.Answer(result.Result); break;
                 case QueryStatus.Overloaded: call.Fail(new OverloadedException(Encoding.UTF8.GetString(result.Result.Span))); break;
                 case QueryStatus.TooLarge: call.Fail(new RequestTooLargeException(Encoding.UTF8.GetString(result.Result.Span))); break;
+                case QueryStatus.Failed: call.Fail(new QueryFailedException(Encoding.UTF8.GetString(result.Result.Span))); break;
             }
             _reads.Remove(result.Id);
         }

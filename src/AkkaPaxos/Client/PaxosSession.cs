@@ -85,6 +85,10 @@ public sealed class EpochOverException(long epoch, long present)
     public long Present { get; } = present;
 }
 
+/// <summary>The state machine threw while it answered a query. The node's log has the stack trace.</summary>
+/// <param name="message">The node, and the exception's type and message.</param>
+public sealed class QueryFailedException(string message) : Exception(message);
+
 /// <summary>The answer to a read, with the epoch that it was answered under.</summary>
 /// <param name="Result">The state machine's answer.</param>
 /// <param name="Epoch">
@@ -242,6 +246,7 @@ public sealed class PaxosSession
     /// acknowledged before.</param>
     /// <param name="cancellation">Stops the waiting.</param>
     /// <exception cref="OperationCanceledException">The waiting was stopped, or the session closed.</exception>
+    /// <exception cref="QueryFailedException">The state machine threw.</exception>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default) =>
         _calls.Add(new ClientCall(query, serializable ? CallKind.SerializableRead : CallKind.Read), cancellation);
@@ -271,6 +276,13 @@ public sealed class PaxosSession
     /// lower than it was, anywhere, behind another one that came before the call: of any session, unless the read was serializable.
     /// </summary>
     public long Round => _calls.Round;
+
+    /// <summary>Why the session's only replica has stopped; null while it runs. While this is set, pending and new calls fail.</summary>
+    internal Exception? Failure
+    {
+        get => _calls.Failure;
+        set => _calls.Failure = value;
+    }
 
     /// <summary>Ends the session here; calls under way end with an exception.</summary>
     public void Close() => _system.Stop(_actor);
@@ -345,7 +357,19 @@ internal sealed class ClientCalls(SessionSettings settings)
     private readonly ByteBudget _room = new(settings.WaitingBytes); // of the calls that wait, here and in the actor
     private int _signaled;
     private volatile bool _closed;
+    private volatile Exception? _failure;
     private long _round;
+
+    /// <summary>See <see cref="PaxosSession.Failure"/>.</summary>
+    public Exception? Failure
+    {
+        get => _failure;
+        set
+        {
+            _failure = value;
+            Wake();
+        }
+    }
 
     /// <summary>See <see cref="PaxosSession.Round"/>.</summary>
     public long Round => Volatile.Read(ref _round);
@@ -357,6 +381,11 @@ internal sealed class ClientCalls(SessionSettings settings)
 
     public Task<ReadOnlyMemory<byte>> Add(ClientCall call, CancellationToken cancellation)
     {
+        if (Failure is { } failure)
+        {
+            call.Fail(failure);
+            return call.Task;
+        }
         var length = call.Operation.Length;
         if (RequestSize.Problem(call.Operation, settings.MaxRequestBytes) is { } tooLarge)
         {

@@ -1,4 +1,5 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -12,7 +13,21 @@ public sealed record AcceptorAccepted(PValue PValue) : IPaxosRecord
 {
     /// <summary>The slots that the acceptor has learned to be decided since its last pvalue. So they cost no write of their own.</summary>
     internal DecidedRun[] Decided { get; init; } = [];
+
+    /// <summary>What executing those slots produced; null if the replica has reported nothing since the last pvalue.</summary>
+    internal RecordedDigest? Digest { get; init; }
 }
+
+/// <summary>The digest of the local replica's execution, as the acceptor journals it.</summary>
+/// <param name="SlotOut">Every slot below was executed.</param>
+/// <param name="Digest">What that produced.</param>
+internal sealed record RecordedDigest(long SlotOut, ExecutionDigest Digest);
+
+/// <summary>In an acceptor's journal: what <see cref="AcceptorAccepted"/> would have carried, had another pvalue come.</summary>
+/// <param name="Decided">See <see cref="AcceptorAccepted.Decided"/>.</param>
+/// <param name="Digest">See <see cref="AcceptorAccepted.Digest"/>.</param>
+/// <param name="ForgetsDigests">Whether all earlier digests are void.</param>
+internal sealed record SlotsExecuted(DecidedRun[] Decided, RecordedDigest? Digest, bool ForgetsDigests) : IPaxosRecord;
 
 /// <summary>
 /// In an acceptor's journal: it forgot the pvalues of slots that the snapshots of a quorum hold. The entry also has what no pvalue says, so

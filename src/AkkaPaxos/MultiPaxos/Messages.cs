@@ -296,6 +296,15 @@ public sealed record ReplicaStatus(
 
     /// <summary>Whether it may still get decisions from its own node's journal.</summary>
     internal bool IsRecalling { get; init; }
+
+    /// <summary>The digest at <see cref="SlotOut"/>.</summary>
+    internal StateMachine.ExecutionDigest Digest { get; init; }
+
+    /// <summary>Why its state must not be shown to clients or saved at the moment; null if it can be.</summary>
+    internal string? Doubt { get; init; }
+
+    /// <summary>Whether its snapshots are restored as a check before they count.</summary>
+    internal bool NeedsSnapshotCheck { get; init; }
 }
 
 /// <summary>

@@ -1,5 +1,6 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.Wire;
 using Proto = AkkaPaxos.Wire.Proto;
 
@@ -91,8 +92,11 @@ internal sealed class MultiPaxosCodecs : ICodecs
         // a replica that is behind
         Codec.Of<Progress, Proto.Progress>("Progress/1",
             m => new() { From = m.From.Value, SlotOut = m.SlotOut, SnapshotSlot = m.SnapshotSlot, Checksum = m.Checksum,
-                Disk = m.Disk.Value, AgreedSlot = m.Agreed.Slot, AgreedChecksum = m.Agreed.Checksum },
-            p => new(new(p.From), p.SlotOut, p.SnapshotSlot, p.Checksum, new(p.Disk), new(p.AgreedSlot, p.AgreedChecksum))),
+                Disk = m.Disk.Value, AgreedSlot = m.Agreed.Slot, AgreedChecksum = m.Agreed.Checksum,
+                Digest = ToProto(m.Digest), AgreedDigest = ToProto(m.Agreed.Digest) },
+            p => new(new(p.From), p.SlotOut, p.SnapshotSlot, p.Checksum, new(p.Disk),
+                new(p.AgreedSlot, p.AgreedChecksum) { Digest = ToDigest(p.AgreedDigest) })
+            { Digest = ToDigest(p.Digest) }),
         Codec.Of<CatchUp, Proto.CatchUp>("CatchUp/1",
             m => new() { FromSlot = m.FromSlot, Waits = m.Waits, ReadsParts = m.ReadsParts },
             p => new(p.FromSlot, p.Waits, p.ReadsParts)),
@@ -119,17 +123,20 @@ internal sealed class MultiPaxosCodecs : ICodecs
             m => new()
             {
                 Pvalue = m.PValue.ToProto(),
-                Decided =
-                {
-                    m.Decided.Select(r =>
-                        new Proto.DecidedRun { FromSlot = r.FromSlot, BelowSlot = r.BelowSlot, Ballot = r.Ballot.ToProto() }),
-                },
+                Decided = { m.Decided.Select(ToProto) },
+                Digest = ToProto(m.Digest?.Digest),
+                DigestSlot = m.Digest?.SlotOut ?? 0,
             },
-            p => new(p.Pvalue.ToPValue())
+            p => new(p.Pvalue.ToPValue()) { Decided = ToRuns(p.Decided), Digest = ToRecorded(p.DigestSlot, p.Digest) }),
+        Codec.Of<SlotsExecuted, Proto.SlotsExecuted>("SlotsExecuted/1",
+            m => new()
             {
-                Decided = p.Decided.Count == 0 ? []
-                    : [.. p.Decided.Select(r => new DecidedRun(r.FromSlot, r.BelowSlot, r.Ballot.ToBallot()))],
-            }),
+                Decided = { m.Decided.Select(ToProto) },
+                Digest = ToProto(m.Digest?.Digest),
+                DigestSlot = m.Digest?.SlotOut ?? 0,
+                ForgetsDigests = m.ForgetsDigests,
+            },
+            p => new(ToRuns(p.Decided), ToRecorded(p.DigestSlot, p.Digest), p.ForgetsDigests)),
         Codec.Of<AcceptorTruncated, Proto.AcceptorTruncated>("AcceptorTruncated/1",
             m => new() { BelowSlot = m.BelowSlot, Promised = m.Promised.ToProto(), LongestLeaseTicks = m.LongestLease.Ticks },
             p => new(p.BelowSlot, p.Promised.ToBallot(), new TimeSpan(p.LongestLeaseTicks))),
@@ -154,6 +161,19 @@ internal sealed class MultiPaxosCodecs : ICodecs
     private static object ToHeartbeatOrPoll(Proto.Heartbeat p) =>
         p.Poll > 0 ? new Poll(new(p.Ballot?.Leader ?? 0), p.Poll)
         : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, Rests = p.Rests };
+
+    private static Proto.Digest? ToProto(ExecutionDigest? digest) =>
+        digest is { IsKnown: true } d ? new() { State = d.State, Answers = d.Answers, AnswersFrom = d.AnswersFrom } : null;
+
+    private static ExecutionDigest ToDigest(Proto.Digest? d) => d is null ? default : new(d.State, d.Answers, d.AnswersFrom);
+
+    private static RecordedDigest? ToRecorded(long slot, Proto.Digest? digest) => digest is null ? null : new(slot, ToDigest(digest));
+
+    private static Proto.DecidedRun ToProto(DecidedRun r) =>
+        new() { FromSlot = r.FromSlot, BelowSlot = r.BelowSlot, Ballot = r.Ballot.ToProto() };
+
+    private static DecidedRun[] ToRuns(IReadOnlyList<Proto.DecidedRun> runs) =>
+        runs.Count == 0 ? [] : [.. runs.Select(r => new DecidedRun(r.FromSlot, r.BelowSlot, r.Ballot.ToBallot()))];
 
     private static Proto.Decision ToProto(Decision d)
     {

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -42,12 +44,24 @@ namespace AkkaPaxos.MultiPaxos;
 /// <param name="Disk">The node's disk.</param>
 /// <param name="Agreed">The checksum at the latest slot at which all replicas report theirs; of slot 0 before the first.</param>
 public sealed record Progress(
-    NodeId From, long SlotOut, long SnapshotSlot, ulong Checksum, DiskId Disk = default, StateChecksum Agreed = default) : IPaxosMessage;
+    NodeId From, long SlotOut, long SnapshotSlot, ulong Checksum, DiskId Disk = default, StateChecksum Agreed = default) : IPaxosMessage
+{
+    /// <summary>The digest at <see cref="SlotOut"/>.</summary>
+    internal ExecutionDigest Digest { get; init; }
+}
 
 /// <summary>The checksum of a replica's state before a slot is executed, which is equal on all replicas (R3).</summary>
 /// <param name="Slot">The slot; 0: none.</param>
 /// <param name="Checksum">The state's checksum.</param>
-public readonly record struct StateChecksum(long Slot, ulong Checksum);
+public readonly record struct StateChecksum(long Slot, ulong Checksum)
+{
+    /// <summary>The digest at that slot.</summary>
+    internal ExecutionDigest Digest { get; init; }
+
+    /// <summary>Whether two replicas at the same slot agree. A replica of an earlier release reports only the checksum.</summary>
+    internal bool Matches(StateChecksum other) =>
+        Digest.IsKnown && other.Digest.IsKnown ? Digest.Matches(other.Digest) : Checksum == other.Checksum;
+}
 
 /// <summary>To a fetcher on the same node: how far are the others? It answers with <see cref="OthersProgress"/>.</summary>
 public sealed record GetOthersProgress : INodeMessage
@@ -103,7 +117,30 @@ public sealed record CaughtUp(long SlotOut) : INodeMessage;
 
 /// <summary>Replica to the acceptor beside it: these slots are decided.</summary>
 /// <param name="Runs">The slots that the replica has executed since it last said so.</param>
-internal sealed record Decided(IReadOnlyList<DecidedRun> Runs) : INodeMessage;
+internal sealed record Decided(IReadOnlyList<DecidedRun> Runs) : INodeMessage
+{
+    /// <summary>What executing them produced; null while the replica is still replaying.</summary>
+    public RecordedDigest? Digest { get; init; }
+}
+
+/// <summary>
+/// To the local acceptor: no pvalue is coming that could carry what <see cref="Decided"/> reported, so journal it separately. The acceptor
+/// then returns this message to the sender, if there is one.
+/// </summary>
+/// <param name="ForgetsDigests">Whether all digests so far are void: a majority contradicts them, or the operator overrides them.</param>
+internal sealed record RecordExecuted(bool ForgetsDigests = false) : INodeMessage;
+
+/// <summary>To the local replica at a clean stop: execute no more slots, and pass <see cref="RecordExecuted"/> to the acceptor.</summary>
+internal sealed record StopExecuting : INodeMessage;
+
+/// <summary>
+/// To the local snapshotter: save the slots below this one now. It answers with <see cref="SnapshotSaved"/> or a
+/// <see cref="SnapshotFailedException"/>.
+/// </summary>
+internal sealed record SaveSnapshotNow(long SlotOut) : INodeMessage;
+
+/// <summary>Replica to the local snapshotter: the state files that held the last checkpoint were moved aside.</summary>
+internal sealed record CheckpointLost : INodeMessage;
 
 /// <summary>Replica to the acceptor beside it: which decisions has your journal? It answers with <see cref="Recalled"/>.</summary>
 /// <param name="FromSlot">The lowest slot that the replica has not executed.</param>
@@ -112,7 +149,11 @@ internal sealed record Recall(long FromSlot) : INodeMessage;
 /// <summary>Acceptor to the replica beside it: a page of the pvalues that it knows to have the chosen value.</summary>
 /// <param name="FromSlot">The slot that was asked for.</param>
 /// <param name="Entries">Consecutive slots from that one on.</param>
-internal sealed record Recalled(long FromSlot, IReadOnlyList<Decision> Entries) : INodeMessage;
+internal sealed record Recalled(long FromSlot, IReadOnlyList<Decision> Entries) : INodeMessage
+{
+    /// <summary>All digests in the journal, by slot.</summary>
+    public ImmutableSortedDictionary<long, ExecutionDigest> Digests { get; init; } = ImmutableSortedDictionary<long, ExecutionDigest>.Empty;
+}
 
 /// <summary>Replica to the snapshotter beside it: what is on disk? The snapshotter answers with <see cref="RestoreFrom"/>.</summary>
 public sealed record GetState : INodeMessage
@@ -153,6 +194,9 @@ public sealed record GetSnapshot : INodeMessage
     public static readonly GetSnapshot Instance = new();
 }
 
+/// <summary>Replica to the local snapshotter, instead of a <see cref="CapturedState"/>: the state is in doubt; ask later.</summary>
+internal sealed record NotCaptured : INodeMessage;
+
 /// <summary>A replica's state at a slot.</summary>
 /// <param name="SlotOut">Every slot below is executed in it.</param>
 /// <param name="Encode">
@@ -164,6 +208,9 @@ public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory
     /// Whether the application's own files hold the state for good once <see cref="Encode"/> has been called, which then gives nothing.
     /// </summary>
     internal bool IsInFiles { get; init; }
+
+    /// <summary>An alternative to <see cref="Encode"/> that runs a <see cref="SnapshotCheck"/>; null if none applies.</summary>
+    internal Func<IEnumerable<ReadOnlyMemory<byte>>>? EncodeChecked { get; init; }
 }
 
 /// <summary>

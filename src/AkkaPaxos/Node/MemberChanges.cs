@@ -39,6 +39,7 @@ internal sealed class MemberChanges
         for (var isUncertain = false; ;)
         {
             if (isUncertain && AreMade()) return Latest;
+            _paxos.ThrowIfStopped();
             await MoveLeaderAway(cancellation).ConfigureAwait(false);
             var answer = await Ask(cancellation).ConfigureAwait(false);
             if (answer.Configuration is { } made) return made;

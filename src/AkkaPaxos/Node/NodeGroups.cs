@@ -48,6 +48,7 @@ internal sealed class NodeGroups : IExtension
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
         Top = system.ActorOf(Props.Create(typeof(PaxosGroups)), "paxos");
+        ServingPeers = new ServingPeers(groups.Count);
         All = [.. groups.Select(settings => new Paxos(system, settings, this))];
         Entities = All.Where(p => p.Settings.PartOf is not null).GroupBy(p => p.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
@@ -72,6 +73,9 @@ internal sealed class NodeGroups : IExtension
 
     /// <summary>What is known of the journal and snapshots.</summary>
     public StoresSetup Stores { get; }
+
+    /// <summary>Whether the other nodes can do without this node's data.</summary>
+    public ServingPeers ServingPeers { get; }
 
     /// <summary>The direct links; null where messages go by Akka's remoting alone.</summary>
     public LinkHub? Direct { get; }

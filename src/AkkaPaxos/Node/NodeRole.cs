@@ -25,6 +25,9 @@ internal enum AfterEnd
     /// disk it would run.
     /// </summary>
     NeedsEmptyDisk,
+
+    /// <summary>The replica's state files are damaged. It restarts without them once a majority of the other nodes is serving.</summary>
+    NeedsRebuild,
 }
 
 /// <summary>
@@ -57,11 +60,14 @@ internal sealed class NodeRole(string name)
     /// <summary>What the role waits for, or why it last failed.</summary>
     public string? Problem { get; set; }
 
+    /// <summary>Why it last failed; null if it never did.</summary>
+    public Exception? Cause { get; set; }
+
     /// <summary>What follows when the role ends.</summary>
     public AfterEnd AfterEnd { get; set; }
 
     /// <summary>Whether the role must not be started again.</summary>
-    public bool IsOver => AfterEnd is AfterEnd.StaysStopped or AfterEnd.NeedsEmptyDisk;
+    public bool IsOver => AfterEnd is AfterEnd.StaysStopped or AfterEnd.NeedsEmptyDisk or AfterEnd.NeedsRebuild;
 
     /// <summary>What the role says of its journal and snapshots.</summary>
     public StoreWatch Journal { get; } = new();
@@ -71,6 +77,9 @@ internal sealed class NodeRole(string name)
 
     /// <summary>Whether the role runs, and has read what it needs from its journal.</summary>
     public bool HasReadJournal => Actor is not null && !Journal.IsReading;
+
+    /// <summary>Whether the role has read its journal, and has run for this long without failing.</summary>
+    public bool HasRunFor(TimeSpan time, DateTimeOffset now) => HasReadJournal && now - _startedAt >= time;
 
     /// <summary>What keeps the role from its work now; null where nothing does.</summary>
     public string? ProblemAt(DateTimeOffset now) => Actor is null ? Problem : Journal.Problem(now);

@@ -46,6 +46,9 @@ public sealed record NodeStatus(
     /// </summary>
     internal bool IsStarting { get; init; }
 
+    /// <summary>What needs attention although the node is serving, such as a snapshot that does not restore; or null.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Why the next node must not be stopped yet, as this one could not vote in its place; null where it may be.</summary>
     public string? NotReady =>
         Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner, and does not vote before it is promoted" : null);
@@ -105,4 +108,10 @@ public sealed class NodeFailedException(string message, bool startAgain = false,
 
     /// <summary>Whether all is well with the node once it is started again, in a new actor system.</summary>
     public bool StartAgain { get; } = startAgain;
+
+    /// <summary>
+    /// Why this group's replica has stopped, such as a <see cref="StateMachine.StateMachineException"/>; null if the node as a whole has.
+    /// If it is set, the process should keep running: its other groups are unaffected, and a restart would fail the same way.
+    /// </summary>
+    public Exception? ReplicaFailure { get; init; }
 }

@@ -62,6 +62,8 @@ public sealed class Paxos : IExtension
     private readonly ExtendedActorSystem _system;
     private readonly PeerDirectory _peers;
     private readonly PaxosSession _session;
+    private readonly PaxosSnapshots _snapshots;
+    private readonly Lazy<PaxosLog> _log;
     private readonly MasterLease _masterLease = new();
     private readonly Subscriptions _subscriptions = new();
     private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,14 +77,14 @@ public sealed class Paxos : IExtension
     {
         (_system, Settings, Durability) = (system, settings, shared.Stores.Durability);
         _peers = new PeerDirectory(system, Settings, shared.Direct, shared.LinkFinder);
-        Action<NodeFailedException> failed = why => _failed.TrySetResult(why);
-        Action<string> diskLost = why => _diskLost.TrySetResult(why);
-        Func<Task> handOver = HandOver;
-        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, failed, diskLost, handOver, _masterLease,
-            _subscriptions);
-        shared.Top.Tell(new StartGroup(Settings, node, failed));
+        _log = new(() => new PaxosLog(() => _peers.Replica(Settings.NodeId), Task.WhenAny(Failed, system.WhenTerminated)));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
+        var owner = new NodeOwner(Fail, why => _diskLost.TrySetResult(why), why => _session.Failure = why, HandOver);
+        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, shared.ServingPeers, owner, _masterLease,
+            _subscriptions);
+        shared.Top.Tell(new StartGroup(Settings, node, Fail));
+        _snapshots = new PaxosSnapshots(Settings, _peers, ThrowIfStopped);
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
         if (Settings.NewStateMachine() is IWithUpkeep kept)
         {
@@ -96,6 +98,21 @@ public sealed class Paxos : IExtension
             await HandOver().ConfigureAwait(false);
             return Done.Instance;
         });
+        // A snapshot would cut off the log behind a reader that is a few slots late.
+        if (Durability.Level != DurabilityLevel.InMemory) _snapshots.SaveAtShutdown(system, skipsSnapshot: () => _log.IsValueCreated);
+    }
+
+    private void Fail(NodeFailedException why)
+    {
+        _session.Failure = why;
+        _failed.TrySetResult(why);
+    }
+
+    /// <summary>Throws if the replica has stopped, so that no call waits for it.</summary>
+    internal void ThrowIfStopped()
+    {
+        if (_session.Failure is { } failure) throw failure;
+        if (_system.WhenTerminated.IsCompleted) throw new OperationCanceledException("the node's actor system has terminated");
     }
 
     /// <summary>The node of an actor system; started, with all its groups, where it is not.</summary>
@@ -126,21 +143,22 @@ public sealed class Paxos : IExtension
     public PaxosMaster Master => field ??= new PaxosMaster(this, _masterLease, _system);
 
     /// <summary>The operations that the state machine has executed, for whoever follows them.</summary>
-    public PaxosLog Log => field ??= new PaxosLog(() => _peers.Replica(Settings.NodeId), Task.WhenAny(Failed, _system.WhenTerminated));
+    public PaxosLog Log => _log.Value;
 
     /// <summary>What an acknowledged write survives on this node.</summary>
     public Durability Durability { get; }
 
     /// <summary>
-    /// Ends when the node can no longer take part, with the reason: another node has its number, for example. Then it is to be shut down.
+    /// Completes when the node can no longer take part in this group, with the reason. Shut it down then, unless only the group's replica
+    /// has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason.
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
     /// <summary>
     /// Ends, with the reason, when what is on the node's disk counts for nothing any more and is not needed: it is older than what the
     /// others have seen of it, half, another one's, not what was written, or has led to another state than a majority has; and a majority
-    /// of the others is there. Then the host is to shut the actor system down, put journal and snapshots aside, and start another one on
-    /// empty stores: the node joins anew and votes again when it has caught up. Until then it stays up, and neither votes nor answers.
+    /// of the others is serving every group. Then the host should shut the actor system down, move journal and snapshots aside, and start
+    /// another one on empty stores: the node rejoins, and votes again when it has caught up. Until then it stays up and answers nothing.
     /// Never with <c>akkapaxos.recover = manual</c>.
     /// </summary>
     public Task<string> DiskLost => _diskLost.Task;
@@ -155,6 +173,7 @@ public sealed class Paxos : IExtension
     /// <exception cref="SessionsForgottenException">
     /// It was not executed: more clients are at work than the cluster remembers sessions.
     /// </exception>
+    /// <exception cref="NodeFailedException">It was not sent: the group has stopped on this node.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         _session.Submit(operation, cancellation);
 
@@ -176,6 +195,8 @@ public sealed class Paxos : IExtension
     /// <param name="serializable">True: this node's present state, which may be old. False: linearizable, reflects every write acknowledged
     /// before.</param>
     /// <param name="cancellation">Stops the waiting.</param>
+    /// <exception cref="QueryFailedException">The state machine threw.</exception>
+    /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default) =>
         _session.Query(query, serializable, cancellation);
@@ -217,6 +238,7 @@ public sealed class Paxos : IExtension
             throw new ArgumentException($"node {node} never leads: its akkapaxos.leader.priority is 0");
         for (var look = 0; ; look++)
         {
+            ThrowIfStopped();
             var replica = await Ask<ReplicaStatus>(_peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation)
                 .ConfigureAwait(false);
             if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
@@ -245,7 +267,7 @@ public sealed class Paxos : IExtension
         {
             await MakeWay(patience.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is OperationCanceledException or NodeFailedException)
         {
             _system.Log.Warning("node {0} stops, and no other one has taken over from it: they will miss it", Settings.NodeId);
         }
@@ -314,6 +336,7 @@ public sealed class Paxos : IExtension
         var others = await othersAsked.ConfigureAwait(false);
         var problem = roles is null ? "the node does not answer"
             : roles.Problem
+                ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && Settings.Roles.Contains("replica") ? "the replica does not answer" : WhyUnled(replica, reachable));
         return new NodeStatus(
             Settings.NodeId,
@@ -344,8 +367,9 @@ public sealed class Paxos : IExtension
         {
             Queues = [("commands", replica?.Queued ?? 0), ("proposals", replica?.Proposals ?? 0), ("journal", roles?.StoreCalls ?? 0)],
             Dropped = roles?.Dropped ?? [],
+            Warning = roles?.Warning,
             // A replica answers nobody while it loads its state.
-            IsStarting = roles is { IsReading: true } || replica is { IsLed: true }
+            IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }
                 || (replica is null && roles?.Roles.Any(r => r is { Name: "replica", IsRunning: true }) == true),
         };
     }
@@ -355,12 +379,18 @@ public sealed class Paxos : IExtension
     /// was before.
     /// </summary>
     /// <param name="cancellation">Gives up.</param>
-    public async Task<StateSnapshot> Snapshot(CancellationToken cancellation = default)
-    {
-        var captured = await _peers.Replica(Settings.NodeId)
-            .Ask<CapturedState>(GetSnapshot.Instance, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
-        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(captured.Encode(), StateSnapshot.ChunkBytes));
-    }
+    /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
+    public Task<StateSnapshot> Snapshot(CancellationToken cancellation = default) => _snapshots.Capture(cancellation);
+
+    /// <summary>
+    /// Saves a snapshot of everything that this node has executed to its data directory, so that a restart does not execute it again. A
+    /// clean stop does this automatically.
+    /// </summary>
+    /// <param name="cancellationToken">Stops the waiting. The snapshot may still be saved.</param>
+    /// <returns>The first slot that is not in the snapshot.</returns>
+    /// <exception cref="SnapshotFailedException">The disk refused the snapshot, or it does not restore.</exception>
+    /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
+    public Task<long> SaveSnapshotAsync(CancellationToken cancellationToken = default) => _snapshots.Save(cancellationToken);
 
     /// <summary>What this node's roles sent for some slots, in order, as far as <c>akkapaxos.trace-slots</c> keeps it.</summary>
     /// <param name="from">The first slot.</param>

@@ -88,11 +88,14 @@ public sealed class PaxosEntities
         using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var call = Call("", default, _groups.Count);
         var answers = _groups.Select(g => g.Query(call, serializable: true, asking.Token)).Append(_groups[0].Submit(call, asking.Token));
+        Task? failed = null;
         try
         {
             await foreach (var answer in Task.WhenEach(answers).ConfigureAwait(false))
-                if (Messages.EntityAnswer.Parser.ParseFrom((await answer.ConfigureAwait(false)).Span).Groups is > 0 and var count)
+                if (answer.IsFaulted) failed = answer; // that group may have stopped, and another one may know
+                else if (Messages.EntityAnswer.Parser.ParseFrom((await answer.ConfigureAwait(false)).Span).Groups is > 0 and var count)
                     return count;
+            if (failed is not null) await failed.ConfigureAwait(false);
         }
         finally
         {

@@ -21,9 +21,18 @@ internal sealed record GetRoles : INodeMessage;
 /// <param name="StoreCalls">How many calls to journal and snapshots have not come back.</param>
 /// <param name="Dropped">The votes that were dropped.</param>
 /// <param name="IsReading">Whether a role reads what it has on disk, and has not failed before.</param>
+/// <param name="Warning">See <see cref="NodeStatus.Warning"/>.</param>
 internal sealed record RolesStatus(
     IReadOnlyList<RoleStatus> Roles, string? Problem, DiskId Disk, int StoreCalls, IReadOnlyList<(DroppedVote Why, long Count)> Dropped,
-    bool IsReading) : INodeMessage;
+    bool IsReading, string? Warning) : INodeMessage;
+
+/// <summary>What a <see cref="PaxosNode"/> calls in the <see cref="Paxos"/> that owns it.</summary>
+/// <param name="Failed">The node can no longer take part in the group.</param>
+/// <param name="DiskLost">The node cannot take part with its disk, but could with an empty one. Called repeatedly.</param>
+/// <param name="FailCalls">The replica has stopped, so calls must fail with this; null once it runs again.</param>
+/// <param name="HandOver">Transfers leadership, if this node has it; ends soon in any case.</param>
+internal sealed record NodeOwner(
+    Action<NodeFailedException> Failed, Action<string> DiskLost, Action<NodeFailedException?> FailCalls, Func<Task> HandOver);
 
 /// <summary>
 /// One node of one group, <c>/user/paxos/&lt;group&gt;</c>: the parent of PMMC's roles on this machine. It starts them, and starts them
@@ -37,6 +46,10 @@ internal sealed record RolesStatus(
 internal sealed class PaxosNode : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    // A replica that has failed must run this long before its node may lead again.
+    private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5);
+    // The same fault may have hit the other nodes, and their reports of it take up to two looks to arrive.
+    private const int LooksUntilConfirmed = 3;
 
     private enum NodeState
     {
@@ -56,9 +69,8 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private readonly PaxosSettings _settings;
     private readonly PeerDirectory _peers;
-    private readonly Action<NodeFailedException> _failed;
-    private readonly Action<string> _diskLost;
-    private readonly Func<Task> _handOver;
+    private readonly NodeOwner _owner;
+    private readonly ServingPeers _serving;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<NodeRole> _roles;
     private readonly NodeRole _disk = new("disk");
@@ -69,24 +81,23 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private readonly MasterLease _master;
     private readonly Subscriptions _subscriptions;
     private readonly Rest _rest = new();
+    private readonly ReplicaHealth _health = new();
+    private int _servedLooks; // consecutive looks since a role last stopped at which a majority of the other nodes was serving
     private NodeState _state;
     private string? _whyStopped;
 
     /// <param name="settings">What the node runs with.</param>
     /// <param name="peers">The other nodes.</param>
     /// <param name="stores">What is known of the node's journal and snapshots.</param>
-    /// <param name="failed">Is told when the node can no longer take part.</param>
-    /// <param name="diskLost">
-    /// Is told, again and again, why the node cannot take part with the disk that it has, while it could with an empty one.
-    /// </param>
-    /// <param name="handOver">Has another node lead, where this one does; ends soon in any case.</param>
+    /// <param name="serving">Whether the other nodes can do without this node's data.</param>
+    /// <param name="owner">Is notified of failures.</param>
     /// <param name="master">Where the leader says until when this node is the master.</param>
     /// <param name="subscriptions">Where the replica finds those whom it tells what it executes.</param>
-    public PaxosNode(PaxosSettings settings, PeerDirectory peers, StoresSetup stores, Action<NodeFailedException> failed,
-        Action<string> diskLost, Func<Task> handOver, MasterLease master, Subscriptions subscriptions)
+    public PaxosNode(PaxosSettings settings, PeerDirectory peers, StoresSetup stores, ServingPeers serving, NodeOwner owner,
+        MasterLease master, Subscriptions subscriptions)
     {
         (_master, _subscriptions) = (master, subscriptions);
-        (_settings, _peers, _stores, _failed, _diskLost, _handOver) = (settings, peers, stores, failed, diskLost, handOver);
+        (_settings, _peers, _stores, _serving, _owner) = (settings, peers, stores, serving, owner);
         _roles = [.. settings.Roles.Select(name => new NodeRole(name))];
         _gate = new DiskGate(settings, stores.HasPredecessor);
         _quarantine = new Quarantine(settings, _log, () => Now);
@@ -99,6 +110,8 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private DiskId Disk => _gate.Disk;
 
     private IEnumerable<NodeRole> AllRoles => _roles.Prepend(_disk);
+
+    private NodeRole? Replica => _roles.Find(r => r.Name == "replica");
 
     private IActorRef IntroductionOfOwn => _peers.Find(_settings.NodeId, "introduction");
 
@@ -128,7 +141,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     // The roles have ended by then.
     protected override void PostStop()
     {
-        if (ForgetsAll && Directory.Exists(StateFolder)) Directory.Delete(StateFolder, recursive: true);
+        if (ForgetsAll) StateFolder.Delete();
     }
 
     protected override void OnReceive(object message)
@@ -237,15 +250,16 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             Rest = _rest,
             WritesAfter = writesAfter,
             Disk = Disk,
-            StateFolder = StateFolder,
+            StateFolder = StateFolder.Path,
+            Health = _health,
         };
     }
 
     private bool ForgetsAll => _stores.Durability.Level == DurabilityLevel.InMemory;
 
     // An empty disk has another id, so a state machine never finds the files of an earlier one.
-    private string StateFolder => ForgetsAll ? Path.Combine(Path.GetTempPath(), $"akkapaxos-{Disk}")
-        : Path.Combine(Path.GetFullPath(_settings.DataDirectory), $"{DataFolder.StateName}{Disk}");
+    private StateFolder StateFolder => new(ForgetsAll ? Path.Combine(Path.GetTempPath(), $"akkapaxos-{Disk}")
+        : Path.Combine(Path.GetFullPath(_settings.DataDirectory), $"{DataFolder.StateName}{Disk}"));
 
     // ---- roles fail ----
 
@@ -261,8 +275,11 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private void Failed(NodeRole role, Exception failure, AfterEnd otherwise = AfterEnd.StartsAgain)
     {
         var cause = Innermost(failure);
-        role.Problem = cause.OneLine();
-        role.AfterEnd = IsOfDisk(cause) ? AfterEnd.NeedsEmptyDisk : IsFinal(cause) ? AfterEnd.StaysStopped : otherwise;
+        (role.Cause, role.Problem) = (cause, cause.OneLine());
+        role.AfterEnd = cause is StateFilesException files ? (files.IsDamage ? AfterEnd.NeedsRebuild : AfterEnd.StartsAgain)
+            : IsOfDisk(cause) ? AfterEnd.NeedsEmptyDisk
+            : IsFinal(cause) ? AfterEnd.StaysStopped
+            : otherwise;
     }
 
     private void Ended(NodeRole role)
@@ -276,10 +293,13 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             return;
         }
         role.Problem ??= "it stopped itself; the log says why";
+        if (role == Replica) ReplicaEnded(role);
         if (role.IsOver)
         {
-            _log.Error("role {0} of node {1} stopped for good: {2}", role.Name, _settings.NodeId, role.Problem);
-            if (role.Name == "replica") LeadNoMore(role);
+            _servedLooks = 0;
+            // Akka.NET logs no stack trace for a child that its supervisor stops.
+            _log.Error(role.Cause is StateMachineException ? role.Cause : null, "role {0} of node {1} stopped{2}: {3}", role.Name,
+                _settings.NodeId, role.AfterEnd == AfterEnd.NeedsRebuild ? "" : " permanently", role.Problem);
             return;
         }
         var pause = role.NextPause(Now);
@@ -299,6 +319,41 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             _log.Error("role {0} of node {1} stopped, and starts again in {2} ms: {3}", role.Name, _settings.NodeId,
                 pause.TotalMilliseconds, role.Problem);
         Timers.StartSingleTimer(role.Name, new StartRole(role.Name), pause);
+    }
+
+    private void ReplicaEnded(NodeRole replica)
+    {
+        // The only node that can lead has to, or its replica would never get the slots that it lost.
+        _health.IsFailing = _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
+        _rest.End(); // so that an idle leader steps down now
+        if (!replica.IsOver) return;
+        var failure = new NodeFailedException($"group {_settings.Group} has stopped on node {_settings.NodeId}: {replica.Problem}")
+        {
+            ReplicaFailure = replica.Cause,
+        };
+        if (replica.AfterEnd == AfterEnd.StaysStopped) _owner.Failed(failure);
+        else _owner.FailCalls(failure);
+        if (replica.AfterEnd != AfterEnd.NeedsRebuild) LeadNoMore(replica);
+    }
+
+    // The journal is not touched, so the acceptor keeps its promises and its vote.
+    private void Rebuild(NodeRole replica)
+    {
+        try
+        {
+            StateFolder.MoveAside();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            replica.Problem = $"{replica.Cause?.OneLine()}; the files cannot be moved to {StateFolder.Damaged}: {e.OneLine()}";
+            return;
+        }
+        _log.Warning("node {0} is rebuilding the state of group {1} from its peers; any damaged files are in {2}", _settings.NodeId,
+            _settings.Group, StateFolder.Damaged);
+        replica.AfterEnd = AfterEnd.StartsAgain;
+        _health.BeginRebuild();
+        _owner.FailCalls(null);
+        Start(replica);
     }
 
     // A leader learns from the replica beside it what is executed, and can propose no farther than a window beyond that. So another node's
@@ -321,17 +376,17 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     // What a newer program has written is none of these.
     private bool IsOfDisk(Exception cause) =>
-        cause is CorruptRecordException or InvalidDataException or LogCorruptException { IsNewer: false } or IllegalStateException
+        cause is CorruptRecordException or LogCorruptException { IsNewer: false } or IllegalStateException
             or StateDivergedException || _stores.IsCorrupt(cause);
 
     // The disk is sound, and what is on it is of another release: neither another try nor an empty disk in its place would be right.
     private Exception? Unknown(Exception? failure) =>
-        failure is null || IsOfDisk(failure)
+        failure is null or StateFilesException || IsOfDisk(failure)
             ? null : failure is FormatException or SerializationException ? failure : Unknown(failure.InnerException);
 
     private Exception Innermost(Exception failure)
     {
-        while (!IsFinal(failure) && failure.InnerException is { } inner) failure = inner;
+        while (!IsFinal(failure) && failure is not StateFilesException && failure.InnerException is { } inner) failure = inner;
         return failure;
     }
 
@@ -341,11 +396,22 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     {
         Timers.TickAfter(LookInterval);
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
-        IntroductionOfOwn.Tell(new OwnProblem(Problem(), AllRoles.All(r => r.HasReadJournal), _peers.ClientUrl), Self);
+        if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
+        _serving.Report(_settings.Group, _gate.Admissibility.OthersSuffice);
+        _servedLooks = _gate.Admissibility.OthersSuffice ? _servedLooks + 1 : 0;
+        var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
+        IntroductionOfOwn.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
         LookWhoTakesPart();
-        // The others, with whom the node would join anew, may not be there yet, so it asks again and again.
-        if (_gate.WhyLost(WhyDiskIsLost()) is { } why) _diskLost(why);
+        if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null) _owner.DiskLost(why);
+        else if (_settings.Recovers && AreOthersServing && _state != NodeState.Stopped
+            && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
     }
+
+    private bool AreOthersServing => _servedLooks >= LooksUntilConfirmed;
+
+    // Null unless the disk is useless to this node and every group can do without it.
+    private string? WhyDiskMayGo() =>
+        !_serving.InAllGroups ? null : _gate.Admissibility.Unfit ?? (AreOthersServing ? WhyDiskIsLost() : null);
 
     private void LookWhoTakesPart()
     {
@@ -368,14 +434,23 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private RolesStatus Status() =>
         new([.. _roles.Select(StatusOf)], Problem(), Disk, AllRoles.Sum(r => r.Journal.Calls), _dropped.All,
-            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading));
+            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading), _health.SnapshotProblem);
 
     private RoleStatus StatusOf(NodeRole role) =>
         new(role.Name, role.Actor is not null, role.ProblemAt(Now) ?? role.Problem) { Class = _settings.Registry.OtherClass(role.Name) };
 
     // Nothing runs without the disk, so its problem comes before those of the roles.
-    private string? Problem() => _whyStopped ?? (WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null)
-        ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
+    private string? Problem() => _whyStopped ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
+        ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
+
+    private string? DiskProblem() => WhyDiskMayGo() is { } why
+        ? $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
+        : WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null;
+
+    private string? ReplicaProblem() => Replica is not { Actor: null, IsOver: true } replica ? null
+        : ProblemOf(replica) + (replica.AfterEnd != AfterEnd.NeedsRebuild ? ""
+            : _settings.Recovers ? "; it will rebuild them once a majority of the other nodes is serving"
+            : "; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the other nodes");
 
     private string? ProblemOf(NodeRole role) => role.ProblemAt(Now) is { } problem ? $"{role.Name}: {problem}" : null;
 
@@ -388,7 +463,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     {
         if (_state != NodeState.TakesPart) return;
         _state = NodeState.HandsOver;
-        _handOver().ContinueWith(_ => new HandedOver(reason), TaskScheduler.Default).PipeTo(Self);
+        _owner.HandOver().ContinueWith(_ => new HandedOver(reason), TaskScheduler.Default).PipeTo(Self);
     }
 
     private void StopForGood(string reason, bool startAgain = false, bool removed = false)
@@ -399,7 +474,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         else if (removed) _log.Info("node {0} stops: {1}", _settings.NodeId, reason);
         else _log.Error("node {0} stops: {1}", _settings.NodeId, reason);
         StopRoles();
-        _failed(new NodeFailedException(reason, startAgain, removed));
+        _owner.Failed(new NodeFailedException(reason, startAgain, removed));
     }
 
     private void StopRoles()

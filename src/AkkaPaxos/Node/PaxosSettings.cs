@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Reflection;
 using Akka.Actor;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
@@ -170,7 +171,7 @@ public sealed class PaxosSettings
     /// </summary>
     internal string RemedyOfLostDisk => Recovers
         ? "it joins anew with an empty one once a majority of the others is there"
-        : "put back what was in its folder, as it was last, or move that away and start the node again, and it joins anew";
+        : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy";
 
     /// <summary>Whether the node joins its fellow members in an Akka cluster, where nothing else does.</summary>
     public bool JoinCluster { get; }
@@ -197,7 +198,8 @@ public sealed class PaxosSettings
     public string? Warning { get; }
 
     /// <summary>Makes an empty application.</summary>
-    public IStateMachine NewStateMachine() => (IStateMachine)Activator.CreateInstance(_stateMachine)!;
+    public IStateMachine NewStateMachine() => (IStateMachine)Activator.CreateInstance(_stateMachine,
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.DoNotWrapExceptions, null, null, null)!;
 
     /// <summary>The seed of a role's random numbers: differs by node and role, and repeats where <see cref="RandomSeed"/> is set.</summary>
     internal int Seed(string role)

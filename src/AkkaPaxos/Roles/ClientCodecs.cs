@@ -78,18 +78,19 @@ internal sealed class ClientCodecs : ICodecs
         Status = r.Status switch
         {
             QueryStatus.Ok => Proto.QueryResult.Types.Status.Ok,
-            QueryStatus.Overloaded => Proto.QueryResult.Types.Status.Overloaded,
+            QueryStatus.Overloaded or QueryStatus.Failed => Proto.QueryResult.Types.Status.Overloaded,
             QueryStatus.TooLarge => Proto.QueryResult.Types.Status.TooLarge,
             _ => throw new FormatException($"a read's status cannot be {r.Status}"),
         },
         More = r.Size - r.Result.Length,
         Epoch = r.Epoch,
+        Failed = r.Status == QueryStatus.Failed,
     };
 
     private static QueryResult ToQueryResult(Proto.QueryResult r) => new(r.Id, r.Result.Memory, r.Status switch
     {
         Proto.QueryResult.Types.Status.Ok => QueryStatus.Ok,
-        Proto.QueryResult.Types.Status.Overloaded => QueryStatus.Overloaded,
+        Proto.QueryResult.Types.Status.Overloaded => r.Failed ? QueryStatus.Failed : QueryStatus.Overloaded,
         Proto.QueryResult.Types.Status.TooLarge => QueryStatus.TooLarge,
         _ => throw new FormatException($"a read's status cannot be {(int)r.Status}"),
     }, r.Result.Length + Math.Max(0, r.More))

@@ -110,6 +110,9 @@ public enum QueryStatus
 
     /// <summary>It is larger than <c>akkapaxos.max-request-bytes</c> of this node. The result says so, as text.</summary>
     TooLarge,
+
+    /// <summary>The state machine threw. The result has the exception's type and message, as text.</summary>
+    Failed,
 }
 
 /// <summary>The answer to one read.</summary>

@@ -20,6 +20,9 @@ internal enum DroppedVote
 
     /// <summary>The vote is of a disk with which its node does not vote.</summary>
     OtherDisk,
+
+    /// <summary>The local replica has stopped, so nothing truncates the acceptor's log, and that has reached its limit.</summary>
+    ReplicaStopped,
 }
 
 /// <summary>

@@ -38,6 +38,7 @@ public sealed record ProtocolSettings
         SnapshotSlots = section.Long("snapshot.slots");
         SnapshotBytes = section.Size("snapshot.bytes");
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
+        VerifyReplay = section.Switch("verify-replay");
         Sessions = section.Whole("sessions");
         Trace = section.Whole("trace-slots", min: 0) > 0;
         if (LeaderTimeoutFactor <= 1) throw section.Wrong("leader.timeout-factor", "more than 1");
@@ -128,6 +129,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Decisions kept in memory behind the last snapshot.</summary>
     public long SnapshotKeepSlots { get; init; }
+
+    /// <summary>Whether a restarted replica stops if replaying the log produces other answers or another state than before.</summary>
+    internal bool VerifyReplay { get; init; }
 
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }

@@ -9,7 +9,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <param name="Membership">Who votes on, leads and learns which slot.</param>
 /// <param name="Peers">References to the other roles, here and on other nodes.</param>
 /// <param name="Settings">The protocol's settings.</param>
-/// <param name="StateMachine">Makes an empty state machine; a replica calls it at each start.</param>
+/// <param name="StateMachine">Creates an empty state machine; called at each start of the replica, and to check a snapshot.</param>
 /// <param name="Seed">Seeds the role's random numbers: differs by node, repeats with <c>akkapaxos.random-seed</c>.</param>
 public sealed record RoleContext(
     NodeId Self,
@@ -43,6 +43,9 @@ public sealed record RoleContext(
 
     /// <summary>Where the replica tells the other roles of its node that there is nothing to do.</summary>
     internal Rest Rest { get; init; } = new();
+
+    /// <summary>The condition of the node's replica.</summary>
+    internal ReplicaHealth Health { get; init; } = new();
 
     /// <summary>Where the replica finds those in its own process whom it tells what it executes.</summary>
     internal Subscriptions Subscriptions { get; init; } = new();

@@ -22,21 +22,27 @@ public sealed class CallRefusedException(string message) : Exception(message);
 /// the call, and would have another state than the others (R3).
 /// </para>
 /// </remarks>
-public abstract class CompositeStateMachine : IStateMachine
+public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
 {
-    private readonly SortedDictionary<string, (IStateMachine Machine, bool KeepsPart)> _machines = new(StringComparer.Ordinal);
-    private (IStateMachine Machine, bool KeepsPart)? _restored; // the machine whose part comes next
+    private readonly SortedDictionary<string, Part> _machines = new(StringComparer.Ordinal);
+    private Part? _restored; // the machine whose part comes next
 
     /// <summary>Puts state machines together.</summary>
-    /// <param name="machines">Each one, empty, with its name. The name stands in the log and in snapshots: it stays.</param>
-    /// <exception cref="ArgumentException">There is none, one has no name, two have the same, or one cannot save its state.</exception>
+    /// <param name="machines">Each one, empty, with its name. Names are stored in the log and in snapshots, so they cannot change.</param>
+    /// <exception cref="ArgumentException">
+    /// There is none, one has no name, two have the same, one cannot save its state, or one is an <see cref="IDurableStateMachine"/>.
+    /// </exception>
     protected CompositeStateMachine(params ReadOnlySpan<(string Name, IStateMachine Machine)> machines)
     {
         if (machines.IsEmpty) throw new ArgumentException("a composite has at least one state machine", nameof(machines));
         foreach (var (name, machine) in machines)
         {
             ArgumentException.ThrowIfNullOrEmpty(name, nameof(machines));
-            if (!_machines.TryAdd(name, (machine, IStateInOnePart.IsImplementedBy(machine))))
+            // A derived class that is durable itself opens and checkpoints its parts.
+            if (machine is IDurableStateMachine && this is not IDurableStateMachine)
+                throw new ArgumentException($"the state machine \"{name}\" of {GetType()} keeps its state in files, which a composite "
+                    + $"cannot checkpoint; give {machine.GetType()} its own group in akkapaxos.groups", nameof(machines));
+            if (!_machines.TryAdd(name, new Part(name, machine)))
                 throw new ArgumentException($"two state machines have the name \"{name}\"", nameof(machines));
         }
     }
@@ -80,27 +86,30 @@ public abstract class CompositeStateMachine : IStateMachine
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at) =>
-        Ask(operation, (machine, content) => machine.Apply(content, at));
+        Ask(operation, (part, content) =>
+        {
+            part.IsUsed = true;
+            return part.Machine.Apply(content, at);
+        });
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Ask(query, (machine, content) => machine.Query(content));
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Ask(query, (part, content) => part.Machine.Query(content));
 
-    private ReadOnlyMemory<byte> Ask(ReadOnlyMemory<byte> calls, Func<IStateMachine, ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ask) =>
-        TryRead(calls, out var called, out var refusal) ? Encode(called.Select(c => ask(c.Machine, c.Content)))
+    private ReadOnlyMemory<byte> Ask(ReadOnlyMemory<byte> calls, Func<Part, ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ask) =>
+        TryRead(calls, out var called, out var refusal) ? Encode(called.Select(c => ask(c.Part, c.Content)))
             : new Proto.Answers { Refusal = refusal }.ToByteArray();
 
     private static ReadOnlyMemory<byte> Encode(IEnumerable<ReadOnlyMemory<byte>> answers) =>
         new Proto.Answers { Answers_ = { answers.Select(UnsafeByteOperations.UnsafeWrap) } }.ToByteArray();
 
-    private bool TryRead(ReadOnlyMemory<byte> calls, out List<(IStateMachine Machine, ReadOnlyMemory<byte> Content)> called,
-        out string refusal)
+    private bool TryRead(ReadOnlyMemory<byte> calls, out List<(Part Part, ReadOnlyMemory<byte> Content)> called, out string refusal)
     {
         (called, refusal) = ([], "");
         try
         {
             foreach (var call in Proto.Calls.Parser.ParseFrom(calls.Span).Calls_)
             {
-                if (_machines.TryGetValue(call.Machine, out var known)) called.Add((known.Machine, call.Content.Memory));
+                if (_machines.TryGetValue(call.Machine, out var known)) called.Add((known, call.Content.Memory));
                 else refusal = $"there is no state machine \"{call.Machine}\": there is {string.Join(", ", _machines.Keys)}";
             }
             if (called.Count == 0 && refusal.Length == 0) refusal = "the call names no state machine";
@@ -116,10 +125,10 @@ public abstract class CompositeStateMachine : IStateMachine
     public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query)
     {
         if (!TryRead(query, out var called, out _)) return null;
-        var works = called.Select(c => c.Machine.LongQuery(c.Content)).ToList();
+        var works = called.Select(c => c.Part.Machine.LongQuery(c.Content)).ToList();
         if (works.TrueForAll(work => work is null)) return null;
         // What needs no time is answered here, from the same state as the others.
-        var answers = called.Zip(works, (c, work) => work is null ? c.Machine.Query(c.Content) : default).ToList();
+        var answers = called.Zip(works, (c, work) => work is null ? c.Part.Machine.Query(c.Content) : default).ToList();
         return cancellation => Encode(works.Zip(answers, (work, answer) => work?.Invoke(cancellation) ?? answer));
     }
 
@@ -128,32 +137,71 @@ public abstract class CompositeStateMachine : IStateMachine
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query)
     {
         if (!TryRead(query, out var called, out _) || called.Count != 1) return null;
-        if (called[0].Machine.HeldQuery(called[0].Content) is not { } held) return null;
+        if (called[0].Part.Machine.HeldQuery(called[0].Content) is not { } held) return null;
         return inAnyCase => held(inAnyCase) is { } answer ? Encode([answer]) : (ReadOnlyMemory<byte>?)null;
     }
 
     /// <inheritdoc/>
-    /// <remarks>Before each part of a state machine stands one with its name.</remarks>
+    /// <remarks>
+    /// Each part of a state machine is preceded by one with its name. Unused state machines are left out, so a release that does not have
+    /// them can restore the snapshot.
+    /// </remarks>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
-        var taken = _machines.Select(m => (Name: Encoding.UTF8.GetBytes(m.Key), Parts: m.Value.Machine.Snapshot())).ToList();
+        var taken = _machines.Values.Where(m => m.IsUsed || !m.IsAsCreated)
+            .Select(m => (Name: Encoding.UTF8.GetBytes(m.Name), Parts: m.Machine.Snapshot())).ToList();
         return () => taken.SelectMany(m => m.Parts().SelectMany(part => (ReadOnlyMemory<byte>[])[m.Name, part]));
     }
 
     /// <inheritdoc/>
     public void Restore(ReadOnlyMemory<byte> part)
     {
-        if (_restored is var (machine, keepsPart))
+        if (_restored is { } next)
         {
-            machine.Restore(keepsPart ? part.ToArray() : part);
-            _restored = null;
+            next.Machine.Restore(next.KeepsPart ? part.ToArray() : part);
+            (next.IsUsed, _restored) = (true, null);
             return;
         }
         var name = Encoding.UTF8.GetString(part.Span);
-        _restored = _machines.TryGetValue(name, out var known) ? known
-            : throw new FormatException($"the state has a part of the state machine \"{name}\", which this program does not have");
+        _restored = _machines.GetValueOrDefault(name)
+            ?? throw new FormatException($"the state has a part of the state machine \"{name}\", which this program does not have");
     }
 
     /// <inheritdoc/>
-    public ulong Checksum => XxHash3.HashToUInt64(MemoryMarshal.AsBytes<ulong>(_machines.Values.Select(m => m.Machine.Checksum).ToArray()));
+    public ulong Checksum => Hash(_machines.Values.Select(m => m.Machine.Checksum));
+
+    ulong IExtensibleState.StableChecksum =>
+        Hash(_machines.Values.Where(m => !m.IsAsCreated).Select(m => m.NameHash ^ m.StableChecksum));
+
+    ulong IExtensibleState.RestoredChecksum => Hash(_machines.Values.Where(m => m.IsUsed)
+        .Select(m => (m.Machine as IExtensibleState)?.RestoredChecksum ?? m.Machine.Checksum));
+
+    private static ulong Hash(IEnumerable<ulong> checksums) => XxHash3.HashToUInt64(MemoryMarshal.AsBytes<ulong>(checksums.ToArray()));
+
+    private sealed class Part
+    {
+        private readonly ulong _emptyChecksum;
+
+        public Part(string name, IStateMachine machine)
+        {
+            (Name, Machine, KeepsPart) = (name, machine, IStateInOnePart.IsImplementedBy(machine));
+            NameHash = XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name));
+            _emptyChecksum = StableChecksum;
+        }
+
+        public string Name { get; }
+
+        public ulong NameHash { get; }
+
+        public IStateMachine Machine { get; }
+
+        public bool KeepsPart { get; }
+
+        /// <summary>Whether it has executed an operation or was restored.</summary>
+        public bool IsUsed { get; set; }
+
+        public ulong StableChecksum => (Machine as IExtensibleState)?.StableChecksum ?? Machine.Checksum;
+
+        public bool IsAsCreated => StableChecksum == _emptyChecksum;
+    }
 }

@@ -16,9 +16,10 @@ namespace AkkaPaxos.StateMachine;
 /// machine goes on. <c>Snapshot</c> is called directly after a checkpoint, and may count on it.
 /// </para>
 /// <para>
-/// Any method may throw an <see cref="IOException"/> where the disk refuses something, as a full one does: the node goes on from the last
-/// checkpoint, and tries again and again. An <see cref="InvalidDataException"/>, whose message names the file, says that the files are not
-/// what was written: the node does with its disk what <c>akkapaxos.recover</c> says.
+/// Any method may throw an <see cref="IOException"/> if the disk refuses an operation: the node disposes of this instance and continues
+/// from the last checkpoint with a new one. An <see cref="InvalidDataException"/> whose message names the file reports damage: the node
+/// rebuilds the files from its peers. An <see cref="InvalidDataException"/> or <see cref="EndOfStreamException"/> that names no file, as
+/// from parsing a malformed operation, counts as a bug in the state machine.
 /// </para>
 /// </remarks>
 public interface IDurableStateMachine : IStateMachine, IDisposable

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using AkkaPaxos.Consensus;
 using Google.Protobuf;
 
@@ -12,13 +13,15 @@ public class ReplicatedState
     /// <summary>The version of the form in which a state is saved.</summary>
     internal const int Version = 4;
     private readonly IStateMachine _application;
-    private readonly IDurableStateMachine? _files; // the application, where it keeps files of its own
+    private readonly StateFiles? _files; // if the application keeps its state in files
     private readonly bool _keepsPart;
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
     private AppliedAt _at = new(1, 0, DateTimeOffset.UnixEpoch); // of the commands that are executed now, or were last
     private ulong _configurationsChecksum;
-    private ulong? _savedChecksum; // while it is restored; 0: it was saved without one that can be compared
+    private ulong _answers; // see ExecutionDigest
+    private long _answersFrom = 1;
+    private (ulong Checksum, bool IsStable)? _saved; // while it is restored; checksum 0: it was saved without one that can be compared
 
     /// <summary>The state before the first slot.</summary>
     /// <param name="application">An empty application.</param>
@@ -27,11 +30,16 @@ public class ReplicatedState
     /// <exception cref="ArgumentException">The application cannot save its state.</exception>
     public ReplicatedState(IStateMachine application, int sessions, ConfigurationHistory founding)
     {
-        (_application, _files) = (application, application as IDurableStateMachine);
+        (_application, _files) = (application, application is IDurableStateMachine durable ? new StateFiles(durable) : null);
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         Change(founding);
         _sessions = new Sessions(sessions);
-        _apply = operation => application.Apply(operation, _at);
+        _apply = operation =>
+        {
+            var answer = application.Apply(operation, _at);
+            _answers = Mix(_answers, XxHash3.HashToUInt64(answer.Span));
+            return answer;
+        };
     }
 
     /// <summary>PMMC's slot_out: the lowest slot that is not executed.</summary>
@@ -50,16 +58,29 @@ public class ReplicatedState
     internal bool HasFiles => _files is not null;
 
     /// <summary>The checksum of application, sessions and configurations together, which is equal for equal states (R3).</summary>
-    public ulong Checksum
+    public ulong Checksum => ChecksumWith(_application.Checksum);
+
+    /// <summary>The application.</summary>
+    internal IStateMachine Application => _application;
+
+    /// <summary>Whether a <see cref="SnapshotCheck"/> applies. A second instance of an application with files would need its own.</summary>
+    internal bool NeedsSnapshotCheck => !HasFiles && _application is not ITestedSnapshots;
+
+    /// <summary>Computes <see cref="Checksum"/> and the digest, asking the application once.</summary>
+    internal (ulong Checksum, ExecutionDigest Digest) Checksums()
     {
-        get
-        {
-            var sum = Mix(_application.Checksum, (ulong)_sessions.Opened);
-            sum = Mix(sum, (ulong)_sessions.Executed);
-            sum = Mix(sum, (ulong)_sessions.Evicted);
-            if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
-            return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
-        }
+        var checksum = Checksum;
+        var stable = _application is IExtensibleState extensible ? ChecksumWith(extensible.StableChecksum) : checksum;
+        return (checksum, new ExecutionDigest(stable, _answers, _answersFrom));
+    }
+
+    private ulong ChecksumWith(ulong application)
+    {
+        var sum = Mix(application, (ulong)_sessions.Opened);
+        sum = Mix(sum, (ulong)_sessions.Executed);
+        sum = Mix(sum, (ulong)_sessions.Evicted);
+        if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
+        return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
 
     /// <summary>
@@ -68,6 +89,7 @@ public class ReplicatedState
     /// <exception cref="FormatException">The value is not an encoded one.</exception>
     public void Execute(Value value, Action<Command, Answer> answered)
     {
+        if (SlotOut % ExecutionDigest.AnswersPeriod == 0) (_answers, _answersFrom) = (0, SlotOut);
         HashSet<int>? passedOver = null;
         if (value.Configuration is { } configuration) Change(Reconfigure(SlotOut, configuration));
         else
@@ -139,16 +161,16 @@ public class ReplicatedState
     /// <summary>Goes on from the application's own files, where it keeps any.</summary>
     /// <param name="folder">The folder for them.</param>
     /// <returns>Whether they held a state.</returns>
-    /// <exception cref="InvalidDataException">They are not what was written.</exception>
+    /// <exception cref="StateFilesException">They cannot be read, or are not what was written.</exception>
     /// <exception cref="FormatException">Another release has written them.</exception>
     internal bool Open(string folder)
     {
         if (_files?.Open(folder) is not { } kept) return false;
         RestoreFirst(kept);
-        if (Checksum != _savedChecksum)
-            throw new InvalidDataException($"the state machine's files in {folder} are not what was written: their state before slot "
-                + $"{SlotOut} has checksum {Checksum:x16}, and had {_savedChecksum:x16}");
-        _savedChecksum = null;
+        if (RestoredChecksum != _saved?.Checksum)
+            throw new StateFilesException($"the state machine's files in {folder} are not what was written: their state before slot "
+                + $"{SlotOut} has checksum {RestoredChecksum:x16}, and had {_saved?.Checksum:x16}", isDamage: true);
+        _saved = null;
         return true;
     }
 
@@ -160,7 +182,17 @@ public class ReplicatedState
     }
 
     /// <summary>Closes the application's own files.</summary>
-    internal void Close() => _files?.Dispose();
+    internal void Close() => _files?.Close();
+
+    /// <summary>Throws if the application's files have failed on any thread. This state must not be used afterwards.</summary>
+    internal void ThrowIfFilesFailed() => _files?.ThrowIfFailed();
+
+    /// <summary>Classifies an exception from the application (U2): returns if it is a bug in user code.</summary>
+    /// <exception cref="StateFilesException">It came from the application's files.</exception>
+    internal virtual void ThrowIfStorageFault(Exception failure)
+    {
+        if (_files?.IsOrigin(failure) == true) _files.Fail(failure);
+    }
 
     /// <summary>Has the application's own files hold this state; see <see cref="IDurableStateMachine.Checkpoint"/>.</summary>
     /// <returns>Makes them outlive the machine; null where there are none.</returns>
@@ -171,20 +203,44 @@ public class ReplicatedState
     /// Encodes the state part by part, on any thread; equal states give equal parts. The first part is snapshot.proto's State, and the
     /// others are the application's. Each may be overwritten once the next one is asked for.
     /// </returns>
+    /// <exception cref="SnapshotFailedException">The application threw, now or while the parts are read.</exception>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
         Checkpoint(); // an application with files reads its snapshot from them
-        var (first, application) = (First(), _application.Snapshot());
-        return () => application().Prepend(first.ToByteArray());
+        var (first, application) = (First(), WhileSaving(_application.Snapshot));
+        return () => Parts(application).Prepend(first.ToByteArray());
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> Parts(Func<IEnumerable<ReadOnlyMemory<byte>>> encode)
+    {
+        using var parts = WhileSaving(() => encode().GetEnumerator());
+        while (WhileSaving(parts.MoveNext)) yield return parts.Current;
+    }
+
+    private T WhileSaving<T>(Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (Exception e)
+        {
+            ThrowIfStorageFault(e);
+            throw new SnapshotFailedException($"{_application.GetType()}.Snapshot threw {e.GetType().Name}: {e.Message}", e);
+        }
     }
 
     private Proto.State First()
     {
+        var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
             Version = Version,
             SlotOut = SlotOut,
-            Checksum = Checksum,
+            Checksum = checksum,
+            StableChecksum = digest.State,
+            Answers = digest.Answers,
+            AnswersFrom = digest.AnswersFrom,
             Configurations = { Configurations.Entries.Select(e => e.ToProto()) },
             ConfigurationsChecksum = _configurationsChecksum,
             Epoch = Epoch,
@@ -201,8 +257,21 @@ public class ReplicatedState
     /// <exception cref="FormatException">It is not such a part; this state is not to be used any more.</exception>
     public void Restore(ReadOnlyMemory<byte> part)
     {
-        if (_savedChecksum is null) RestoreFirst(part);
-        else _application.Restore(_keepsPart ? part.ToArray() : part);
+        if (_saved is null)
+        {
+            RestoreFirst(part);
+            return;
+        }
+        try
+        {
+            _application.Restore(_keepsPart ? part.ToArray() : part);
+        }
+        catch (Exception e) when (e is not (FormatException or OutOfMemoryException))
+        {
+            ThrowIfStorageFault(e);
+            throw new FormatException($"{_application.GetType()}.Restore threw {e.GetType().Name}: {e.Message}",
+                new StateMachineException(SlotOut, e));
+        }
     }
 
     private void RestoreFirst(ReadOnlyMemory<byte> part)
@@ -229,7 +298,8 @@ public class ReplicatedState
             if (_configurationsChecksum != state.ConfigurationsChecksum)
                 throw new FormatException($"a replica's snapshot at slot {SlotOut} has other members than were saved");
         }
-        _savedChecksum = state.Checksum;
+        (_answers, _answersFrom) = (state.Answers, state.AnswersFrom > 0 ? state.AnswersFrom : SlotOut);
+        _saved = state.AnswersFrom > 0 ? (state.StableChecksum, true) : (state.Checksum, false);
     }
 
     /// <summary>All parts have been taken.</summary>
@@ -238,12 +308,16 @@ public class ReplicatedState
     /// </exception>
     public void Restored()
     {
-        if (_savedChecksum != 0 && Checksum != _savedChecksum)
-            throw new FormatException(
-                $"a replica's snapshot at slot {SlotOut} restores to checksum {Checksum:x16}, but was saved with {_savedChecksum:x16}");
-        _savedChecksum = null;
+        if (_saved?.Checksum != 0 && RestoredChecksum != _saved?.Checksum)
+            throw new FormatException($"a replica's snapshot at slot {SlotOut} restores to checksum {RestoredChecksum:x16}, but was saved "
+                + $"with {_saved?.Checksum:x16}");
+        _saved = null;
         Checkpoint(); // it need not outlive the machine yet: the snapshot does
     }
+
+    // Computed the way that the saved one was.
+    private ulong RestoredChecksum => _application is not IExtensibleState extensible ? Checksum
+        : ChecksumWith(_saved is { IsStable: true } ? extensible.StableChecksum : extensible.RestoredChecksum);
 
     // splitmix64's finalizer: every bit of both reaches every bit of the result.
     private static ulong Mix(ulong a, ulong b)

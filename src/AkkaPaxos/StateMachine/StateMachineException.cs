@@ -11,3 +11,8 @@ public sealed class StateMachineException(long slot, Exception cause)
     /// <summary>The slot being executed.</summary>
     public long Slot { get; } = slot;
 }
+
+/// <summary>A snapshot was not saved. The log is kept, so nothing is lost.</summary>
+/// <param name="message">The cause, in one line.</param>
+/// <param name="cause">What the state machine or the disk threw, if anything.</param>
+public sealed class SnapshotFailedException(string message, Exception? cause = null) : Exception(message, cause);

@@ -16,6 +16,9 @@ internal sealed class AcceptedPValues
     /// <summary>Slots with a pvalue.</summary>
     public int Count => _bySlot.Count;
 
+    /// <summary>About the bytes of memory that the pvalues take.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>The highest slot with a pvalue; 0 where there is none.</summary>
     public long Highest => _bySlot.Count == 0 ? 0 : _bySlot.GetKeyAtIndex(_bySlot.Count - 1);
 
@@ -30,8 +33,14 @@ internal sealed class AcceptedPValues
     /// <summary>A pvalue takes the place of the slot's earlier one. If that had the chosen value, so has this one (A5).</summary>
     /// <param name="pvalue">The pvalue.</param>
     /// <param name="sequenceNr">Where in the journal it stands.</param>
-    public void Set(PValue pvalue, long sequenceNr) =>
-        _bySlot[pvalue.Slot] = new Entry(pvalue, sequenceNr, _bySlot.GetValueOrDefault(pvalue.Slot).IsChosen);
+    public void Set(PValue pvalue, long sequenceNr)
+    {
+        if (_bySlot.TryGetValue(pvalue.Slot, out var earlier)) Bytes -= SizeOf(earlier.PValue);
+        _bySlot[pvalue.Slot] = new Entry(pvalue, sequenceNr, earlier.IsChosen);
+        Bytes += SizeOf(pvalue);
+    }
+
+    private static long SizeOf(PValue pvalue) => pvalue.Value.Encoded.Length + 256;
 
     /// <summary>Notes which pvalues of some decided slots have the chosen value.</summary>
     public void Decided(DecidedRun run)
@@ -74,6 +83,7 @@ internal sealed class AcceptedPValues
         var kept = _bySlot.Skip(gone).ToArray();
         _bySlot.Clear();
         foreach (var (slot, entry) in kept) _bySlot.Add(slot, entry);
+        Bytes = kept.Sum(entry => SizeOf(entry.Value.PValue));
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ public class Acceptor : JournaledRole
     private (NodeId Leader, TimeSpan Until) _lease; // until then, by its monotonic clock, it promises no other leader anything
     private TimeSpan _noLeaseBefore;
     private long _bytesSinceSign; // of values, since the leader beside it was told who sends them
-    private readonly DecidedRuns _decided = new(); // go to the journal with the next pvalue
+    private readonly ExecutionRecords _executed = new();
 
     /// <summary>The acceptor of the node that <paramref name="context"/> describes.</summary>
     public Acceptor(RoleContext context) : base(context, "acceptor") => _context = context;
@@ -69,7 +69,8 @@ public class Acceptor : JournaledRole
             case Accept m: OnAccept(m); break;
             case Confirm m: OnConfirm(m); break;
             case Truncate m: OnTruncate(m); break;
-            case Decided m: OnDecided(m); break;
+            case Decided m: _executed.Add(m); break;
+            case RecordExecuted m: OnRecordExecuted(m); break;
             case Recall m: OnRecall(m); break;
             case TryJournal: PersistTruncation(); break; // mostly one that is on disk: it shows whether the journal can be written
             default: Unhandled(message); break;
@@ -170,6 +171,11 @@ public class Acceptor : JournaledRole
         {
             _context.Dropped.Add(DroppedVote.DiskFailed); // others accept the pvalue, or the commander asks again
         }
+        else if (_context.Health.IsFailing && _accepted.Bytes > 2 * _context.Settings.SnapshotBytes)
+        {
+            // Without a replica there is no snapshot to truncate the log, which would grow until it fills the memory or the disk.
+            _context.Dropped.Add(DroppedVote.ReplicaStopped);
+        }
         else if (_bytesInFlight > 0 && _bytesInFlight + pvalue.Value.Encoded.Length > _context.Settings.UnderWayBytes)
         {
             // The disk is too slow for what comes, which must not pile up in memory.
@@ -186,7 +192,7 @@ public class Acceptor : JournaledRole
                 Apply(e);
                 Learn(e.PValue, commander);
             };
-            PersistThen(new AcceptorAccepted(pvalue) { Decided = _decided.Take() }, pvalue.Value.IsTraced ? Timed(accepted) : accepted);
+            PersistThen(_executed.TakeWith(pvalue), pvalue.Value.IsTraced ? Timed(accepted) : accepted);
         }
     }
 
@@ -245,13 +251,24 @@ public class Acceptor : JournaledRole
 
     // ---- the replica beside it executes the chosen pvalues again after a restart (Recollection.cs); no vote depends on that ----
 
-    private void OnDecided(Decided decided)
+    private void OnRecordExecuted(RecordExecuted request)
     {
-        foreach (var run in decided.Runs) _decided.Add(run);
+        if (Journal.MayWrite && _executed.Take(request.ForgetsDigests) is { } record)
+        {
+            Journal.Writes();
+            PersistAsync(record, e =>
+            {
+                Journal.Wrote();
+                Apply(e);
+            });
+        }
+        var waiting = Sender;
+        if (!waiting.Equals(Context.System.DeadLetters)) DeferAsync(request, done => waiting.Tell(done, Self));
     }
 
-    private void OnRecall(Recall recall) =>
-        Sender.Tell(new Recalled(recall.FromSlot, _accepted.Decisions(recall.FromSlot, _context.Settings.PageBytes)), Self);
+    private void OnRecall(Recall recall) => Sender.Tell(
+        new Recalled(recall.FromSlot, _accepted.Decisions(recall.FromSlot, _context.Settings.PageBytes)) { Digests = _executed.Digests },
+        Self);
 
     // ---- garbage collection (PMMC 4.2) ----
 
@@ -260,7 +277,6 @@ public class Acceptor : JournaledRole
     {
         if (truncate.BelowSlot <= _truncatedBelow) return;
         _truncatedBelow = truncate.BelowSlot;
-        _decided.Truncate(_truncatedBelow);
         if (Journal.MayWrite) PersistTruncation(); // otherwise with TryJournal
     }
 
@@ -344,6 +360,14 @@ public class Acceptor : JournaledRole
         if (_inFlight.TryGetValue(pvalue.Slot, out var issued) && issued.Ballot == pvalue.Ballot) _inFlight.Remove(pvalue.Slot);
         if (pvalue.Slot >= _truncatedBelowOnDisk) _accepted.Set(pvalue, LastSequenceNr);
         foreach (var run in e.Decided) _accepted.Decided(run);
+        _executed.Written(e.Digest);
+    }
+
+    private void Apply(SlotsExecuted e)
+    {
+        foreach (var run in e.Decided) _accepted.Decided(run);
+        if (e.ForgetsDigests) _executed.ForgetDigests();
+        _executed.Written(e.Digest);
     }
 
     private void Apply(AcceptorTruncated e)
@@ -352,6 +376,7 @@ public class Acceptor : JournaledRole
         _truncatedBelowOnDisk = Math.Max(_truncatedBelowOnDisk, e.BelowSlot);
         if (e.LongestLease > _longestLeaseOnDisk) _longestLeaseOnDisk = e.LongestLease;
         _accepted.Truncate(_truncatedBelowOnDisk);
+        _executed.Truncate(_truncatedBelowOnDisk);
     }
 
     private void Adopt(Ballot ballot)
@@ -370,6 +395,7 @@ public class Acceptor : JournaledRole
             case AcceptorPromised e: Apply(e); break;
             case AcceptorAccepted e: Apply(e); break;
             case AcceptorTruncated e: Apply(e); break;
+            case SlotsExecuted e: Apply(e); break;
             case RecoveryCompleted:
                 Journal.Recovered();
                 (_promised, _truncatedBelow, _longestLease) = (_promisedOnDisk, _truncatedBelowOnDisk, _longestLeaseOnDisk);

@@ -93,7 +93,8 @@ public class Fetcher : UntypedActor, IWithTimers
         _isLooking = false;
         _strangers.Clear();
         _slotOut = replica.SlotOut;
-        _progress = new Progress(_context.Self, replica.SlotOut, replica.SnapshotSlot, replica.Checksum, _context.Disk, replica.Agreed);
+        _progress = new Progress(_context.Self, replica.SlotOut, replica.SnapshotSlot, replica.Checksum, _context.Disk, replica.Agreed)
+        { Digest = replica.Digest };
         foreach (var peer in _context.Membership.Replicas(_slotOut).Where(n => n != _context.Self)) Tell(peer, _progress);
 
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;

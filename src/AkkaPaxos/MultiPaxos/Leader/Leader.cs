@@ -118,7 +118,7 @@ public class Leader : JournaledRole, IWithTimers
 
     private bool TryToLead(bool insists)
     {
-        if (!Journal.MayWrite || !MayLead || _context.Settings.LeaderPriority == 0
+        if (!Journal.MayWrite || !MayLead || _context.Health.IsFailing || _context.Settings.LeaderPriority == 0
             || !_context.Membership.Latest.Counts(_context.Self, _context.Disk)) return false;
         if (IsDiskNew && !_acceptorsAnswered)
         {
@@ -373,6 +373,7 @@ public class Leader : JournaledRole, IWithTimers
             Do(_election.Wake()); // a leader that watches has no ticks but the one that ends a rest
             return;
         }
+        if (_election.IsRunning && _context.Health.IsFailing) StepDown();
         if (IsActive && _succeeded)
         {
             _succeededAt = _election.Ticks;
@@ -394,6 +395,15 @@ public class Leader : JournaledRole, IWithTimers
         _scout?.AskAgain(_election.Ticks, _resendTicks);
         foreach (var commander in _slots.Commanders) commander.AskAgain(_election.Ticks, _resendTicks);
         foreach (var confirmer in _reads.Confirmers) confirmer.AskAgain(_election.Ticks, _resendTicks);
+    }
+
+    // A leader proposes at most a window beyond what the local replica has executed, so it would stall the whole group.
+    private void StepDown()
+    {
+        Log.Warning("leader of node {0} steps down, because the local replica cannot execute", _context.Self);
+        _handOver.TellNext(_ballot, _context.Membership.Leaders(_slots.Floor));
+        EndBallot();
+        Do(_election.StartPolling(_slots.Floor));
     }
 
     // A master has to renew its lease, and a node that is to take over counts heartbeats.

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.StateMachine;
 
@@ -26,6 +27,7 @@ internal sealed class DecisionLog
     private long _stuckSlot; // undecided, with decided slots behind it
     private long _stuckSince;
     private readonly ChecksumHistory _checksums;
+    private readonly ReplayCheck _replay = new();
 
     /// <summary>An empty log.</summary>
     /// <param name="context">What the replica was given.</param>
@@ -160,20 +162,24 @@ internal sealed class DecisionLog
     /// <param name="answered">Is told the answer to each command.</param>
     /// <returns>The ballot under which the slot was decided; null where nothing was executed.</returns>
     /// <exception cref="StateMachineException">The state machine threw.</exception>
+    /// <exception cref="StateFilesException">The state machine's files failed.</exception>
+    /// <exception cref="ReplayMismatchException">The outcome is not the one that the journal recorded.</exception>
     public Ballot? ExecuteNext(Action<Command, Answer> answered)
     {
         if (!_decided.TryGetValue(SlotOut, out var decision)) return null;
         try
         {
             State.Execute(decision.Value!, answered);
+            _checksums.Add(ComputeChecksum());
         }
-        // A disk may refuse a write of the application's own files, or have changed them: then the state machine is not to blame.
-        catch (Exception e) when (!State.HasFiles || e is not (IOException or InvalidDataException))
+        catch (Exception e)
         {
+            State.ThrowIfStorageFault(e);
             throw new StateMachineException(decision.Slot, e);
         }
+        _replay.Verify(Checksum);
+        _context.Health.Reached(SlotOut);
         _executedSlots[decision.Slot] = State.LastSlot;
-        _checksums.Add(new StateChecksum(SlotOut, State.Checksum));
         Uncaptured += decision.Value!.Encoded.Length;
         // The roles hear of a configuration before the leader beside the replica may propose for the slots that it governs.
         if (decision.Value!.IsReconfiguration) _context.Membership.Learn(State.Configurations);
@@ -184,6 +190,29 @@ internal sealed class DecisionLog
     /// <summary>The executed slots from one on, as many as make a page; none where that slot is no longer kept.</summary>
     public LogPage Read(long first) =>
         new(_lowest, [.. (From(first)?.Entries ?? []).TakeWhile(d => d.Slot < SlotOut).Select(d => _executedSlots[d.Slot])]);
+
+    // ---- verification ----
+
+    /// <summary>The state's checksum at <see cref="SlotOut"/>.</summary>
+    public StateChecksum Checksum => _checksums.Latest;
+
+    private StateChecksum ComputeChecksum()
+    {
+        var (checksum, digest) = State.Checksums();
+        return new StateChecksum(SlotOut, checksum) { Digest = digest };
+    }
+
+    /// <summary>Why the state must not be shown to clients or saved at the moment; null if it can be.</summary>
+    public string? Doubt => _context.Health.IsRebuilding ? "its state files were damaged, and it is rebuilding them from its peers"
+        : _replay.IsPending(SlotOut) ? "it is replaying and verifying its log"
+        : _checksums.Doubt is { } difference ? $"{difference}; it is waiting for a majority to show which is right"
+        : null;
+
+    /// <summary>Whether slots remain that were executed before the restart, and have a digest in the journal.</summary>
+    public bool IsReplaying => SlotOut < _replay.Last;
+
+    /// <inheritdoc cref="ReplayCheck.Expect"/>
+    public void Expect(ImmutableSortedDictionary<long, ExecutionDigest> recorded) => _replay.Expect(recorded, _checksums);
 
     /// <summary>The state's checksum at the latest slot at which all replicas report theirs.</summary>
     public StateChecksum AtAgreedSlot => _checksums.AtAgreedSlot;
@@ -217,7 +246,8 @@ internal sealed class DecisionLog
         foreach (var old in _decided.Keys.Concat(_learned.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList()) Forget(old);
         _lowest = Math.Max(_lowest, SlotOut);
         Highest = Math.Max(Highest, SlotOut - 1);
-        _checksums.StartFrom(new StateChecksum(SlotOut, State.Checksum));
+        _checksums.StartFrom(ComputeChecksum());
+        _replay.StartFrom(SlotOut);
         _context.Membership.Learn(State.Configurations);
         if (State.Epoch > 0) _context.Membership.HasStamps();
     }
@@ -227,13 +257,30 @@ internal sealed class DecisionLog
     public CapturedState Capture(bool isWhole)
     {
         Uncaptured = 0;
-        if (isWhole || State.Checkpoint() is not { } sync) return new CapturedState(SlotOut, State.Snapshot());
+        if (isWhole || State.Checkpoint() is not { } sync) return CaptureWhole();
         return new CapturedState(SlotOut, () =>
         {
             sync();
             return [];
         })
         { IsInFiles = true };
+    }
+
+    /// <summary>Captures the state with the application's part. If the application throws, the reader of the parts gets that.</summary>
+    public CapturedState CaptureWhole()
+    {
+        try
+        {
+            var (state, encode) = (State, State.Snapshot());
+            return new CapturedState(SlotOut, encode)
+            {
+                EncodeChecked = state.NeedsSnapshotCheck ? () => SnapshotCheck.Checked(encode(), state, _newState) : null,
+            };
+        }
+        catch (SnapshotFailedException e)
+        {
+            return new CapturedState(SlotOut, () => throw e);
+        }
     }
 
     /// <summary>A snapshot of the slots below this one is on disk: only the latest decisions below it are kept.</summary>
@@ -250,94 +297,5 @@ internal sealed class DecisionLog
         _executedSlots.Remove(slot);
         _learned.Remove(slot);
         _unnamed.Remove(slot);
-    }
-}
-
-/// <summary>
-/// The checksums of a replica's state at the latest slots, compared with those that other replicas report (Paxos Made Live 6.2). Replicas
-/// at the same slot have equal states (R3).
-/// </summary>
-/// <remarks>
-/// Where two replicas differ, a majority says which one is right. Under load no two replicas report from the same slot, so each also
-/// reports its checksum at agreed slots.
-/// </remarks>
-internal sealed class ChecksumHistory(NodeId self)
-{
-    private const int Kept = 4096;
-    private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
-    private const int SlotsCompared = 64;
-    // So many reports come in a few seconds. A replica that has not reported by then will not do so soon.
-    private const int Patience = 100;
-
-    private readonly StateChecksum[] _latest = new StateChecksum[Kept];
-    private readonly SortedDictionary<long, SortedDictionary<NodeId, ulong>> _others = [];
-    private long _rightUpTo; // a majority has this replica's checksum at this slot, so reports of earlier slots do not matter
-    private int _doubts;
-
-    /// <summary>The checksum at the latest agreed slot; of slot 0 before the first one.</summary>
-    public StateChecksum AtAgreedSlot { get; private set; }
-
-    /// <summary>A snapshot has replaced the state: the checksums before it say nothing of the new one.</summary>
-    public void StartFrom(StateChecksum state)
-    {
-        Array.Clear(_latest);
-        (AtAgreedSlot, _doubts, _rightUpTo) = (default, 0, 0);
-        Add(state);
-    }
-
-    /// <summary>The state has this checksum.</summary>
-    public void Add(StateChecksum state)
-    {
-        _latest[state.Slot % Kept] = state;
-        if (state.Slot % Agreed == 0) AtAgreedSlot = state;
-    }
-
-    /// <summary>Another replica reports its checksums.</summary>
-    /// <param name="other">Its report.</param>
-    /// <param name="voters">The nodes whose majority is right.</param>
-    /// <exception cref="StateDivergedException">A majority has another state than this replica.</exception>
-    /// <exception cref="InvariantViolationException">
-    /// R3: this replica and another one differ, and no majority says which one is right.
-    /// </exception>
-    public void Compare(Progress other, IReadOnlyCollection<NodeId> voters)
-    {
-        Note(other.From, new StateChecksum(other.SlotOut, other.Checksum));
-        Note(other.From, other.Agreed);
-        var majority = Quorum.Majority(voters);
-        _rightUpTo = Math.Max(_rightUpTo,
-            _others.Keys.LastOrDefault(slot => IsKnown(slot) && majority.IsMetBy(Alike(slot).Append(self).ToHashSet())));
-        while (_others.Count > 0 && _others.First().Key <= _rightUpTo) _others.Remove(_others.First().Key);
-        var differ = _others.Where(slot => IsKnown(slot.Key) && slot.Value.Values.Any(c => c != _latest[slot.Key % Kept].Checksum))
-            .ToList();
-        if (differ.Count == 0)
-        {
-            _doubts = 0;
-            return;
-        }
-        foreach (var (slot, reports) in differ)
-            if (reports.GroupBy(s => s.Value, s => s.Key).Any(alike => majority.IsMetBy(alike.ToHashSet())))
-                throw new StateDivergedException($"{Difference(slot, reports)}, as a majority has");
-        var (last, of) = differ[^1];
-        if (++_doubts < Patience && !voters.All(v => v == self || of.ContainsKey(v))) return;
-        throw new InvariantViolationException("R3", $"{Difference(last, of)}, and no majority has the same");
-    }
-
-    private void Note(NodeId from, StateChecksum report)
-    {
-        if (report.Slot <= _rightUpTo) return;
-        if (!_others.TryGetValue(report.Slot, out var all)) _others.Add(report.Slot, all = []);
-        all[from] = report.Checksum;
-        if (_others.Count > SlotsCompared) _others.Remove(_others.First().Key);
-    }
-
-    private bool IsKnown(long slot) => _latest[slot % Kept].Slot == slot;
-
-    private IEnumerable<NodeId> Alike(long slot) => _others[slot].Where(s => s.Value == _latest[slot % Kept].Checksum).Select(s => s.Key);
-
-    private string Difference(long slot, SortedDictionary<NodeId, ulong> reports)
-    {
-        var own = _latest[slot % Kept].Checksum;
-        var (node, checksum) = reports.First(s => s.Value != own);
-        return $"before slot {slot} the state of node {self} has checksum {own:x16}, and that of node {node} {checksum:x16}";
     }
 }

@@ -139,11 +139,18 @@ internal sealed class Reads
     // A read that takes long is answered from the state as it is now, so it has the epoch of now.
     private PendingRead AsOfNow(PendingRead read) => read with { Epoch = _log.State.Epoch };
 
-    // A read changes nothing, so the replica goes on. Its client gets no answer rather than a wrong one.
-    private void Failed(ReadOnlyMemory<byte> query, Exception failure) =>
+    // A bug in a query harms only its caller. A storage fault may have rolled the state back, so it also restarts the replica (U2).
+    private void Failed(ReadOnlyMemory<byte> query, Exception failure)
+    {
+        _log.State.ThrowIfStorageFault(failure);
         _logger.Error(failure, "the state machine failed to answer a read of {0} bytes", query.Length);
+    }
 
-    private void Failed(PendingRead read, Exception failure) => Failed(read.Query.Operation, failure);
+    private void Failed(PendingRead read, Exception failure)
+    {
+        Refuse(read, QueryStatus.Failed, $"the query failed on node {_context.Self}: {failure.GetType().Name}: {failure.OneLine()}");
+        Failed(read.Query.Operation, failure);
+    }
 
     // ---- linearizable reads ----
 

@@ -10,18 +10,22 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// The acceptor beside the replica has the values in its journal, but does not know which of them were chosen. So the replica tells it at
 /// each tick which slots it has executed, and asks for them after its next start. What that acceptor lacks, the <see cref="Fetcher"/>
-/// brings from other nodes.
+/// brings from other nodes. Each report includes a digest of the execution, for the <see cref="ReplayCheck"/>.
 /// </remarks>
 /// <param name="replica">The replica.</param>
 /// <param name="context">What the replica was given.</param>
-internal sealed class Recollection(IActorRef replica, RoleContext context)
+/// <param name="log">The replica's log.</param>
+internal sealed class Recollection(IActorRef replica, RoleContext context, DecisionLog log)
 {
     // An acceptor answers once it has read its journal. The replica does without one whose disk takes longer than this.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly DecidedRuns _untold = new();
+    private long _executedBelow;
     private long _askedFrom;
     private long _silentTicks;
+    private long _digestSlot; // of the last digest that the acceptor was sent
+    private bool _isUnwritten; // that digest may still be waiting for a pvalue to carry it
 
     /// <summary>Whether more decisions may come from the acceptor, so that other nodes need not be asked yet.</summary>
     public bool IsUnderWay { get; private set; } = true;
@@ -29,7 +33,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context)
     private IActorRef Acceptor => context.Peers.Acceptor(context.Self);
 
     /// <summary>The replica has executed a slot that was decided under this ballot.</summary>
-    public void Executed(long slot, Ballot ballot) => _untold.Add(new DecidedRun(slot, slot + 1, ballot));
+    public void Executed(long slot, Ballot ballot) => _untold.Add(new DecidedRun(slot, _executedBelow = slot + 1, ballot));
 
     /// <summary>Asks the acceptor for the decisions from the replica's slotOut on, unless it has no more.</summary>
     public void Ask(long slotOut)
@@ -41,6 +45,8 @@ internal sealed class Recollection(IActorRef replica, RoleContext context)
     /// <summary>The acceptor has answered; false where the answer has no decisions, or is to an earlier question.</summary>
     public bool Answered(Recalled answer)
     {
+        if (context.Settings.VerifyReplay) log.Expect(answer.Digests);
+        else if (IsUnderWay && !answer.Digests.IsEmpty) ForgetDigests();
         if (!IsUnderWay || answer.FromSlot != _askedFrom) return false;
         _silentTicks = 0;
         return IsUnderWay = answer.Entries.Count > 0;
@@ -49,9 +55,35 @@ internal sealed class Recollection(IActorRef replica, RoleContext context)
     /// <summary>A resend interval has passed.</summary>
     public void Tick(long slotOut)
     {
-        if (_untold.Take() is [_, ..] runs) Acceptor.Tell(new Decided(runs), replica);
+        if (!Report() && _isUnwritten)
+        {
+            Acceptor.Tell(new RecordExecuted(), ActorRefs.NoSender);
+            _isUnwritten = false;
+        }
         if (!IsUnderWay) return;
         IsUnderWay = ++_silentTicks * context.Settings.ResendInterval < Patience;
         if (_silentTicks > 1) Ask(slotOut); // the acceptor may have been started again
+    }
+
+    /// <summary>Has the acceptor journal everything that was executed, and then answer <paramref name="waiting"/>.</summary>
+    public void Flush(IActorRef waiting)
+    {
+        Report();
+        if (Acceptor.IsNobody()) waiting.Tell(new RecordExecuted(), replica);
+        else Acceptor.Tell(new RecordExecuted(), waiting);
+    }
+
+    /// <summary>Voids the journal's digests, so that they keep no other release from starting.</summary>
+    public void ForgetDigests() => Acceptor.Tell(new RecordExecuted(ForgetsDigests: true), ActorRefs.NoSender);
+
+    // Returns whether there was anything to report. No digest is added before all those in the journal have been verified.
+    private bool Report()
+    {
+        var runs = _untold.Take();
+        var hasDigest = _executedBelow == log.SlotOut && _executedBelow > _digestSlot && !IsUnderWay && !log.IsReplaying;
+        if (runs.Length == 0 && !hasDigest) return false;
+        if (hasDigest) (_digestSlot, _isUnwritten) = (log.SlotOut, true);
+        Acceptor.Tell(new Decided(runs) { Digest = hasDigest ? new(log.SlotOut, log.Checksum.Digest) : null }, replica);
+        return true;
     }
 }

@@ -44,6 +44,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly Recollection _recollection;
     private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // they wait for a slot to be executed
     private bool _flushing;                  // a Flush is in the mailbox
+    private bool _isHolding;                 // calls are stashed until the state is beyond doubt
+    private bool _isStopping;                // the node is saving its last snapshot
     private long _tick = 1;
     private long _workedAt;                  // the last tick at which there was work, where the group may rest
 
@@ -52,7 +54,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         (_context, _settings) = (context, context.Settings);
         _link = new RoleLink(Context, context, "replica");
-        _log = new DecisionLog(context, () => NewState(context.StateMachine(), _settings.Sessions, context.Membership.Founding));
+        _log = new DecisionLog(context, () => NewState(NewApplication(context), _settings.Sessions, context.Membership.Founding));
         _requests = new Requests(_settings);
         _leadership = new Leadership(context.Self);
         _proposals = new Proposals(context, _link, _leadership);
@@ -62,7 +64,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _reads = new Reads(Context, context, _link, _leadership, _relay, _log);
         _reconfigurations = NewReconfigurations(context, _log);
         _loading = new StateLoading(Context, context, _link, _log);
-        _recollection = new Recollection(Self, context);
+        _recollection = new Recollection(Self, context, _log);
     }
 
     /// <inheritdoc/>
@@ -84,6 +86,20 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <param name="founding">Who founded the cluster.</param>
     protected virtual ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new(application, sessions, founding);
+
+    // Whatever the constructor throws is about user code, and must not be mistaken for a fault of the node's disk (U2).
+    private static IStateMachine NewApplication(RoleContext context)
+    {
+        try
+        {
+            return context.StateMachine();
+        }
+        catch (Exception e)
+        {
+            var cause = e.GetBaseException();
+            throw new InvalidOperationException($"the state machine's constructor threw {cause.GetType().Name}: {cause.Message}");
+        }
+    }
 
     /// <summary>What sees to the changes of the members.</summary>
     private protected virtual Reconfigurations NewReconfigurations(RoleContext context, DecisionLog log) => new(context, log);
@@ -170,7 +186,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private bool ExecuteDecided()
     {
         var before = SlotOut;
-        while (_log.ExecuteNext(_executed) is { } ballot)
+        while (!_isStopping && _log.ExecuteNext(_executed) is { } ballot)
         {
             _leadership.Led(ballot.Round);
             _recollection.Executed(SlotOut - 1, ballot);
@@ -211,19 +227,34 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected sealed override void OnReceive(object message)
     {
+        _log.State.ThrowIfFilesFailed();
         if (message is Tick) TickLater();
-        if (_loading.IsOver) OnCommand(message);
+        if (_loading.IsOver) HandleOrHold(message);
         else if (message is Tick) _loading.Tick();
         else if (message is Flush or LongAnswer) Stash.Stash(); // there is at most one of each, which nobody sends again
         else if (_loading.Handle(message, Stash)) GoOn();
         if (_settings.MayRest) ConsiderRest(message);
     }
 
+    private void HandleOrHold(object message)
+    {
+        if (message is Request or QueryRequest or GetSnapshot && _log.Doubt is not null)
+        {
+            _isHolding = true;
+            if (Stash.Count < StateLoading.MaxStashed) Stash.Stash();
+            return;
+        }
+        OnCommand(message);
+        if (!_isHolding || _log.Doubt is not null) return;
+        _isHolding = false;
+        Stash.UnstashAll();
+    }
+
     private void ConsiderRest(object message)
     {
         var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == SlotOut;
         if (!isRoutine || !_loading.IsOver || !_leadership.IsLed || _leadership.IsRelayed
-            || _requests.Queued > 0 || _proposals.Count > 0 || _log.Highest >= SlotOut)
+            || _requests.Queued > 0 || _proposals.Count > 0 || _log.Highest >= SlotOut || _recollection.IsUnderWay)
         {
             _workedAt = _tick;
             _context.Rest.End();
@@ -255,8 +286,9 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             case Recalled m: OnRecalled(m); break;
             case ReadLog m when m.FromSlot < SlotOut: Sender.Tell(_log.Read(m.FromSlot), Self); break;
             case ReadLog m: _logReaders.Add((Sender, m.FromSlot)); break;
-            case GetSnapshot: Sender.Tell(new CapturedState(SlotOut, _log.State.Snapshot()), Self); break;
-            case CaptureState m: Sender.Tell(_log.Capture(m.IsWhole), Self); break;
+            case GetSnapshot: Sender.Tell(_log.CaptureWhole(), Self); break;
+            case CaptureState m: Sender.Tell(_log.Doubt is null ? _log.Capture(m.IsWhole) : new NotCaptured(), Self); break;
+            case StopExecuting: _isStopping = true; _recollection.Flush(Sender); break;
             case SnapshotSaved m: OnSnapshotSaved(m.SlotOut); break;
             case RestoreFrom or SnapshotChunk: break; // the replica had asked twice
             default:
@@ -355,7 +387,15 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// </exception>
     private void OnProgress(Progress other)
     {
-        _log.Compare(other);
+        try
+        {
+            _log.Compare(other);
+        }
+        catch (StateDivergedException)
+        {
+            _recollection.ForgetDigests(); // they are wrong, and would refuse a rollback to the release that the majority runs
+            throw;
+        }
         _reconfigurations.Heard(other);
         Fetcher.Tell(other, Self);
         Snapshotter.Tell(other, Self);
@@ -405,6 +445,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void GoOn()
     {
         foreach (var overtaken in _proposals.RemoveBelow(SlotOut)) WantAgain(overtaken);
+        _context.Health.Reached(SlotOut);
         _clients.AnswerKnown();
         ExecuteDecided();
         AfterExecuting();
@@ -427,7 +468,14 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _slotIn, SlotOut, _log.Highest, _log.DecidedBy, _leadership.Ballot, _leadership.IsLed,
         _log.State.Checksum, _log.SnapshotSlot,
         _log.Uncaptured, _requests.Queued, _proposals.Count, _leadership.Via, _log.AtAgreedSlot)
-    { Epoch = _log.State.Epoch, HasFiles = _log.State.HasFiles, IsRecalling = _recollection.IsUnderWay };
+    {
+        Epoch = _log.State.Epoch,
+        HasFiles = _log.State.HasFiles,
+        IsRecalling = _recollection.IsUnderWay,
+        Digest = _log.Checksum.Digest,
+        Doubt = _log.Doubt,
+        NeedsSnapshotCheck = _log.State.NeedsSnapshotCheck,
+    };
 
     private ReplicaVariables Variables => new([.. _requests.Waiting], [.. _proposals.Values], _log.Values);
 }

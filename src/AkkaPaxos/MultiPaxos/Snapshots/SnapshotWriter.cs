@@ -12,15 +12,17 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// At any moment the store holds one whole snapshot that counts. A store may do late what it did not confirm, so an earlier try's record
 /// may still appear. Therefore the record that counts is saved once more, under a higher number, before that try's chunks are deleted. The
-/// writer tells its parent <see cref="Written"/> or <see cref="NotWritten"/>, and stops. A state machine that cannot encode its state fails
-/// the writer.
+/// writer tells its parent <see cref="Written"/> or <see cref="NotWritten"/>, and stops.
 /// </remarks>
 internal sealed class SnapshotWriter : UntypedActor
 {
     /// <summary>The snapshot is whole, and on disk.</summary>
     internal sealed record Written(SavedSnapshot Snapshot) : INodeMessage;
 
-    /// <summary>The store refused something, or another node sent what is no snapshot (<see cref="FormatException"/>).</summary>
+    /// <summary>
+    /// The disk failed, the state machine did (<see cref="SnapshotFailedException"/>), or another node sent an invalid snapshot
+    /// (<see cref="FormatException"/>).
+    /// </summary>
     internal sealed record NotWritten(long SlotOut, Exception Cause) : INodeMessage;
 
     // Longer than a busy disk takes for a chunk.
@@ -130,14 +132,10 @@ internal sealed class SnapshotWriter : UntypedActor
         {
             isThere = _own!.MoveNext();
         }
-        catch (IOException e) // the disk has refused something of the application's own files
+        catch (Exception e) when (e is StateFilesException or SnapshotFailedException)
         {
             Fail(e);
             return;
-        }
-        catch (Exception e) when (e is not InvalidDataException) // which says that these files are damaged
-        {
-            throw new StateMachineException(_snapshot.SlotOut, e);
         }
         if (isThere) Save(_own.Current);
         else SaveWhole();

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -25,6 +26,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     // so many times the bytes are executed after which it is due.
     private static readonly TimeSpan InUse = TimeSpan.FromSeconds(3);
     private const int MostUncaptured = 4;
+    // A state machine whose snapshots are checked saves its first one this early, so that a bug in them shows during development.
+    private const long FirstSnapshotSlots = 100;
     private const string Replica = "replica"; // the snapshots' persistence id is the replica's
 
     private readonly RoleContext _context;
@@ -43,6 +46,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private long? _saveAgainAt;              // the tick for another try, where the last snapshot could not be saved
     private bool _hasFiles;                  // the application keeps its state in files of its own
     private readonly List<IActorRef> _waiting = []; // fetchers of other nodes, for a snapshot with the application's part
+    private readonly List<(IActorRef Caller, long SlotOut)> _requests = []; // SaveSnapshotNow
     private long _inUseUntil = -1;           // the tick until which another node is taken to fetch the snapshot
     private long _tick;                      // one a progress interval, as a wall clock may jump
     private long _lastAt;                    // the replica's slotOut when a snapshot was last tried
@@ -71,7 +75,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private IActorRef OwnReplica => _context.Peers.Replica(_context.Self);
 
-    /// <summary>An application that cannot encode its state is broken: no snapshot of it is to be had.</summary>
+    /// <summary>A writer or reader that fails is a bug, and the snapshotter restarts from what is on disk.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
 
     /// <inheritdoc/>
@@ -101,6 +105,9 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             case GetState: OnGetState(); break;
             case ReplicaStatus m: OnReplicaStatus(m); break;
             case CapturedState m: OnCaptured(m); break;
+            case NotCaptured: _isTaking = false; break;
+            case SaveSnapshotNow m: OnRequest(m); break;
+            case CheckpointLost: (_snapshot, _lastAt) = (_snapshot with { SlotOut = 1 }, 1); break;
             case SnapshotChunk m: OnSent(m); break;
             case SnapshotWriter.Written m: OnWritten(m.Snapshot); break;
             case SnapshotWriter.NotWritten m: OnNotWritten(m); break;
@@ -180,11 +187,24 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever give the occasion
         // This actor may have ended before it told. A change of the members waits until replicas report the snapshot (M3).
         if (replica.SnapshotSlot < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self);
-        if (_isTaking || _writer is not null || _tick < _saveAgainAt) return;
-        if (!IsBad && _waiting.Count == 0 && (replica.SlotOut <= SavedSlot
-            || !((IsDue(replica) && !IsInUse(replica)) || IsDueAsOthersVote(replica) || _saveAgainAt is not null))) return;
+        if (_isTaking || _writer is not null || (_tick < _saveAgainAt && _requests.Count == 0)) return;
+        var isDue = (IsDue(replica) && !IsInUse(replica)) || IsDueAsOthersVote(replica) || _saveAgainAt is not null || _requests.Count > 0;
+        if (!IsBad && _waiting.Count == 0 && (replica.SlotOut <= SavedSlot || !isDue)) return;
         _isTaking = true;
         Sender.Tell(_waiting.Count > 0 ? CaptureState.Whole : CaptureState.Instance, Self);
+    }
+
+    private void OnRequest(SaveSnapshotNow request)
+    {
+        _requests.Add((Sender, request.SlotOut));
+        AnswerRequests();
+    }
+
+    private void AnswerRequests()
+    {
+        foreach (var (caller, _) in _requests.Where(r => r.SlotOut <= SavedSlot)) caller.Tell(new SnapshotSaved(SavedSlot), Self);
+        _requests.RemoveAll(r => r.SlotOut <= SavedSlot);
+        if (_requests.Count > 0) OwnReplica.Tell(GetReplicaStatus.Instance, Self);
     }
 
     // Other nodes cannot fetch a snapshot that is a single record.
@@ -192,6 +212,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private bool IsDue(ReplicaStatus replica)
     {
+        if (replica.NeedsSnapshotCheck && SavedSlot == 1 && replica.SlotOut > FirstSnapshotSlots) return true;
         var bytes = replica.Uncaptured + _headStart;
         return (replica.SlotOut - _lastAt >= _settings.SnapshotSlots || bytes >= _settings.SnapshotBytes)
             // However large the state is, snapshots write at most twice the bytes that are executed between them.
@@ -209,7 +230,9 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     {
         _isTaking = false;
         if (_writer is not null || captured.SlotOut < SavedSlot) return; // another node sends a later snapshot, or has sent one
-        Write(captured);
+        // A rejected snapshot is never saved, so a faulty state machine is checked however large its state grows.
+        var encode = _snapshot.Size <= SnapshotCheck.MaxBytes ? captured.EncodeChecked : null;
+        Write(captured with { Encode = encode ?? captured.Encode });
         (_lastAt, _headStart, _saveAgainAt) = (captured.SlotOut, 0, null);
     }
 
@@ -253,6 +276,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         (_snapshot, _isUnreadable, _writer, _fetchedSlot) = (saved, false, null, 0);
         (_lastAt, _saveAgainAt) = (Math.Max(_lastAt, saved.SlotOut), null);
         OwnReplica.Tell(new SnapshotSaved(saved.SlotOut), Self);
+        _context.Health.SnapshotProblem = null;
+        AnswerRequests();
         if (saved.Size > 0) OfferToWaiting();
         DeleteSnapshots(new SnapshotSelectionCriteria(_number));
         if (before.Place > 0)
@@ -272,7 +297,18 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             return;
         }
         _saveAgainAt = _tick + Ticks(SaveAgainAfter);
-        _store.Failed($"the snapshot of slot {failed.SlotOut} could not be saved", failed.Cause);
+        var what = $"the snapshot of slot {failed.SlotOut} could not be saved";
+        var failure = new SnapshotFailedException($"{what}: {failed.Cause.OneLine()}", failed.Cause);
+        foreach (var (caller, _) in _requests) caller.Tell(failure, Self);
+        _requests.Clear();
+        if (failed.Cause is not SnapshotFailedException)
+        {
+            _store.Failed(what, failed.Cause);
+            return;
+        }
+        var problem = $"{failure.Message}; the node keeps serving, and its log grows until a release with a fix is deployed";
+        if (_context.Health.SnapshotProblem is null) Log.Error(failed.Cause.InnerException, "node {0}: {1}", _context.Self, problem);
+        _context.Health.SnapshotProblem = problem;
     }
 
     // ---- from the disk: to the replica beside it, and to other nodes that are far behind ----

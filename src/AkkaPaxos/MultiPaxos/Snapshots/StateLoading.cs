@@ -17,8 +17,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// <param name="log">Where the state goes.</param>
 internal sealed class StateLoading(IActorContext replica, RoleContext context, RoleLink link, DecisionLog log)
 {
-    // So many messages wait for the state. Those that come beyond are lost, and their senders repeat them as with any lost message.
-    private const int MostStashed = 100;
+    /// <summary>The number of messages that wait for the state. Further ones are dropped, and their senders repeat them.</summary>
+    public const int MaxStashed = 100;
 
     private readonly RoleJournal _store = new(replica, context);
     private SnapshotTransfer? _transfer;
@@ -77,9 +77,14 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
                     Over();
                     log.Saved(offer.Slot);
                     break;
+                case RestoreFrom { Snapshot: { Size: 0 } offer } when context.Health.IsRebuilding:
+                    context.Health.Lost(offer.Slot);
+                    replica.Sender.Tell(new CheckpointLost(), replica.Self);
+                    Over();
+                    break;
                 case RestoreFrom { Snapshot: { Size: 0 } offer }:
-                    throw new InvalidDataException($"the state machine's files in {context.StateFolder} are missing or an older copy: they "
-                        + $"should hold every slot before {offer.Slot}, and hold those before {log.SlotOut}");
+                    throw new StateFilesException($"the state machine's files in {context.StateFolder} are missing or an older copy: they "
+                        + $"should hold every slot before {offer.Slot}, and hold those before {log.SlotOut}", isDamage: true);
                 case RestoreFrom { Snapshot: { } offer }: Fetch(offer); break;
                 case RestoreFrom: Over(); break; // no snapshot is there: the replica starts before the first slot
                 case SnapshotChunk chunk when _transfer?.IsNext(chunk) == true: Restore(chunk, _transfer); break;
@@ -87,11 +92,11 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
                 case SnapshotUnread m: Fail(m.Cause); break;
                 case LeaderChanged m: Leader = m; break;
                 default:
-                    if (others.Count < MostStashed) others.Stash();
+                    if (others.Count < MaxStashed) others.Stash();
                     break;
             }
         }
-        catch (Exception e) when (e is FormatException or InvalidDataException)
+        catch (Exception e) when (e is FormatException or StateFilesException)
         {
             Fail(e);
         }

@@ -197,8 +197,8 @@ internal sealed class DiskStanding
             ? new Admissibility(false, $"{unfit}: it does not vote or answer; {_settings.RemedyOfLostDisk}", unfit)
             : memory is { IsMember: false, HasPredecessor: true }
             ? new Admissibility(false,
-                "it has put an earlier disk aside, and founds no cluster: it waits for the one that this belonged to; "
-                + "to found a new one remove what is in its folder")
+                "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
+                + "to bootstrap a new cluster, give it another data directory")
             : !memory.IsMember ? new Admissibility(false, Conflict ?? _founding.Waits(_claims, heard))
             : memory.IsJoined && !IsAdmitted(memory) ? new Admissibility(Now.MayRun || HearsMajority(), WaitsForAdmission(memory))
             : !Now.MayRun && !Latest.IsKeptBy(welcomedBy) ? new Admissibility(false, WaitsForWelcome(welcomedBy, heard, problems))

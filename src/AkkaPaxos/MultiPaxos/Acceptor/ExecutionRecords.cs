@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>
+/// What an acceptor journals for the local replica: which slots are decided, and what executing them produced. Both ride on the next
+/// pvalue, so a busy group needs no extra sync for them. No vote depends on them.
+/// </summary>
+internal sealed class ExecutionRecords
+{
+    private readonly DecidedRuns _runs = new();
+    private RecordedDigest? _digest;
+
+    /// <summary>The digests on disk, by slot.</summary>
+    public ImmutableSortedDictionary<long, ExecutionDigest> Digests { get; private set; } =
+        ImmutableSortedDictionary<long, ExecutionDigest>.Empty;
+
+    /// <summary>Keeps a report until the next write. A digest covers all earlier slots, so the latest one is enough.</summary>
+    public void Add(Decided report)
+    {
+        foreach (var run in report.Runs) _runs.Add(run);
+        _digest = report.Digest ?? _digest;
+    }
+
+    /// <summary>Takes what is waiting, as part of a pvalue's journal entry.</summary>
+    public AcceptorAccepted TakeWith(PValue pvalue) => new(pvalue) { Decided = _runs.Take(), Digest = TakeDigest() };
+
+    /// <summary>Takes what is waiting, as its own journal entry; null if there is nothing to write.</summary>
+    public SlotsExecuted? Take(bool forgetsDigests)
+    {
+        var digest = TakeDigest();
+        return digest is null && !forgetsDigests ? null : new SlotsExecuted(_runs.Take(), forgetsDigests ? null : digest, forgetsDigests);
+    }
+
+    private RecordedDigest? TakeDigest()
+    {
+        var digest = _digest;
+        _digest = null;
+        return digest;
+    }
+
+    /// <summary>A digest is on disk. The first one for a slot counts, because it is the one that clients have seen.</summary>
+    public void Written(RecordedDigest? written)
+    {
+        if (written is var (slot, digest) && !Digests.ContainsKey(slot)) Digests = Digests.Add(slot, digest);
+    }
+
+    /// <summary>Forgets all digests.</summary>
+    public void ForgetDigests() => Digests = Digests.Clear();
+
+    /// <summary>Forgets what concerns only the slots below this one.</summary>
+    public void Truncate(long belowSlot)
+    {
+        _runs.Truncate(belowSlot);
+        Digests = Digests.RemoveRange(Digests.Keys.TakeWhile(slot => slot <= belowSlot));
+    }
+}

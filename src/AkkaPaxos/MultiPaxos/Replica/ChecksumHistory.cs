@@ -1,0 +1,104 @@
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>
+/// The checksums of a replica's state at the latest slots, compared with those that other replicas report (Paxos Made Live 6.2). Replicas
+/// at the same slot have equal states (R3).
+/// </summary>
+/// <remarks>
+/// Where two replicas differ, a majority says which one is right. Under load no two replicas report from the same slot, so each also
+/// reports its checksum at agreed slots.
+/// </remarks>
+internal sealed class ChecksumHistory(NodeId self)
+{
+    private const int Kept = 4096;
+    private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
+    private const int SlotsCompared = 64;
+    // So many reports come in a few seconds. A replica that has not reported by then will not do so soon.
+    private const int Patience = 100;
+
+    private readonly StateChecksum[] _latest = new StateChecksum[Kept];
+    private readonly SortedDictionary<long, SortedDictionary<NodeId, StateChecksum>> _others = [];
+    private long _rightUpTo; // a majority has this replica's checksum at this slot, so reports of earlier slots do not matter
+    private int _doubts;
+
+    /// <summary>The checksum at the latest agreed slot; of slot 0 before the first one.</summary>
+    public StateChecksum AtAgreedSlot { get; private set; }
+
+    /// <summary>The checksum that was added last.</summary>
+    public StateChecksum Latest { get; private set; }
+
+    /// <summary>How another replica differs from this one, while no majority has shown which is right; otherwise null.</summary>
+    public string? Doubt { get; private set; }
+
+    /// <summary>The checksum before a slot; null if it is no longer kept, or the slot was not reached.</summary>
+    public StateChecksum? Find(long slot) => IsKnown(slot) ? _latest[slot % Kept] : null;
+
+    /// <summary>A snapshot has replaced the state: the checksums before it say nothing of the new one.</summary>
+    public void StartFrom(StateChecksum state)
+    {
+        Array.Clear(_latest);
+        (AtAgreedSlot, Doubt, _doubts, _rightUpTo) = (default, null, 0, 0);
+        Add(state);
+    }
+
+    /// <summary>The state has this checksum.</summary>
+    public void Add(StateChecksum state)
+    {
+        Latest = _latest[state.Slot % Kept] = state;
+        if (state.Slot % Agreed == 0) AtAgreedSlot = state;
+    }
+
+    /// <summary>Another replica reports its checksums.</summary>
+    /// <param name="other">Its report.</param>
+    /// <param name="voters">The nodes whose majority is right.</param>
+    /// <exception cref="StateDivergedException">A majority has another state than this replica.</exception>
+    /// <exception cref="InvariantViolationException">
+    /// R3: this replica and another one differ, and no majority says which one is right.
+    /// </exception>
+    public void Compare(Progress other, IReadOnlyCollection<NodeId> voters)
+    {
+        Note(other.From, new StateChecksum(other.SlotOut, other.Checksum) { Digest = other.Digest });
+        Note(other.From, other.Agreed);
+        var majority = Quorum.Majority(voters);
+        _rightUpTo = Math.Max(_rightUpTo,
+            _others.Keys.LastOrDefault(slot => IsKnown(slot) && majority.IsMetBy(Alike(_latest[slot % Kept]).Append(self).ToHashSet())));
+        while (_others.Count > 0 && _others.First().Key <= _rightUpTo) _others.Remove(_others.First().Key);
+        var differ = _others.Where(slot => IsKnown(slot.Key) && slot.Value.Values.Any(c => !c.Matches(_latest[slot.Key % Kept])))
+            .ToList();
+        if (differ.Count == 0)
+        {
+            (Doubt, _doubts) = (null, 0);
+            return;
+        }
+        foreach (var (slot, reports) in differ)
+            if (reports.Values.Any(report => !report.Matches(_latest[slot % Kept]) && majority.IsMetBy(Alike(report).ToHashSet())))
+                throw new StateDivergedException($"{Difference(slot, reports)}, as a majority has");
+        var (last, of) = differ[^1];
+        Doubt = Difference(last, of);
+        if (++_doubts < Patience && !voters.All(v => v == self || of.ContainsKey(v))) return;
+        throw new InvariantViolationException("R3", $"{Doubt}, and no majority has the same");
+    }
+
+    private void Note(NodeId from, StateChecksum report)
+    {
+        if (report.Slot <= _rightUpTo) return;
+        if (!_others.TryGetValue(report.Slot, out var all)) _others.Add(report.Slot, all = []);
+        all[from] = report;
+        if (_others.Count > SlotsCompared) _others.Remove(_others.First().Key);
+    }
+
+    private bool IsKnown(long slot) => _latest[slot % Kept].Slot == slot;
+
+    private IEnumerable<NodeId> Alike(StateChecksum state) => _others[state.Slot].Where(s => s.Value.Matches(state)).Select(s => s.Key);
+
+    private string Difference(long slot, SortedDictionary<NodeId, StateChecksum> reports)
+    {
+        var own = _latest[slot % Kept];
+        var (node, other) = reports.First(s => !s.Value.Matches(own));
+        return other.Digest.IsKnown && other.Digest.State == own.Digest.State
+            ? $"before slot {slot} the state machine of node {self} gave other answers than that of node {node}"
+            : $"before slot {slot} the state of node {self} has checksum {own.Checksum:x16}, and that of node {node} {other.Checksum:x16}";
+    }
+}

@@ -1,0 +1,25 @@
+namespace AkkaPaxos.Node;
+
+/// <summary>The folder in which a state machine with files of its own keeps them.</summary>
+/// <param name="Path">Its full path.</param>
+internal readonly record struct StateFolder(string Path)
+{
+    /// <summary>Where the files that were last found damaged are kept for inspection.</summary>
+    public string Damaged => $"{Path}.damaged";
+
+    /// <summary>Moves the files to <see cref="Damaged"/>, replacing an earlier copy there.</summary>
+    /// <exception cref="IOException">They cannot be moved.</exception>
+    public void MoveAside()
+    {
+        if (!Directory.Exists(Path)) return;
+        if (Directory.Exists(Damaged)) Directory.Delete(Damaged, recursive: true);
+        Directory.Move(Path, Damaged);
+        Journal.DiskFolder.SyncNames(System.IO.Path.GetDirectoryName(Path)!);
+    }
+
+    /// <summary>Deletes the files, and any damaged copy.</summary>
+    public void Delete()
+    {
+        foreach (var folder in ((string[])[Path, Damaged]).Where(Directory.Exists)) Directory.Delete(folder, recursive: true);
+    }
+}

@@ -1,0 +1,90 @@
+using Akka;
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>The snapshots that a node's host asks for: for a backup, on request, and at a clean stop.</summary>
+/// <param name="settings">The group's settings.</param>
+/// <param name="peers">Finds the local roles.</param>
+/// <param name="throwIfStopped">Ends a wait if the replica has stopped.</param>
+internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers, Action throwIfStopped)
+{
+    private const string ShutdownPhase = CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    private IActorRef Replica => peers.Replica(settings.NodeId);
+
+    private IActorRef Snapshotter => peers.Snapshotter(settings.NodeId);
+
+    /// <summary>See <see cref="Paxos.Snapshot"/>.</summary>
+    public async Task<StateSnapshot> Capture(CancellationToken cancellation)
+    {
+        var captured = await Ask<CapturedState>(() => Replica, GetSnapshot.Instance, cancellation).ConfigureAwait(false);
+        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(captured.Encode(), StateSnapshot.ChunkBytes));
+    }
+
+    /// <summary>See <see cref="Paxos.SaveSnapshotAsync"/>.</summary>
+    public async Task<long> Save(CancellationToken cancellation)
+    {
+        var replica = await Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, cancellation).ConfigureAwait(false);
+        var answer = await Ask<object>(() => Snapshotter, new SaveSnapshotNow(replica.SlotOut), cancellation).ConfigureAwait(false);
+        return answer is SnapshotSaved saved ? saved.SlotOut : throw (SnapshotFailedException)answer;
+    }
+
+    /// <summary>
+    /// At the end of a clean stop, halts the replica, journals its digest and saves a snapshot. The next start then replays nothing, so it
+    /// may run other code or settings.
+    /// </summary>
+    public void SaveAtShutdown(ActorSystem system, Func<bool> skipsSnapshot)
+    {
+        var shutdown = CoordinatedShutdown.Get(system);
+        shutdown.AddTask(ShutdownPhase, $"paxos-{settings.Group}-saves-snapshot", async () =>
+        {
+            // A little less than the phase has, so that the warning is logged.
+            using var deadline = new CancellationTokenSource(shutdown.Timeout(ShutdownPhase) * 0.95);
+            try
+            {
+                if (await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, deadline.Token).ConfigureAwait(false)
+                    is not { Doubt: null } || Snapshotter.IsNobody()) return Done.Instance;
+                await Paxos.Ask<RecordExecuted>(Replica, new StopExecuting(), deadline.Token).ConfigureAwait(false);
+                if (!skipsSnapshot()) await Save(deadline.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)
+            {
+                system.Log.Warning("node {0} stops without a final snapshot of group {1}, and will replay its log: {2}", settings.NodeId,
+                    settings.Group, e is OperationCanceledException
+                        ? $"saving it took longer than akka.coordinated-shutdown.phases.{ShutdownPhase}.timeout" : e.OneLine());
+            }
+            return Done.Instance;
+        });
+    }
+
+    // A role may take long to answer, so the question is repeated only if the role has restarted.
+    private async Task<T> Ask<T>(Func<IActorRef> role, object question, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var asked = role();
+            var answer = asked.IsNobody() ? null : asked.Ask<T>(question, Timeout.InfiniteTimeSpan, asking.Token);
+            try
+            {
+                while (asked.Equals(role()))
+                {
+                    cancellation.ThrowIfCancellationRequested();
+                    throwIfStopped();
+                    var pause = Task.Delay(Pause, asking.Token);
+                    if (await Task.WhenAny(answer ?? pause, pause).ConfigureAwait(false) == answer)
+                        return await answer.ConfigureAwait(false);
+                }
+            }
+            finally
+            {
+                await asking.CancelAsync().ConfigureAwait(false);
+            }
+        }
+    }
+}

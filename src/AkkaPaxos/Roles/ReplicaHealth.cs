@@ -1,0 +1,34 @@
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>The condition of a node's replica, shared by the node and its roles. It outlives restarts of the replica.</summary>
+internal sealed class ReplicaHealth
+{
+    private volatile bool _isFailing;
+    private volatile bool _isRebuilding;
+    private volatile string? _snapshotProblem;
+    private long _lostSlot;
+
+    /// <summary>
+    /// Whether the replica has stopped, or failed a moment ago and may fail again. The local leader then lets another node lead, and the
+    /// local acceptor bounds its log, which no snapshot will truncate.
+    /// </summary>
+    public bool IsFailing { get => _isFailing; set => _isFailing = value; }
+
+    /// <summary>Whether damaged state files were moved aside, and the replica has not regained what they held.</summary>
+    public bool IsRebuilding => _isRebuilding;
+
+    /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
+    public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
+
+    /// <summary>The node has moved the state files aside.</summary>
+    public void BeginRebuild() => _isRebuilding = true;
+
+    /// <summary>The files that were moved aside held every slot below this one.</summary>
+    public void Lost(long slot) => _lostSlot = Math.Max(_lostSlot, slot);
+
+    /// <summary>The replica has executed every slot below this one.</summary>
+    public void Reached(long slot)
+    {
+        if (_isRebuilding && slot >= _lostSlot) _isRebuilding = false;
+    }
+}
