@@ -279,13 +279,34 @@ public sealed class PaxosClient : IStoreCalls
         }
     }
 
-    /// <summary>Renews a lease once.</summary>
+    /// <summary>Renews a lease once. With access control on, the user needs the right to write all keys of the lease.</summary>
     /// <param name="renewal">The lease.</param>
     /// <param name="cancel">Stops the waiting. The lease may still be renewed later.</param>
     /// <returns>The lease's TTL in seconds; 0 where the lease has ended.</returns>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
-    public Task<LeaseKeepAliveResponse> LeaseKeepAliveOnceAsync(LeaseKeepAliveRequest renewal, CancellationToken cancel = default) =>
-        Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = renewal }, cancel);
+    public async Task<LeaseKeepAliveResponse> LeaseKeepAliveOnceAsync(LeaseKeepAliveRequest renewal, CancellationToken cancel = default)
+    {
+        await AuthorizeRenewal(renewal, cancel).ConfigureAwait(false);
+        return await Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = renewal }, cancel).ConfigureAwait(false);
+    }
+
+    // A node refuses reads while it is overloaded or its disk is not admitted yet. That must not cost the caller its lease.
+    private async Task AuthorizeRenewal(LeaseKeepAliveRequest renewal, CancellationToken cancel)
+    {
+        while (true)
+        {
+            try
+            {
+                await Ask<AuthorizationResponse>(new Operation { Authorization = new() { Renewal = renewal } }, cancel)
+                    .ConfigureAwait(false);
+                return;
+            }
+            catch (OverloadedException)
+            {
+                await Task.Delay(AtLeast, cancel).ConfigureAwait(false);
+            }
+        }
+    }
 
     /// <summary>The seconds that a lease has left, which a node counts, and the lease's keys if the request asks for them.</summary>
     /// <param name="question">The lease.</param>

@@ -139,8 +139,35 @@ public sealed class PaxosClientTests : TestKit
     }
 
     [Fact]
+    public void A_renewal_that_is_not_authorized_is_never_submitted()
+    {
+        Operation[] setUp =
+        [
+            new() { UserAdd = new() { Name = "root", HashedPassword = "x" } },
+            new() { UserGrantRole = new() { User = "root", Role = "root" } },
+            new() { AuthEnable = new() },
+        ];
+        foreach (var op in setUp) _store.Apply(KvOperations.Encode(op));
+        var renewal = PatientClient().LeaseKeepAliveOnceAsync(new() { ID = 1, Remaining = 1 });
+        RefuseRead(_first); // the check is repeated after an overload
+        Answer(_first);
+        Assert.Equal(KvErrors.NoUserName().Message, Assert.Throws<KvException>(() => Result(renewal)).Message);
+        Assert.False(_first.HasMessages);
+    }
+
+    [Fact]
     public void A_contact_point_that_is_no_address_is_refused() =>
         Assert.Contains("nowhere", Assert.Throws<FormatException>(() => new PaxosClient(Sys, ["nowhere"])).Message);
+
+    /// <summary>A client that sends nothing twice, however slowly the test runs.</summary>
+    private PaxosClient PatientClient() =>
+        new(PaxosSession.Open(Sys, [_first.Ref], new SessionSettings { RetryAfter = 3 * Patience, RetryAfterMax = 3 * Patience }));
+
+    private static void RefuseRead(TestProbe replica)
+    {
+        var query = Assert.Single(replica.FishForMessage<QueryRequest>(_ => true, Patience).Queries);
+        replica.Reply(new QueryResponse([new QueryResult(query.Id, "busy"u8.ToArray(), QueryStatus.Overloaded)]));
+    }
 
     private static Request Next(TestProbe replica) => replica.FishForMessage<Request>(r => r.Commands[0].Client != 0, Patience);
 

@@ -345,7 +345,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
             await _node.Submit(KvOperations.Encode(new PutRequest { Key = key, Value = ByteString.CopyFromUtf8(new string('v', 200)) }),
                 default);
         var bytes = await _http.GetByteArrayAsync("/snapshot");
-        Assert.Equal(2, _node.Queried); // the second read checks the client's rights
+        Assert.Equal(1, _node.Queried); // the same read checks the client's rights
         Assert.StartsWith("{\"format\":2,\"group\":\"default\",\"slot\":17}\n", System.Text.Encoding.UTF8.GetString(bytes));
         var snapshot = SnapshotForm.Verify(new MemoryStream(bytes));
         Assert.Equal((2, "default", 17L, bytes.Length - snapshot.Start),

@@ -75,6 +75,22 @@ public sealed class ReleaseBeforeTests
             read.OrderBy(kv => kv.Key.ToStringUtf8(), StringComparer.Ordinal));
     }
 
+    /// <summary>Gateways of commits a534204 and 350cb5b put renewals in the log without a user, also with access control on.</summary>
+    [Fact]
+    public void A_renewal_in_the_log_is_executed_without_a_check_of_rights()
+    {
+        var store = new Store();
+        store.Execute(new Operation { LeaseGrant = new() { ID = 1, TTL = 60 } });
+        store.Apply(new PutRequest { Key = Bytes("a"), Lease = 1 });
+        store.Execute(new Operation { UserAdd = new() { Name = "root", HashedPassword = "x" } });
+        store.Execute(new Operation { UserGrantRole = new() { User = "root", Role = "root" } });
+        Assert.Null(store.Execute(new Operation { AuthEnable = new() }).Error);
+        Assert.Equal(new Result { LeaseKeepAlive = new() { Header = new() { Revision = 2 }, ID = 1, TTL = 60 } },
+            store.Execute(new Operation { LeaseKeepAlive = new() { ID = 1, Remaining = 5 } }));
+        Assert.Equal([new LeaseState { ID = 1, TTL = 60, Change = 2, Remaining = 5 }],
+            store.Execute(new Operation { LeaseChanges = new() }).LeaseChanges.Leases);
+    }
+
     private static KeyValue Kv(string key, long revision) =>
         new() { Key = Bytes(key), Value = Bytes("2"), CreateRevision = revision, ModRevision = revision, Version = 1 };
 }

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -120,8 +119,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     /// </summary>
     private async Task Snapshot(HttpContext context)
     {
-        await node.Authorize(new AuthorizationRequest { Administer = true }, new JsonCallContext(context));
-        await node.CatchUp(context.RequestAborted);
+        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
         await node.Backend.Snapshot(
             async (group, state) =>
             {

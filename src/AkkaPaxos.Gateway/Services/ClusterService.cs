@@ -77,7 +77,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
     private Task<List<Member>> Change(IReadOnlyList<MemberChange> changes, bool force, ServerCallContext context) => node.Within(
         async cancel =>
         {
-            await node.Authorize(new AuthorizationRequest { Administer = true }, context);
+            await node.RequireRoot(context, cancel);
             try
             {
                 return await Members(await node.Backend.Reconfigure(changes, force, cancel), cancel);

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using AkkaPaxos.Gateway.Access;
 using AkkaPaxos.Kv;
 using Grpc.Core;
 using Rpc = AkkaPaxos.Kv.Services;
@@ -35,11 +36,10 @@ internal sealed class LeaseService(ServedNode node, CancellationToken stopping) 
         IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
         ServerCallContext context)
     {
-        // The client is identified once for the stream, which lasts longer than a token.
-        await node.Authorize(new AuthorizationRequest(), context);
+        var caller = await node.IdentifyForStream(context);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         var renewals = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(RenewedAtOnce);
-        var receiving = Receive(requestStream, renewals.Writer, ended.Token);
+        var receiving = Receive(caller, requestStream, renewals.Writer, ended.Token);
         var needsLeader = node.RequireLeader(context, ended.Token);
         _ = needsLeader.ContinueWith(lost => renewals.Writer.TryComplete(lost.Exception!.InnerException),
             CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
@@ -59,13 +59,13 @@ internal sealed class LeaseService(ServedNode node, CancellationToken stopping) 
         }
     }
 
-    private async Task Receive(IAsyncStreamReader<LeaseKeepAliveRequest> requests, ChannelWriter<Task<LeaseKeepAliveResponse>> renewals,
-        CancellationToken cancel)
+    private async Task Receive(Caller caller, IAsyncStreamReader<LeaseKeepAliveRequest> requests,
+        ChannelWriter<Task<LeaseKeepAliveResponse>> renewals, CancellationToken cancel)
     {
         try
         {
             while (await requests.MoveNext(cancel))
-                await renewals.WriteAsync(Renew(requests.Current, cancel), cancel);
+                await renewals.WriteAsync(Renew(caller, requests.Current, cancel), cancel);
             renewals.TryComplete();
         }
         catch (Exception e)
@@ -74,10 +74,12 @@ internal sealed class LeaseService(ServedNode node, CancellationToken stopping) 
         }
     }
 
-    private async Task<LeaseKeepAliveResponse> Renew(LeaseKeepAliveRequest request, CancellationToken cancel)
+    private async Task<LeaseKeepAliveResponse> Renew(Caller caller, LeaseKeepAliveRequest request, CancellationToken cancel)
     {
         try
         {
+            await node.Ask<AuthorizationResponse>(
+                new Operation { Authorization = new() { Renewal = request }, User = caller.User, AuthRevision = caller.Revision }, cancel);
             return await node.Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = request }, cancel);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.ResourceExhausted)

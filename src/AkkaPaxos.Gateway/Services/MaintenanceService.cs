@@ -53,8 +53,11 @@ internal sealed class MaintenanceService(ServedNode node) : Rpc.Maintenance.Main
     }
 
     // The store keeps no file that would have to give back the room of compacted revisions.
-    public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
-        Task.FromResult(new DefragmentResponse());
+    public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
+    {
+        await node.Authorize(new AuthorizationRequest { Administer = true }, context);
+        return new DefragmentResponse();
+    }
 
     public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
     {
@@ -66,13 +69,12 @@ internal sealed class MaintenanceService(ServedNode node) : Rpc.Maintenance.Main
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
         node.AskHere<HashKVResponse>(new Operation { Hash = request }, context);
 
-    // The snapshot has all writes that were acknowledged before the request: CatchUp waits for them.
+    // The snapshot has all writes that were acknowledged before the request: RequireRoot waits for them.
     public override async Task Snapshot(SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream,
         ServerCallContext context)
     {
         var cancel = context.CancellationToken;
-        await node.Authorize(new AuthorizationRequest { Administer = true }, context);
-        await node.CatchUp(cancel);
+        await node.RequireRoot(context, cancel);
         await node.Backend.Snapshot(
             async (group, state) =>
             {

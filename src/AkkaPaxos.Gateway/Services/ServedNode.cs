@@ -69,14 +69,37 @@ internal sealed class ServedNode
     public Task<T> AskHere<T>(Operation op, ServerCallContext context) where T : class, IMessage =>
         AsCaller(context, op, () => AskHere<T>(op, context.CancellationToken));
 
-    /// <summary>Checks the client's rights before something that the store itself does not execute.</summary>
+    /// <summary>
+    /// Checks the client's rights before something that the store itself does not execute. It reads this node's own state, which may lag.
+    /// </summary>
     /// <exception cref="RpcException">The client may not do it.</exception>
     public Task<AuthorizationResponse> Authorize(AuthorizationRequest request, ServerCallContext context) =>
         AskHere<AuthorizationResponse>(new Operation { Authorization = request }, context);
 
+    /// <summary>
+    /// Checks by a linearizable read that the client has the role root. This node has then executed all writes acknowledged before.
+    /// </summary>
+    /// <exception cref="RpcException">The client lacks the role, or the read was not answered in time.</exception>
+    public Task RequireRoot(ServerCallContext context, CancellationToken cancel) =>
+        Ask<AuthorizationResponse>(new Operation { Authorization = new() { Administer = true } }, context, cancel);
+
+    /// <summary>Identifies the client once for a stream, which may outlive its token.</summary>
+    /// <returns>A caller that stays valid when users or roles change; the store checks its current rights.</returns>
+    /// <exception cref="RpcException">Access control is on, and the client is no known user.</exception>
+    public async Task<Caller> IdentifyForStream(ServerCallContext context)
+    {
+        var op = new Operation { Authorization = new() };
+        await AskHere<AuthorizationResponse>(op, context);
+        return new(op.User, KvRules.ByCertificate);
+    }
+
     private async Task<T> AsCaller<T>(ServerCallContext context, Operation op, Func<Task<T>> ask)
     {
-        for (var haveChanged = false; ; haveChanged = true)
+        // The store detects an outdated identification only when it checks rights to keys. For all other operations the token is verified
+        // again, or a cached one would outlive its password.
+        var namesKeys = op.RequestCase is >= Operation.RequestOneofCase.Range and <= Operation.RequestOneofCase.Txn
+            || op.Authorization?.Permission is not null;
+        for (var haveChanged = !namesKeys; ; haveChanged = true)
         {
             (op.User, op.AuthRevision) = await Authenticator.Identify(context, haveChanged);
             try

@@ -218,9 +218,13 @@ internal sealed class AccessControl
     /// Why a user may not have an operation executed; null where he may. Every replica decides this when it executes the operation, so all
     /// decide alike.
     /// </summary>
+    /// <remarks>
+    /// The rules for commands must never change: logs are replayed after an upgrade, and replicas of different releases execute the same
+    /// log. A new rule belongs in <see cref="AuthorizationRequest"/>, a read that the sender makes before it submits the command.
+    /// </remarks>
     /// <param name="op">The operation, with the name of its user.</param>
     /// <param name="request">The same as a part of a transaction; null where no transaction can have it.</param>
-    /// <param name="leases">The leases: to revoke a lease takes the right to write its keys.</param>
+    /// <param name="leases">The leases: to revoke or renew a lease takes the right to write its keys.</param>
     public Error? Denied(Operation op, RequestOp? request, LeaseTable leases)
     {
         // A token from before access control was turned off is not valid, as with etcd.
@@ -233,6 +237,9 @@ internal sealed class AccessControl
             case RequestOneofCase.LeaseTimeToLive:
                 return CheckUser(op.User)
                     ?? (op.LeaseTimeToLive.Keys ? DeniedKeys(op, leases.KeysOf(op.LeaseTimeToLive.ID), PermissionType.Read) : null);
+            case RequestOneofCase.Authorization when op.Authorization.Renewal is { } renewal:
+                return renewal.Remaining != 0
+                    ? CheckAdministrator(op.User) : CheckUser(op.User) ?? DeniedKeys(op, leases.KeysOf(renewal.ID), PermissionType.Write);
             case RequestOneofCase.Authorization when op.Authorization.Permission is { } permission:
                 return Denied(op, permission.PermType, permission.Key, permission.RangeEnd);
             case RequestOneofCase.LeaseGrant or RequestOneofCase.Leases:
@@ -248,7 +255,7 @@ internal sealed class AccessControl
             case >= RequestOneofCase.AuthEnable and <= RequestOneofCase.RoleRevokePermission:
                 return CheckAdministrator(op.User);
             default:
-                return null; // only nodes send the other operations
+                return null; // renewals are authorized before they are submitted, and only nodes send the other operations
         }
     }
 
