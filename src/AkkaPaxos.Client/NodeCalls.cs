@@ -2,6 +2,7 @@ using Akka.Actor;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Google.Protobuf;
+using Grpc.Core;
 
 namespace AkkaPaxos.Client;
 
@@ -38,7 +39,9 @@ internal sealed class NodeCalls(ActorSystem system, IReadOnlyList<string> contac
                 {
                     var answer = await services.Ask<ServiceAnswer>(call, PatienceToHear, cancel).ConfigureAwait(false);
                     if (answer.Code == 0) return answer.Response;
-                    if (answer.Code != KvErrors.Unavailable || !mayRepeat)
+                    if (!mayRepeat && (StatusCode)answer.Code is StatusCode.Unavailable or StatusCode.Internal)
+                        throw new OutcomeUnknownException($"{call.Method} may have been done or not at {point}: {answer.Message}");
+                    if (answer.Code != KvErrors.Unavailable)
                         throw new KvException(new Error { Code = answer.Code, Message = answer.Message });
                 }
                 catch (AskTimeoutException) when (!mayRepeat)

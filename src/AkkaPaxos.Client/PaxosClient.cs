@@ -544,7 +544,7 @@ public sealed class PaxosClient : IStoreCalls
     /// <summary>Adds a node, as a learner.</summary>
     /// <param name="request">The node's number (0: the next one), the address of its actor system, and <c>isLearner</c>.</param>
     /// <param name="cancel">Stops the waiting. The members may still change.</param>
-    /// <exception cref="OutcomeUnknownException">The node that was asked has not answered: the members may have changed or not.</exception>
+    /// <exception cref="OutcomeUnknownException">The node failed or timed out: the members may have changed or not.</exception>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancel = default) =>
         CallNode<MemberAddRequest, MemberAddResponse>("/etcdserverpb.Cluster/MemberAdd", request, false, cancel);
@@ -624,6 +624,10 @@ public sealed class PaxosClient : IStoreCalls
             catch (KvException e) when (!hasChanged && caller.AuthRevision != 0 && e.Message == OldAuthority)
             {
                 // Users or roles have changed since the user was identified, and nothing was done: the call is made again.
+            }
+            catch (KvException e) when (KvErrors.AfterExecution(op, e.Message) is { } dropped)
+            {
+                throw new OutcomeUnknownException(dropped.Message); // a KvException would mean that nothing was written
             }
         }
     }

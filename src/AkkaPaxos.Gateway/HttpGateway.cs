@@ -65,9 +65,9 @@ public sealed class HttpGateway : IAsyncDisposable
         _meter = new GatewayMeter(_node, () => _services.Watchers);
         _checks = new NodeChecks(_node);
         _pages = new OperatorPages(_node, _checks, _answers);
-        var underWay = new ByteBudget(settings.MaxBytesUnderWay);
-        _grpc = new GrpcServices(_services, settings, underWay, _meter, log);
-        _json = new JsonServices(_services, settings, underWay, _meter, _answers);
+        var budget = new CallBudget(settings.MaxBytesUnderWay);
+        _grpc = new GrpcServices(_services, settings, budget, _meter, log);
+        _json = new JsonServices(_services, settings, budget, _meter, _answers);
         var transport = new SocketTransportOptions { CreateBoundListenSocket = _ => _socket };
         var options = Limits();
         _port = new SharedPort(new SocketTransportFactory(Options.Create(transport), NullLoggerFactory.Instance),

@@ -14,6 +14,7 @@ namespace AkkaPaxos.Client.Tests;
 public sealed class PaxosClientTests : TestKit
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("key");
 
     private readonly KvStateMachine _store = new();
     private readonly TestProbe _first;
@@ -156,6 +157,31 @@ public sealed class PaxosClientTests : TestKit
     }
 
     [Fact]
+    public void An_executed_write_whose_answer_is_too_large_is_not_reported_as_refused()
+    {
+        var txn = PatientClient().TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = new() { Key = Key } } } });
+        OpenSession(_first, 1);
+        var command = Assert.Single(Next(_first).Commands);
+        var answer = new Kv.Result { Error = KvErrors.AnswerTooLarge(70 << 20, KvRules.MaxAnswerBytes) };
+        _first.Reply(new Response([new Reply(command.Client, command.Sequence, ReplyStatus.Ok, answer.ToByteArray())]));
+        Assert.Contains("was executed", Assert.Throws<OutcomeUnknownException>(() => Result(txn)).Message);
+    }
+
+    [Fact]
+    public void A_lock_that_meets_an_overload_after_its_key_was_written_deletes_the_key_and_claims_no_outcome()
+    {
+        _store.Apply(KvOperations.Encode(new Operation { LeaseGrant = new() { ID = 1, TTL = 60 } }));
+        var locked = PatientClient().LockAsync(new() { Name = Key, Lease = 1 });
+        OpenSession(_first, 1);
+        Execute(_first, Assert.Single(Next(_first).Commands));
+        Answer(_first);
+        RefuseRead(_first); // the last read, when the caller is first in the queue already
+        Execute(_first, Assert.Single(Next(_first).Commands));
+        Assert.Throws<OutcomeUnknownException>(() => Result(locked));
+        Assert.Equal(0, _store.Count);
+    }
+
+    [Fact]
     public void A_contact_point_that_is_no_address_is_refused() =>
         Assert.Contains("nowhere", Assert.Throws<FormatException>(() => new PaxosClient(Sys, ["nowhere"])).Message);
 
@@ -166,7 +192,7 @@ public sealed class PaxosClientTests : TestKit
     private static void RefuseRead(TestProbe replica)
     {
         var query = Assert.Single(replica.FishForMessage<QueryRequest>(_ => true, Patience).Queries);
-        replica.Reply(new QueryResponse([new QueryResult(query.Id, "busy"u8.ToArray(), QueryStatus.Overloaded)]));
+        replica.Reply(new QueryResponse([new QueryResult(query.Id, "busy"u8.ToArray(), QueryStatus.Overloaded, 4)]));
     }
 
     private static Request Next(TestProbe replica) => replica.FishForMessage<Request>(r => r.Commands[0].Client != 0, Patience);

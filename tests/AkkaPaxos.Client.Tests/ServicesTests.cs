@@ -193,6 +193,23 @@ public sealed class ServicesTests : IAsyncLifetime
             .StatusAsync(Patience).GetAwaiter().GetResult());
     }
 
+    [Fact]
+    public async Task A_member_change_that_timed_out_at_the_node_is_not_reported_as_refused()
+    {
+        _node.ActorOf(Props.Create(() => new FailingServices()), ServiceCall.ActorName("default"));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => _client.MemberRemoveAsync(new() { ID = 1 }, Patience));
+        await Assert.ThrowsAsync<KvException>(() => _client.MemberPromoteAsync(new() { ID = 1 }, Patience));
+    }
+
+    /// <summary>Times out on a removal, and refuses everything else.</summary>
+    private sealed class FailingServices : ReceiveActor
+    {
+        public FailingServices() => Receive<ServiceCall>(call => Sender.Tell(new ServiceAnswer
+        {
+            Code = call.Method.EndsWith("MemberRemove", StringComparison.Ordinal) ? KvErrors.Unavailable : KvErrors.FailedPrecondition
+        }));
+    }
+
     private static async Task<List<string>> Next(IAsyncEnumerator<WatchResponse> told, int count)
     {
         List<string> events = [];

@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using System.Diagnostics;
 using AkkaPaxos.Gateway.Monitoring;
 using AkkaPaxos.Gateway.Services;
-using AkkaPaxos.Node;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.AspNetCore.Builder;
@@ -31,10 +30,10 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     /// <param name="Methods">The methods, by path.</param>
     private sealed record Library(ServiceProvider Provider, RequestDelegate Route, FrozenDictionary<string, Endpoint> Methods);
 
-    public GrpcServices(EtcdServices services, GatewaySettings settings, ByteBudget underWay, GatewayMeter meter,
+    public GrpcServices(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter,
         Action<Exception, string> log)
     {
-        (_log, _unary) = (log, new UnaryCalls(services, settings, underWay, meter, log));
+        (_log, _unary) = (log, new UnaryCalls(services, settings, budget, meter, log));
         _library = new(() => SetUp(services, settings));
     }
 

@@ -78,7 +78,7 @@ internal sealed class JsonServices
     };
 
     private readonly GatewaySettings _settings;
-    private readonly ByteBudget _underWay;
+    private readonly CallBudget _budget;
     private readonly GatewayMeter _meter;
     private readonly HttpAnswers _answers;
     private readonly Dictionary<string, Func<HttpContext, Task>> _methods = []; // with one request and one response, by path
@@ -86,12 +86,12 @@ internal sealed class JsonServices
 
     /// <param name="services">etcd's services.</param>
     /// <param name="settings">The limits.</param>
-    /// <param name="underWay">Bounds the bytes of requests and responses that are worked on at once.</param>
+    /// <param name="budget">Bounds the bytes of requests and responses that are worked on at once.</param>
     /// <param name="meter">Times the requests.</param>
     /// <param name="answers">Answers over HTTP.</param>
-    public JsonServices(EtcdServices services, GatewaySettings settings, ByteBudget underWay, GatewayMeter meter, HttpAnswers answers)
+    public JsonServices(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter, HttpAnswers answers)
     {
-        (_settings, _underWay, _meter, _answers) = (settings, underWay, meter, answers);
+        (_settings, _budget, _meter, _answers) = (settings, budget, meter, answers);
         services.Bind(new Binder(this));
     }
 
@@ -153,18 +153,19 @@ internal sealed class JsonServices
 
     private async Task Call(HttpContext http, string name, MessageDescriptor type, Func<IMessage, ServerCallContext, Task<IMessage>> method)
     {
-        using var room = new BudgetShare(_underWay);
+        using var room = _budget.Begin();
         var response = await _meter.Time(name, http.Request.Headers, async () =>
         {
-            var response = await method(await Request(http, type, room), new JsonCallContext(http));
+            var request = await Request(http, type, room);
+            var response = await method(request, new JsonCallContext(http));
             // A response is larger as JSON, and is in memory more than once for some moments.
-            var more = 4L * response.CalculateSize();
-            return room.TryTake(more) ? response : throw Crowded(_underWay, more);
+            room.TakeForResponse(request, 4L * response.CalculateSize());
+            return response;
         });
         await _answers.Answer(http, response);
     }
 
-    private async Task<IMessage> Request(HttpContext http, MessageDescriptor type, BudgetShare room)
+    private async Task<IMessage> Request(HttpContext http, MessageDescriptor type, CallBudget.Share room)
     {
         IMessage request;
         try
@@ -179,22 +180,17 @@ internal sealed class JsonServices
             ? request : throw Refusal.TooLarge($"{size}", _settings.MaxMessageBytes);
     }
 
-    /// <summary>Refuses a request or a response for which there is no room beside the others.</summary>
-    public static OverloadedException Crowded(ByteBudget underWay, long bytes) =>
-        new($"{underWay.Taken} bytes of requests and answers are under way, and this one takes {bytes}");
-
     /// <summary>Reads the message that the body has as JSON.</summary>
     /// <exception cref="FormatException">The body is no such message.</exception>
     /// <exception cref="OverloadedException">There is no room for the body beside others.</exception>
     /// <exception cref="RpcException">The body is longer than allowed.</exception>
     /// <exception cref="BadHttpRequestException">The body breaks off.</exception>
-    private async ValueTask<IMessage> ReadBody(HttpContext context, MessageDescriptor type, BudgetShare room)
+    private async ValueTask<IMessage> ReadBody(HttpContext context, MessageDescriptor type, CallBudget.Share room)
     {
         var reader = context.Request.BodyReader;
         // A client that waits for "100 Continue" is refused before it sends the body.
         if (context.Request.ContentLength > _settings.MaxBodySize && context.Request.Headers.Expect.Count > 0) throw TooLong(context);
-        var told = Math.Min(context.Request.ContentLength ?? 0, _settings.MaxBodySize);
-        if (!room.TryTake(told)) throw Crowded(_underWay, told);
+        room.TakeForRequest(Math.Min(context.Request.ContentLength ?? 0, _settings.MaxBodySize));
         while (true)
         {
             var read = await reader.ReadAsync(context.RequestAborted);
@@ -204,23 +200,17 @@ internal sealed class JsonServices
                 await Discard(reader, context.RequestAborted);
                 throw TooLong(context);
             }
-            if (read.Buffer.Length - room.Taken is > 0 and var more && !room.TryTake(more)) // a body in chunks does not tell its length
-            {
-                reader.AdvanceTo(read.Buffer.End);
-                throw Crowded(_underWay, more);
-            }
-            if (!read.IsCompleted)
-            {
-                reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-                continue;
-            }
+            var consumed = read.Buffer.End;
             try
             {
-                return KvJson.Parse(read.Buffer, type);
+                // A body in chunks does not tell its length.
+                if (read.Buffer.Length > room.Taken) room.TakeForRequest(read.Buffer.Length - room.Taken);
+                if (read.IsCompleted) return KvJson.Parse(read.Buffer, type);
+                consumed = read.Buffer.Start;
             }
             finally
             {
-                reader.AdvanceTo(read.Buffer.End);
+                reader.AdvanceTo(consumed, read.Buffer.End);
             }
         }
     }

@@ -5,7 +5,6 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text;
 using AkkaPaxos.Gateway.Monitoring;
-using AkkaPaxos.Node;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Health.V1;
@@ -27,20 +26,20 @@ internal sealed class UnaryCalls
     private const int SlowestClient = 4 << 10; // bytes a second of a long response
 
     private readonly int _mostBytes;
-    private readonly ByteBudget _underWay;
+    private readonly CallBudget _budget;
     private readonly GatewayMeter _meter;
     private readonly Action<Exception, string> _log;
     private readonly Dictionary<string, Func<HttpContext, Task>> _methods = []; // by path
 
     /// <param name="services">etcd's services.</param>
     /// <param name="settings">The limits.</param>
-    /// <param name="underWay">Bounds the bytes of requests and responses that are worked on at once.</param>
+    /// <param name="budget">Bounds the bytes of requests and responses that are worked on at once.</param>
     /// <param name="meter">Times the calls.</param>
     /// <param name="log">Is given each failure of a service itself, with the method.</param>
-    public UnaryCalls(EtcdServices services, GatewaySettings settings, ByteBudget underWay, GatewayMeter meter,
+    public UnaryCalls(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter,
         Action<Exception, string> log)
     {
-        (_mostBytes, _underWay, _meter, _log) = (settings.MaxMessageBytes, underWay, meter, log);
+        (_mostBytes, _budget, _meter, _log) = (settings.MaxMessageBytes, budget, meter, log);
         var binder = new Binder(this);
         services.Bind(binder);
         Health.BindService(binder, services.Health);
@@ -82,7 +81,7 @@ internal sealed class UnaryCalls
         where TRequest : class where TResponse : class
     {
         var (begun, code) = (_meter.Begin(), StatusCode.Cancelled);
-        var room = new BudgetShare(_underWay);
+        var room = _budget.Begin();
         http.Response.RegisterForDispose(room); // gives the room back once the response has been sent
         using var span = _meter.BeginSpan(name, http.Request.Headers);
         using var deadline = DeadlineOf(http);
@@ -91,7 +90,9 @@ internal sealed class UnaryCalls
         {
             var request = await Read(http.Request, parser, room, ended);
             var response = await method((TRequest)request, new GrpcCallContext(http, name, ended));
-            Write(http, (IMessage)response, room);
+            var length = ((IMessage)response).CalculateSize();
+            room.TakeForResponse(request, length);
+            Write(http, (IMessage)response, length);
             code = StatusCode.OK;
         }
         catch (Exception e) when (e is not BadHttpRequestException)
@@ -133,7 +134,7 @@ internal sealed class UnaryCalls
 
     // Messages -----------------------------------------------------------------------------------------------------------
 
-    private async ValueTask<IMessage> Read(HttpRequest request, MessageParser parser, BudgetShare room, CancellationToken ended)
+    private async ValueTask<IMessage> Read(HttpRequest request, MessageParser parser, CallBudget.Share room, CancellationToken ended)
     {
         if (request.Headers[Compression] is [{ } encoding, ..] && encoding is not (Gzip or "identity"))
         {
@@ -157,11 +158,11 @@ internal sealed class UnaryCalls
     }
 
     /// <summary>The message of a call, for which there is room from its head on; null where more of it is to come.</summary>
-    private IMessage? Whole(in ReadResult read, MessageParser parser, BudgetShare room)
+    private IMessage? Whole(in ReadResult read, MessageParser parser, CallBudget.Share room)
     {
         var (isCompressed, length) = ReadHead(read.Buffer);
         if (length > _mostBytes) throw Refusal.TooLarge($"{length}", _mostBytes);
-        if (length > room.Taken && !room.TryTake(length - room.Taken)) throw JsonServices.Crowded(_underWay, length);
+        if (length > room.Taken) room.TakeForRequest(length - room.Taken);
         if (read.Buffer.Length > Head + length || (read.IsCompleted && read.Buffer.Length < Head + length))
             throw Refusal.Of(StatusCode.Internal, "akkapaxos: a call of this kind has one whole message");
         return read.IsCompleted ? Parse(parser, read.Buffer.Slice(Head), isCompressed, room) : null;
@@ -175,7 +176,7 @@ internal sealed class UnaryCalls
         return (head[0] != 0, BinaryPrimitives.ReadUInt32BigEndian(head[1..]));
     }
 
-    private IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> message, bool isCompressed, BudgetShare room)
+    private IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> message, bool isCompressed, CallBudget.Share room)
     {
         try
         {
@@ -187,24 +188,22 @@ internal sealed class UnaryCalls
         }
     }
 
-    private ReadOnlySequence<byte> Decompressed(in ReadOnlySequence<byte> message, BudgetShare room)
+    private ReadOnlySequence<byte> Decompressed(in ReadOnlySequence<byte> message, CallBudget.Share room)
     {
         using var from = new GZipStream(PipeReader.Create(message).AsStream(), CompressionMode.Decompress);
         var plain = new ArrayBufferWriter<byte>();
         while (from.Read(plain.GetSpan(4 << 10)) is > 0 and var more)
         {
             // A few compressed bytes may be very many, so that room is taken for them as they come.
-            if (!room.TryTake(more)) throw JsonServices.Crowded(_underWay, plain.WrittenCount + more);
+            room.TakeForRequest(more);
             plain.Advance(more);
             if (plain.WrittenCount > _mostBytes) throw Refusal.TooLarge("more", _mostBytes);
         }
         return new(plain.WrittenMemory);
     }
 
-    private void Write(HttpContext http, IMessage message, BudgetShare room)
+    private static void Write(HttpContext http, IMessage message, int length)
     {
-        var length = message.CalculateSize();
-        if (!room.TryTake(length)) throw JsonServices.Crowded(_underWay, length);
         var (response, body) = (http.Response, http.Response.BodyWriter);
         response.ContentType = "application/grpc";
         // A client that compresses its requests gets compressed responses, as with etcd.

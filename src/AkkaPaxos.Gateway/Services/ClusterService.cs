@@ -78,9 +78,10 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         async cancel =>
         {
             await node.RequireRoot(context, cancel);
+            Configuration changed;
             try
             {
-                return await Members(await node.Backend.Reconfigure(changes, force, cancel), cancel);
+                changed = await node.Backend.Reconfigure(changes, force, cancel);
             }
             catch (ReconfigurationRefusedException e)
             {
@@ -90,6 +91,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
             {
                 throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid", e.Message);
             }
+            return await Members(changed, cancel);
         },
         "the members may still change",
         context.CancellationToken);

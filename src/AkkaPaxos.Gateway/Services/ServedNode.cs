@@ -123,8 +123,18 @@ internal sealed class ServedNode
         if (KvEpochs.Check(op) is { } invalid) throw Refusal.Of(invalid);
         var (bytes, epoch, isSerializable) = (KvOperations.Encode(op), KvEpochs.Of(op), op.Range?.Serializable ?? false);
         if (epoch > 0 || KvRules.Writes(op))
-            return Answer<T>(await Within(cancel => epoch > 0 ? Backend.Submit(bytes, epoch, cancel) : Backend.Submit(bytes, cancel),
-                "the write may still happen later", aborted));
+        {
+            var answer = await Within(cancel => epoch > 0 ? Backend.Submit(bytes, epoch, cancel) : Backend.Submit(bytes, cancel),
+                "the write may still happen later", aborted);
+            try
+            {
+                return Answer<T>(answer);
+            }
+            catch (RpcException e) when (KvErrors.AfterExecution(op, e.Status.Detail) is { } dropped)
+            {
+                throw Refusal.Of(dropped);
+            }
+        }
         if (op.Range?.WithEpoch != true)
             return Answer<T>(await Within(cancel => Backend.Query(bytes, isSerializable, cancel), null, aborted));
         var read = await Within(cancel => Backend.QueryWithEpoch(bytes, isSerializable, cancel), null, aborted);

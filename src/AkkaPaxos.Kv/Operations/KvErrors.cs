@@ -65,8 +65,26 @@ public static class KvErrors
 
     /// <summary>An answer beyond <see cref="KvRules.MaxAnswerBytes"/> or <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
     public static Error AnswerTooLarge(long bytes, long limit) =>
-        OutOf($"akkapaxos: the answer would have {bytes} bytes, and the limit is {limit}: ask for fewer keys, or with limit, keys_only "
+        OutOf($"{AnswerWouldHave}{bytes} bytes, and the limit is {limit}: ask for fewer keys, or with limit, keys_only "
             + "or count_only");
+
+    private const string AnswerWouldHave = "akkapaxos: the answer would have ";
+
+    /// <summary>A request was executed, and its answer cannot be sent. Clients do not retry after this code.</summary>
+    internal static Error AnswerDropped(string why) => new()
+    {
+        Code = Unknown,
+        Message = $"akkapaxos: the request was executed, but its answer was dropped ({why}): read the keys instead of sending it again"
+    };
+
+    /// <summary>
+    /// What to tell the client if the store answered a write with an error although it executed it; null for a real refusal. A range with a
+    /// limit can outgrow the size estimated for it when its transaction deletes keys first. The store then returns
+    /// <see cref="AnswerTooLarge"/> after the write, and must go on doing so, as released versions do.
+    /// </summary>
+    internal static Error? AfterExecution(Operation op, string error) =>
+        error.StartsWith(AnswerWouldHave, StringComparison.Ordinal) && KvRules.Writes(op)
+            ? AnswerDropped($"it has more than {KvRules.MaxAnswerBytes} bytes") : null;
 
     /// <summary>The answer of a request that writes, which was not executed, beyond <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
     public static Error WriteAnswerTooLarge(long bytes, long limit) =>

@@ -1,5 +1,7 @@
 using System.Text;
+using AkkaPaxos.Node;
 using Google.Protobuf;
+using Grpc.Core;
 using static AkkaPaxos.Kv.Compare.Types;
 using static AkkaPaxos.Kv.RangeRequest.Types;
 
@@ -53,20 +55,25 @@ internal sealed class Queue(IStoreCalls store)
     /// client keeps the place, and waits on at another node.
     /// </summary>
     /// <returns>The header of the last response; null where the place was lost, as its lease has ended.</returns>
+    /// <exception cref="OutcomeUnknownException">The store was overloaded during the wait, so the place may still exist.</exception>
     public async Task<ResponseHeader?> WaitFor(Place place, CancellationToken cancel)
     {
         try
         {
             while (await LastBefore(place, cancel).ConfigureAwait(false) is { Kvs: [var last, ..] } before)
                 await UntilDeleted(last.Key, before.Header.Revision, cancel).ConfigureAwait(false);
+            var own = await Range(new RangeRequest { Key = place.Key }, cancel).ConfigureAwait(false);
+            return own.Kvs is [var kept] && kept.CreateRevision == place.Since ? own.Header : null;
         }
         catch (Exception e) when (e is not OperationCanceledException || cancel.IsCancellationRequested)
         {
             await Abandon(place).ConfigureAwait(false);
+            // "Overloaded" tells the caller that nothing was done, but the key has been written.
+            if (e is OverloadedException or RpcException { StatusCode: StatusCode.ResourceExhausted })
+                throw new OutcomeUnknownException($"the node was overloaded after the key {place.Key.ToStringUtf8()} was written, which "
+                    + $"may still exist: call again with lease {place.Lease:x}, or revoke that lease");
             throw;
         }
-        var own = await Range(new RangeRequest { Key = place.Key }, cancel).ConfigureAwait(false);
-        return own.Kvs is [var kept] && kept.CreateRevision == place.Since ? own.Header : null;
     }
 
     /// <summary>Gives up a place: deletes its key, unless another place has the key by now.</summary>
