@@ -75,6 +75,20 @@ public sealed class ReleaseBeforeTests
             read.OrderBy(kv => kv.Key.ToStringUtf8(), StringComparer.Ordinal));
     }
 
+    /// <summary>Only a program that does not use <see cref="KvOperations"/> can submit such a command.</summary>
+    [Fact]
+    public void A_compaction_without_rules_has_the_same_answer_whenever_snapshots_were_taken()
+    {
+        var (plain, saved, restored) = (new Store(), new Store(), new Store());
+        foreach (var store in new[] { plain, saved }) Before(store, Put("a", "1"));
+        restored.Machine.Restore(saved.Parts().Single());
+        foreach (var revision in (long[])[1, 2, 3])
+        {
+            var compaction = new Operation { Compaction = new() { Revision = revision } }.ToByteArray();
+            Assert.Single(new[] { plain, saved, restored }.Select(s => Convert.ToHexString(s.Machine.Apply(compaction).Span)).Distinct());
+        }
+    }
+
     /// <summary>Gateways of commits a534204 and 350cb5b put renewals in the log without a user, also with access control on.</summary>
     [Fact]
     public void A_renewal_in_the_log_is_executed_without_a_check_of_rights()

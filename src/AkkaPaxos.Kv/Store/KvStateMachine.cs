@@ -488,7 +488,8 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnap
             GoOnAbove(compaction.Revision - _revision);
             return new() { Compaction = new() { Header = Header() } };
         }
-        if (compaction.Revision <= _keys.Compacted) return Refused(KvErrors.Compacted());
+        // Without history, the keyspace's own mark depends on when this node took or restored a snapshot.
+        if (compaction.Revision <= (_hasHistory ? _keys.Compacted : _revision)) return Refused(KvErrors.Compacted());
         if (compaction.Revision > _revision) return Refused(KvErrors.FutureRevision());
         _keys.Compact(compaction.Revision);
         _keys.Tidy(ChangesTidiedAtOnce);
