@@ -21,9 +21,10 @@ public class DependencyTests
     {
         ["Hocon"] = [],
         ["Threads"] = [],
-        ["Journal"] = ["Hocon", "Threads"],
+        ["Storage"] = [],
+        ["Journal"] = ["Storage", "Hocon", "Threads"],
         ["Consensus"] = [],
-        ["StateMachine"] = ["Consensus"],
+        ["StateMachine"] = ["Consensus", "Storage"],
         ["Transport/Tls"] = ["Hocon"],
         ["Transport/Wire"] = ["Consensus"],
         ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Hocon"],
@@ -34,7 +35,7 @@ public class DependencyTests
         ["Node"] =
         [
             "Client", "MultiPaxos", "Roles", "Transport/Links", "Transport/Tls", "Transport/Wire", "StateMachine", "Consensus", "Journal",
-            "Threads", "Hocon",
+            "Storage", "Threads", "Hocon",
         ],
     };
 

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using AkkaPaxos.Storage;
 using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Cli;
@@ -31,7 +33,7 @@ internal sealed class CertificateAuthority : IDisposable
     /// <exception cref="IOException">The files cannot be read or written.</exception>
     public static (CertificateAuthority Authority, bool IsNew) In(string folder)
     {
-        Directory.CreateDirectory(folder);
+        DiskSync.CreateDirectory(folder);
         var (certificate, key) = (CertificateIn(folder, Name), KeyIn(folder, Name));
         if (File.Exists(certificate) || File.Exists(key)) return (new(folder, X509Certificate2.CreateFromPemFile(certificate, key)), false);
 
@@ -108,8 +110,12 @@ internal sealed class CertificateAuthority : IDisposable
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows() && path.EndsWith(".key", StringComparison.Ordinal))
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using (var writer = new StreamWriter(written, options)) writer.WriteLine(pem);
-        File.Move(written, path, overwrite: true);
+        using (var file = new FileStream(written, options))
+        {
+            file.Write(Encoding.ASCII.GetBytes(pem + Environment.NewLine));
+            DiskSync.SyncFile(file);
+        }
+        DiskSync.Replace(written, path);
     }
 
     /// <inheritdoc/>

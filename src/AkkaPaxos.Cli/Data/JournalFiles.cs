@@ -1,5 +1,6 @@
 using System.Data.Common;
 using AkkaPaxos.Journal;
+using AkkaPaxos.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Cli;
@@ -103,7 +104,7 @@ internal sealed class JournalFiles(string folder)
     private void Move(string from, string to)
     {
         Directory.Move(from, to); // moves a file as well
-        DiskFolder.SyncNames(Folder);
+        DiskSync.SyncDirectory(Folder);
     }
 
     private static void Remove(string path)

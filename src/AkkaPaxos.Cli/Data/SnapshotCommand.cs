@@ -5,6 +5,7 @@ using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
+using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Cli;
 
@@ -43,10 +44,10 @@ internal static class SnapshotCommand
                 using (var stream = new FileStream(building, FileMode.Create, FileAccess.Write))
                 {
                     from = await endpoints.Download("/snapshot", stream, cancel);
-                    stream.Flush(flushToDisk: true);
+                    DiskSync.SyncFile(stream);
                 }
                 var snapshot = Read(building, (_, snapshot) => snapshot);
-                System.IO.File.Move(building, path, overwrite: true);
+                DiskSync.Replace(building, path);
                 terminal.Text.WriteLine(
                     $"{path} holds the state before slot {snapshot.Head.Slot}, {Number(snapshot.Bytes)} bytes, from {from}");
                 return 0;

@@ -4,6 +4,7 @@ using Akka.Persistence;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Node;
+using AkkaPaxos.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Cli;
@@ -62,6 +63,7 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
             Pooling = false
         }.ConnectionString);
         _connection.Open();
+        Ask(DiskSync.SqlitePragmas);
     }
 
     /// <summary>Whether the journal ever had an entry.</summary>

@@ -1,5 +1,4 @@
-using System.ComponentModel;
-using System.Runtime.InteropServices;
+using AkkaPaxos.Storage;
 using Microsoft.Win32.SafeHandles;
 
 namespace AkkaPaxos.Journal;
@@ -26,8 +25,8 @@ internal sealed class DiskFolder : ILogFolder
     public DiskFolder(string path, bool sync)
     {
         (_path, _sync) = (Path.GetFullPath(path), sync);
-        var isNew = !Directory.Exists(_path);
-        Directory.CreateDirectory(_path);
+        if (_sync) DiskSync.CreateDirectory(_path);
+        else Directory.CreateDirectory(_path);
         try
         {
             _lock = LockFile.Take(Path.Combine(_path, LockName));
@@ -36,7 +35,6 @@ internal sealed class DiskFolder : ILogFolder
         {
             throw new LogInUseException(_path);
         }
-        if (isNew && _sync && Path.GetDirectoryName(_path) is { } parent) SyncNames(parent);
     }
 
     /// <summary>Whether a folder has segments. This needs no lock.</summary>
@@ -62,7 +60,7 @@ internal sealed class DiskFolder : ILogFolder
             // file does not wait for all of this one.
             handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete,
                 FileOptions.None, size);
-            var file = new DiskFile(handle, size, _sync);
+            var file = new DiskFile(handle, path, size, _sync);
             var zeros = new byte[Math.Min(size, FillAtOnce)];
             for (long at = 0; at < size; at += zeros.Length)
             {
@@ -83,7 +81,7 @@ internal sealed class DiskFolder : ILogFolder
     public ILogFile Open(string name)
     {
         var handle = File.OpenHandle(PathOf(name), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-        return new DiskFile(handle, RandomAccess.GetLength(handle), _sync);
+        return new DiskFile(handle, PathOf(name), RandomAccess.GetLength(handle), _sync);
     }
 
     /// <inheritdoc/>
@@ -95,46 +93,18 @@ internal sealed class DiskFolder : ILogFolder
     /// <inheritdoc/>
     public void Sync()
     {
-        if (_sync) SyncNames(_path);
+        if (_sync) DiskSync.SyncDirectory(_path);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _lock.Dispose();
 
-    /// <summary>
-    /// Puts a folder's file names on disk, by the C library, as .NET opens no folders. On Windows the file system does so by itself.
-    /// </summary>
-    /// <exception cref="IOException">The folder cannot be opened or synced.</exception>
-    internal static void SyncNames(string folder)
-    {
-        if (OperatingSystem.IsWindows()) return;
-        var descriptor = open(folder, 0);
-        if (descriptor < 0) throw Failure("opened");
-        try
-        {
-            if (fsync(descriptor) != 0) throw Failure("synced");
-        }
-        finally
-        {
-            close(descriptor);
-        }
-
-        IOException Failure(string what) =>
-            new($"the folder {folder} cannot be {what}: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
-    }
-
-    [DllImport("libc", ExactSpelling = true, SetLastError = true)]
-    private static extern int open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
-
-    [DllImport("libc", ExactSpelling = true, SetLastError = true)]
-    private static extern int fsync(int descriptor);
-
-    [DllImport("libc", ExactSpelling = true)]
-    private static extern int close(int descriptor);
+    /// <inheritdoc cref="DiskSync.SyncDirectory"/>
+    internal static void SyncNames(string folder) => DiskSync.SyncDirectory(folder);
 }
 
 /// <summary>A segment's file on a real disk.</summary>
-internal sealed class DiskFile(SafeFileHandle handle, long length, bool sync) : ILogFile
+internal sealed class DiskFile(SafeFileHandle handle, string path, long length, bool sync) : ILogFile
 {
     /// <inheritdoc/>
     public long Length => length;
@@ -154,19 +124,12 @@ internal sealed class DiskFile(SafeFileHandle handle, long length, bool sync) : 
     /// <inheritdoc/>
     public void Write(ReadOnlySpan<byte> bytes, long at) => RandomAccess.Write(handle, bytes, at);
 
-    // .NET has only fsync, which also writes the time of the last change, and with it the file system's own log. fdatasync does not.
     /// <inheritdoc/>
     public void Sync()
     {
-        if (!sync) return;
-        if (!OperatingSystem.IsLinux()) RandomAccess.FlushToDisk(handle);
-        else if (fdatasync(handle) != 0)
-            throw new IOException($"a sync failed: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
+        if (sync) DiskSync.SyncFile(handle, path);
     }
 
     /// <inheritdoc/>
     public void Dispose() => handle.Dispose();
-
-    [DllImport("libc", ExactSpelling = true, SetLastError = true)]
-    private static extern int fdatasync(SafeFileHandle descriptor);
 }

@@ -4,6 +4,7 @@ using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using Akka.Serialization;
 using AkkaPaxos.Hocon;
+using AkkaPaxos.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Journal;
@@ -124,7 +125,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         {
             connection.Open();
             using var command = connection.CreateCommand();
-            command.CommandText = $"PRAGMA synchronous = {(isSynced ? "FULL" : "NORMAL")}; {Table}";
+            command.CommandText = $"{DiskSync.SqlitePragmas}; PRAGMA synchronous = {(isSynced ? "FULL" : "NORMAL")}; {Table}";
             command.ExecuteNonQuery();
             return connection;
         }

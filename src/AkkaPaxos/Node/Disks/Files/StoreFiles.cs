@@ -2,6 +2,7 @@ using System.Data.Common;
 using Akka.Configuration;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
+using AkkaPaxos.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
@@ -77,6 +78,7 @@ internal static class StoreFiles
         if (!isRelaxed && SqliteWal.FindBroken(log) is { } offset)
             throw new InvalidDataException($"{log} is not what was written, from offset {offset} on");
         connection.Open();
+        Ask(connection, DiskSync.SqlitePragmas);
         var mode = $"{Ask(connection, "PRAGMA journal_mode = WAL")}";
         // A lock is better found here than by Akka's plugin, which logs a stack trace at each of its attempts.
         Ask(connection, "BEGIN IMMEDIATE");
@@ -95,10 +97,24 @@ internal static class StoreFiles
         };
         var what = $"{Durability.Words(store)} in {connection.DataSource}";
         if (mode == "memory") return new Durability(DurabilityLevel.InMemory, $"{what}, lost with the process");
+        // SQLite ignores a failure of its own directory sync.
+        if (!isRelaxed && File.Exists(connection.DataSource)) SyncParent(connection.DataSource);
         return Verified(
             $"{what}: SQLite {connection.ServerVersion}, journal_mode = {mode}, synchronous = {synchronous}",
             mode == "wal" && synchronous is "FULL" or "EXTRA",
             "journal_mode must be wal, which takes a file system with shared memory, and synchronous FULL", isRelaxed);
+    }
+
+    private static void SyncParent(string database)
+    {
+        try
+        {
+            DiskSync.SyncParent(database);
+        }
+        catch (IOException e)
+        {
+            throw new SqliteException(e.Message, SQLitePCL.raw.SQLITE_IOERR); // callers handle it like any other I/O error of the database
+        }
     }
 
     /// <summary>Tells a connection not to wait for the disk.</summary>
