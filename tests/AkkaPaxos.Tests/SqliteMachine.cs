@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using System.IO.Hashing;
+using System.Text;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Tests;
@@ -15,9 +15,10 @@ public sealed class SqliteMachine : IDurableStateMachine
     private const int KeySize = sizeof(long);
     private readonly EntitiesInSqlite _files = new();
     private long _executed;
+    private EntitySum _sum;
 
     /// <summary>The sum of all entries' hashes, so it does not depend on their order.</summary>
-    public ulong Checksum { get; private set; }
+    public ulong Checksum => _sum.Digest;
 
     /// <summary>An operation.</summary>
     public static byte[] Put(long key, ReadOnlySpan<byte> value)
@@ -30,8 +31,8 @@ public sealed class SqliteMachine : IDurableStateMachine
 
     public ReadOnlyMemory<byte>? Open(string folder)
     {
-        if (_files.Open(folder) is not var (replica, checksum)) return null;
-        Checksum = BitConverter.ToUInt64(checksum);
+        if (_files.Open(folder) is not var (replica, totals)) return null;
+        _sum = new(totals.Count, totals.Digest);
         return replica;
     }
 
@@ -44,16 +45,16 @@ public sealed class SqliteMachine : IDurableStateMachine
     private ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> operation)
     {
         var (key, value) = (BinaryPrimitives.ReadInt64BigEndian(operation.Span), operation[KeySize..]);
-        var before = _files.Find($"{key}");
-        _files.Keep($"{key}", value);
-        Checksum = unchecked(Checksum - Hash(key, before) + Hash(key, value));
+        var (id, before) = (Encoding.UTF8.GetBytes($"{key}"), _files.Replace($"{key}", value));
+        _sum = _sum.Minus(id, before.Span).Plus(id, value.Span);
         return before;
     }
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) =>
         query.IsEmpty ? BitConverter.GetBytes(_executed) : _files.Find($"{BinaryPrimitives.ReadInt64BigEndian(query.Span)}");
 
-    public Action Checkpoint(ReadOnlyMemory<byte> replica) => _files.Checkpoint(replica.ToArray(), BitConverter.GetBytes(Checksum));
+    public Action Checkpoint(ReadOnlyMemory<byte> replica) =>
+        _files.Checkpoint(replica, new() { Count = _sum.Count, Digest = _sum.Digest });
 
     /// <summary>A part for each entry, behind an empty one.</summary>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
@@ -66,7 +67,7 @@ public sealed class SqliteMachine : IDurableStateMachine
     public void Clear()
     {
         _files.Clear();
-        Checksum = 0;
+        _sum = default;
     }
 
     public void Restore(ReadOnlyMemory<byte> part)
@@ -75,6 +76,4 @@ public sealed class SqliteMachine : IDurableStateMachine
     }
 
     public void Dispose() => _files.Dispose();
-
-    private static ulong Hash(long key, ReadOnlyMemory<byte> value) => value.IsEmpty ? 0 : XxHash3.HashToUInt64(value.Span, key);
 }

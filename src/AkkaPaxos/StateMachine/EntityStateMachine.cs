@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.IO.Hashing;
+using System.Reflection;
+using System.Runtime.ExceptionServices;
 using System.Text;
 using Google.Protobuf;
 
@@ -59,7 +61,7 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     private Dictionary<string, T> _dozing = []; // not asked since the awake ones were last too many
     private long _awakeBytes; // of the states from which they were made
     private int _groups; // 0 before the first operation
-    private ulong _digest;
+    private EntitySum _sum;
 
     /// <summary>There is no entity yet.</summary>
     protected EntityStateMachine() : this(new EntitiesInMemory())
@@ -69,16 +71,16 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     private protected EntityStateMachine(IEntityStates states) => _states = states;
 
     /// <summary>How many entities there are.</summary>
-    public long Count { get; private set; }
+    public long Count => _sum.Count;
 
     /// <inheritdoc/>
-    public ulong Checksum => unchecked(_digest + (ulong)_groups);
+    public ulong Checksum => unchecked(_sum.Digest + (ulong)_groups);
 
     /// <summary>What the state machine knows beside the entities' states. It is set when other states take their place.</summary>
     private protected Proto.EntityTotals Totals
     {
-        get => new() { Groups = _groups, Digest = _digest, Count = Count };
-        set => (_groups, _digest, Count, _awake, _dozing) = (value.Groups, value.Digest, value.Count, [], []);
+        get => new() { Groups = _groups, Digest = _sum.Digest, Count = Count };
+        set => (_groups, _sum, _awake, _dozing) = (value.Groups, new(value.Count, value.Digest), [], []);
     }
 
     /// <inheritdoc/>
@@ -87,22 +89,59 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
+        _states.ThrowIfFailed();
         if (Parse(operation) is not { } call) return default;
         if (_groups == 0) _groups = call.Groups;
         if (call.Id.Length == 0 || call.Groups != _groups) return SpreadOver(_groups);
         var entity = Find(call.Id);
-        var answer = entity.Apply(call.Content.Memory, at);
-        Keep(call.Id, entity.Save());
+        var answer = Invoke(call.Id, nameof(IEntity.Apply), (entity, call, at), static a => a.entity.Apply(a.call.Content.Memory, a.at));
+        Keep(call.Id, Invoke(call.Id, nameof(IEntity.Save), entity, static e => e.Save()));
         return Answer(answer);
     }
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
     {
+        _states.ThrowIfFailed();
         if (Parse(query) is not { } call) return default;
         if (call.Id.Length == 0 || (_groups != 0 && call.Groups != _groups)) return SpreadOver(_groups);
-        return Answer(Find(call.Id).Query(call.Content.Memory));
+        var entity = Find(call.Id);
+        return Answer(Invoke(call.Id, nameof(IEntity.Query), (entity, call), static a => a.entity.Query(a.call.Content.Memory)));
     }
+
+    // All user code runs here. An entity that threw may be half changed, so its next use restores it from its saved state.
+    private TResult Invoke<TArgument, TResult>(string id, string method, TArgument argument, Func<TArgument, TResult> call)
+    {
+        try
+        {
+            return call(argument);
+        }
+        catch (Exception e)
+        {
+            _awake.Remove(id);
+            if (e is IOException or InvalidDataException) throw new EntityException(id, method, e);
+            throw;
+        }
+    }
+
+    private T Create(string id) => Invoke(id, "its constructor", 0, static _ =>
+    {
+        try
+        {
+            return new T();
+        }
+        catch (TargetInvocationException e) when (e.InnerException is { } thrown) // new T() wraps what the constructor throws
+        {
+            ExceptionDispatchInfo.Throw(thrown);
+            throw;
+        }
+    });
+
+    private T Load(string id, ReadOnlyMemory<byte> state) => Invoke(id, nameof(IEntity.Restore), (entity: Create(id), state), static a =>
+    {
+        a.entity.Restore(a.state);
+        return a.entity;
+    });
 
     // Bytes that PaxosEntities did not make are answered with nothing.
     private static Proto.EntityCall? Parse(ReadOnlyMemory<byte> call)
@@ -126,8 +165,8 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     {
         if (_awake.TryGetValue(id, out var entity)) return entity;
         var state = _states.Find(id);
-        if (state.IsEmpty) return new T(); // it is kept once it has a state
-        if (!_dozing.Remove(id, out entity)) (entity = new T()).Restore(state);
+        if (state.IsEmpty) return Create(id); // it is kept once it has a state
+        if (!_dozing.Remove(id, out entity)) entity = Load(id, state);
         if (_awake.Count >= MostAwake || _awakeBytes >= MostAwakeBytes) (_awake, _dozing, _awakeBytes) = ([], _awake, 0);
         _awakeBytes += state.Length;
         return _awake[id] = entity;
@@ -135,15 +174,10 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
 
     private void Keep(string id, ReadOnlyMemory<byte> state)
     {
-        if (_states.Find(id) is { IsEmpty: false } before) (_digest, Count) = (unchecked(_digest - Digest(id, before)), Count - 1);
-        _states.Keep(id, state);
+        var key = Encoding.UTF8.GetBytes(id);
+        _sum = _sum.Minus(key, _states.Replace(id, state).Span).Plus(key, state.Span);
         if (state.IsEmpty) _awake.Remove(id);
-        else (_digest, Count) = (unchecked(_digest + Digest(id, state)), Count + 1);
     }
-
-    // The sum of all digests is equal for equal states, in whatever order they came about.
-    private static ulong Digest(string id, ReadOnlyMemory<byte> state) =>
-        XxHash3.HashToUInt64(state.Span, (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)));
 
     /// <inheritdoc/>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
@@ -172,10 +206,35 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     /// <inheritdoc/>
     public void Restore(ReadOnlyMemory<byte> part)
     {
-        var parsed = Proto.Entities.Parser.ParseFrom(part.Span);
+        _states.ThrowIfFailed();
+        Proto.Entities parsed;
+        try
+        {
+            parsed = Proto.Entities.Parser.ParseFrom(part.Span);
+        }
+        catch (InvalidProtocolBufferException e) // an IOException, which would be taken for a disk fault
+        {
+            throw new FormatException($"a part of the entities' snapshot ({part.Length} bytes) does not parse: {e.Message}", e);
+        }
         _groups = parsed.Groups;
         foreach (var entity in parsed.Entities_) Keep(entity.Id, entity.State.ToByteArray()); // the rest of the part is soon collected
     }
+}
+
+/// <summary>The number of some entities and the sum of their digests, which does not depend on the order they were written in.</summary>
+internal readonly record struct EntitySum(long Count, ulong Digest)
+{
+    /// <summary>The digest of one entity, from its UTF-8 id and its state.</summary>
+    public static ulong DigestOf(ReadOnlySpan<byte> id, ReadOnlySpan<byte> state) =>
+        XxHash3.HashToUInt64(state, (long)XxHash3.HashToUInt64(id));
+
+    /// <summary>The sum with one more entity. An empty state is no entity.</summary>
+    public EntitySum Plus(ReadOnlySpan<byte> id, ReadOnlySpan<byte> state) =>
+        state.IsEmpty ? this : new(Count + 1, unchecked(Digest + DigestOf(id, state)));
+
+    /// <summary>The sum without an entity. An empty state is no entity.</summary>
+    public EntitySum Minus(ReadOnlySpan<byte> id, ReadOnlySpan<byte> state) =>
+        state.IsEmpty ? this : new(Count - 1, unchecked(Digest - DigestOf(id, state)));
 }
 
 /// <summary>Where an <see cref="EntityStateMachine{T}"/> keeps the states of its entities. An empty state is none.</summary>
@@ -184,8 +243,11 @@ internal interface IEntityStates
     /// <summary>An entity's state.</summary>
     ReadOnlyMemory<byte> Find(string id);
 
-    /// <summary>Puts a state in the place of an entity's earlier one.</summary>
-    void Keep(string id, ReadOnlyMemory<byte> state);
+    /// <summary>Stores an entity's state and returns its previous one.</summary>
+    ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state);
+
+    /// <summary>Throws if an earlier storage error has made the states unusable.</summary>
+    void ThrowIfFailed();
 
     /// <summary>Takes hold of all states as they are, to be read once, by id and on any thread.</summary>
     IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze();
@@ -199,10 +261,16 @@ internal sealed class EntitiesInMemory : IEntityStates
 
     public ReadOnlyMemory<byte> Find(string id) => _states.GetValueOrDefault(id);
 
-    public void Keep(string id, ReadOnlyMemory<byte> state)
+    public ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state)
     {
+        var before = Find(id);
         if (state.IsEmpty) _states.Remove(id);
         else _states[id] = state;
+        return before;
+    }
+
+    public void ThrowIfFailed()
+    {
     }
 
     public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => _states.ToImmutable();

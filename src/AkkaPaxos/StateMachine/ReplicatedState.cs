@@ -13,7 +13,7 @@ public class ReplicatedState
     /// <summary>The version of the form in which a state is saved.</summary>
     internal const int Version = 4;
     private readonly IStateMachine _application;
-    private readonly StateFiles? _files; // if the application keeps its state in files
+    private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly bool _keepsPart;
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
@@ -30,7 +30,7 @@ public class ReplicatedState
     /// <exception cref="ArgumentException">The application cannot save its state.</exception>
     public ReplicatedState(IStateMachine application, int sessions, ConfigurationHistory founding)
     {
-        (_application, _files) = (application, application is IDurableStateMachine durable ? new StateFiles(durable) : null);
+        (_application, _files) = (application, application is IDurableStateMachine durable ? new StorageGuard(durable) : null);
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         Change(founding);
         _sessions = new Sessions(sessions);

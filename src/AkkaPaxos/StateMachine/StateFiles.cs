@@ -1,96 +1,111 @@
-using Google.Protobuf;
+using System.Buffers.Binary;
+using AkkaPaxos.Storage;
+using Microsoft.Win32.SafeHandles;
 
 namespace AkkaPaxos.StateMachine;
 
-/// <summary>The files of an <see cref="IDurableStateMachine"/> failed. What it holds after its last checkpoint cannot be trusted.</summary>
-/// <param name="message">The cause, in one line.</param>
-/// <param name="isDamage">True if the files are not what was written; false if the disk refused an operation.</param>
-/// <param name="cause">What the state machine threw, if anything.</param>
-internal sealed class StateFilesException(string message, bool isDamage, Exception? cause = null) : Exception(message, cause)
+/// <summary>The writes and syncs of <see cref="StateFiles"/>, and SQLite's VFS. Tests override them to inject faults.</summary>
+internal class StateDisk
 {
-    /// <summary>True if the files are not what was written, so reopening them does not help.</summary>
-    public bool IsDamage { get; } = isDamage;
+    public virtual string? Vfs => null;
+
+    public virtual void Write(SafeFileHandle file, string path, ReadOnlySpan<byte> bytes, long offset) =>
+        RandomAccess.Write(file, bytes, offset);
+
+    public virtual void SyncFile(SafeFileHandle file, string path) => DiskSync.SyncFile(file, path);
+
+    public virtual void SyncDirectory(string path) => DiskSync.SyncDirectory(path);
 }
 
-/// <summary>
-/// The files of an <see cref="IDurableStateMachine"/>. It separates storage faults from bugs in user code (U2), and remembers the first
-/// storage fault on any thread: a database may have rolled back its open transaction, so nothing may be read or committed afterwards.
-/// </summary>
-/// <param name="machine">The state machine.</param>
-internal sealed class StateFiles(IDurableStateMachine machine)
+/// <summary>Makes the commits in <c>state.db</c> durable. One thread at a time may use it.</summary>
+/// <remarks>
+/// A failed sync can leave pages that are clean in the kernel's cache but absent from the disk. Nothing may rest on them afterwards, in
+/// this process or the next. So the write-ahead log is written again when it is opened, and the owner closes all connections after a
+/// failure, which makes SQLite copy the whole log to the database again before it discards the log.
+/// <para>
+/// SQLite takes a damaged frame for the end of its log and silently drops the commits after it. <c>state.db-synced</c> holds the number of
+/// the last durable checkpoint to detect that. It is only a lower bound, so it needs no sync and is ignored if it is unreadable.
+/// </para>
+/// </remarks>
+internal sealed class StateFiles(string path, StateDisk disk) : IDisposable
 {
-    private string _folder = "";
-    private volatile StateFilesException? _fault;
+    private const int MarkBytes = 16; // the number and its complement
 
-    /// <inheritdoc cref="IDurableStateMachine.Open"/>
-    public ReadOnlyMemory<byte>? Open(string folder)
+    private readonly string _logPath = $"{path}-wal", _markPath = $"{path}-synced";
+    // These stay open because a descriptor is told only of the write errors that happen while it is open.
+    private StateConnection? _connection;
+    private SafeFileHandle? _log, _mark;
+
+    /// <summary>The size of the write-ahead log.</summary>
+    public long LogBytes => RandomAccess.GetLength(_log!);
+
+    /// <summary>Opens or creates the files.</summary>
+    /// <returns>The number of a checkpoint that is known to have been durable.</returns>
+    public long Open()
     {
-        ReadOnlyMemory<byte>? checkpoint = null;
-        _folder = folder;
-        Access(() => checkpoint = machine.Open(folder));
-        return checkpoint;
-    }
-
-    /// <inheritdoc cref="IDurableStateMachine.Clear"/>
-    public void Clear() => Access(machine.Clear);
-
-    /// <inheritdoc cref="IDurableStateMachine.Checkpoint"/>
-    public Action Checkpoint(ReadOnlyMemory<byte> replica)
-    {
-        Action? sync = null;
-        Access(() => sync = machine.Checkpoint(replica));
-        return () => Access(sync!);
-    }
-
-    /// <summary>Closes the files.</summary>
-    public void Close() => machine.Dispose();
-
-    /// <summary>Throws the first storage fault, if there was one.</summary>
-    public void ThrowIfFailed()
-    {
-        if (_fault is { } fault) throw fault;
-    }
-
-    /// <summary>Records a storage fault and throws it.</summary>
-    public void Fail(Exception cause) =>
-        throw (_fault ??= new StateFilesException(cause.Message, isDamage: cause is InvalidDataException, cause));
-
-    /// <summary>Whether an exception from a method that also runs application logic, such as Apply or Query, came from the files.</summary>
-    /// <remarks>
-    /// Parsers throw the same types for a malformed operation. So, as <see cref="IDurableStateMachine"/> requires, a report of damage
-    /// counts only if it names one of the files. <see cref="DurableEntityStateMachine{T}"/> wraps whatever its entities throw.
-    /// </remarks>
-    public bool IsOrigin(Exception failure) => failure switch
-    {
-        InvalidDataException or EndOfStreamException or InvalidProtocolBufferException => NamesFile(failure.Message),
-        _ => failure is IOException,
-    };
-
-    private bool NamesFile(string message)
-    {
-        if (message.Contains(_folder, StringComparison.Ordinal)) return true;
-        try
+        var folder = Path.GetDirectoryName(path)!;
+        DiskSync.CreateDirectory(folder);
+        if (!File.Exists(path)) File.Delete(_markPath);
+        if (File.Exists(_logPath)) RewriteLog();
+        _connection = Connect();
+        using (var mode = _connection.Start("PRAGMA journal_mode = WAL"))
         {
-            return Directory.EnumerateFiles(_folder, "*", SearchOption.AllDirectories)
-                .Any(file => message.Contains(Path.GetFileName(file), StringComparison.Ordinal));
+            // The second step commits the change, which can fail.
+            if (!mode.Step() || mode.Text(0) != "wal" || mode.Step())
+                throw new IOException($"{path} cannot use a write-ahead log: use a file system that supports shared memory");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return e is not DirectoryNotFoundException;
-        }
+        // The read creates the log. Without a timeout, truncating the log never waits for a snapshot's reader.
+        _connection.Execute("SELECT count(*) FROM sqlite_master; PRAGMA busy_timeout = 0");
+        _log = OpenHandle(_logPath, FileMode.Open);
+        _mark = OpenHandle(_markPath, FileMode.OpenOrCreate);
+        disk.SyncDirectory(folder);
+        disk.SyncDirectory(Path.GetDirectoryName(folder)!); // an earlier attempt may have created the folder and then failed
+        Span<byte> mark = stackalloc byte[MarkBytes];
+        var isWhole = RandomAccess.Read(_mark, mark, 0) == MarkBytes;
+        var number = BinaryPrimitives.ReadInt64LittleEndian(mark);
+        return isWhole && number == ~BinaryPrimitives.ReadInt64LittleEndian(mark[8..]) ? number : CheckpointRow.None;
     }
 
-    // These methods do nothing but storage, so whatever they throw is a storage fault. A FormatException is about another release's files.
-    private void Access(Action access)
+    /// <summary>Opens another connection to the database.</summary>
+    public StateConnection Connect() => new(path, disk.Vfs);
+
+    /// <summary>Makes all commits so far durable.</summary>
+    /// <param name="checkpoint">The number of the last one.</param>
+    public void Sync(long checkpoint)
     {
-        ThrowIfFailed();
-        try
-        {
-            access();
-        }
-        catch (Exception e) when (e is not FormatException)
-        {
-            Fail(e);
-        }
+        disk.SyncFile(_log!, _logPath);
+        Span<byte> mark = stackalloc byte[MarkBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(mark, checkpoint);
+        BinaryPrimitives.WriteInt64LittleEndian(mark[8..], ~checkpoint);
+        disk.Write(_mark!, _markPath, mark, 0);
     }
+
+    /// <summary>Copies the log to the database, as far as open transactions allow.</summary>
+    public void CopyLog() => _connection!.Execute("PRAGMA wal_checkpoint(PASSIVE)");
+
+    /// <summary>Copies the log to the database and empties it, unless a transaction is open.</summary>
+    public void TruncateLog() => _connection!.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+
+    /// <summary>Makes <see cref="Dispose"/> move the log into the database. Only for files that have seen no error.</summary>
+    public void RemoveLogOnClose() => _connection!.CheckpointOnClose();
+
+    public void Dispose()
+    {
+        _log?.Dispose();
+        _mark?.Dispose();
+        _connection?.Dispose();
+    }
+
+    // SQLite holds no POSIX lock on its log, so closing this descriptor drops none.
+    private void RewriteLog()
+    {
+        using var log = OpenHandle(_logPath, FileMode.Open);
+        var buffer = new byte[64 << 10];
+        for (long offset = 0; RandomAccess.Read(log, buffer, offset) is > 0 and var read; offset += read)
+            disk.Write(log, _logPath, buffer.AsSpan(0, read), offset);
+        disk.SyncFile(log, _logPath);
+    }
+
+    private static SafeFileHandle OpenHandle(string file, FileMode mode) =>
+        File.OpenHandle(file, mode, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
 }

@@ -1,0 +1,229 @@
+using System.Text;
+
+namespace AkkaPaxos.StateMachine;
+
+/// <summary>
+/// The states of entities in SQLite. One transaction runs from each checkpoint to the next, so a crash undoes what was executed after the
+/// last one.
+/// </summary>
+/// <remarks>
+/// Methods throw only <see cref="InvalidDataException"/> (the files are damaged) and <see cref="IOException"/> (anything else). SQLite may
+/// roll the transaction back on any error, even in a read, so the first error on any thread fails every later call.
+/// </remarks>
+/// <param name="disk">Replaces the real disk in tests.</param>
+/// <param name="maxLogBytes">A checkpoint waits for the write-ahead log to be emptied once it is longer than this.</param>
+internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes = 256 << 20) : IEntityStates, IDisposable
+{
+    private const int ScrubBytesPerStep = 256 << 10;
+    private const int ScrubBytesPerSeek = 512; // limits a step to 512 small rows
+
+    private readonly Lock _syncLock = new(); // guards _files
+    private readonly HashSet<StateConnection> _readers = []; // of snapshots; locked while one of them is used
+    private string _path = "state.db";
+    private StateFiles? _files;
+    private StateConnection? _writer;
+    private EntityTables? _tables;
+    private Exception? _failure;
+    private volatile bool _isClosed;
+    private long _checkpoint; // the number of the last committed one
+    private (string Id, byte[] Key, EntityRow Row)? _found; // saves Replace from reading the row that Find has just verified
+
+    private byte[] _scrubFrom = [];
+    private EntitySum _scrubbed; // of the entities before _scrubFrom, as they are now
+    private long _scrubBudget; // negative after a row that was larger than a step
+
+    /// <summary>Opens the database; returns what the last checkpoint was given, or null if there was none.</summary>
+    public (ReadOnlyMemory<byte> Replica, Proto.EntityTotals Totals)? Open(string folder)
+    {
+        var checkpoint = Guarded(() =>
+        {
+            _path = Path.GetFullPath(Path.Combine(folder, "state.db"));
+            _files = new StateFiles(_path, disk ?? new StateDisk());
+            var durable = _files.Open();
+            _writer = _files.Connect();
+            _tables = new EntityTables(_writer);
+            _writer.Execute("BEGIN");
+            var isChanged = _tables.CreateOrMigrate();
+            var found = _tables.ReadCheckpoint();
+            if (found.Number < durable) throw _writer.Damaged($"it ends at checkpoint {found.Number}, but {durable} was synced");
+            _checkpoint = found.Number;
+            if (isChanged) Commit(found.Number);
+            return found;
+        });
+        return checkpoint.Number == CheckpointRow.None ? null : (checkpoint.Replica, checkpoint.Totals);
+    }
+
+    public ReadOnlyMemory<byte> Find(string id) => Guarded(() => StateOf(Seek(id)));
+
+    public ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state) => Guarded(() =>
+    {
+        var found = _found is { } last && last.Id == id ? last : Seek(id);
+        var before = StateOf(found);
+        _found = null;
+        if (id.Length == 0 || state.Span.SequenceEqual(before)) return before; // the empty id belongs to the head row
+        _tables!.Write(found.Row, found.Key, state.Span);
+        if (EntityTables.Compare(found.Key, _scrubFrom) < 0) _scrubbed = _scrubbed.Minus(found.Key, before).Plus(found.Key, state.Span);
+        return before;
+    });
+
+    /// <summary>Deletes all states.</summary>
+    public void Clear() => Guarded(() =>
+    {
+        (_found, _scrubFrom, _scrubbed) = (null, [], default);
+        _tables!.Clear();
+    });
+
+    /// <summary>Commits the states together with these values; see <see cref="IDurableStateMachine.Checkpoint"/>.</summary>
+    public Action Checkpoint(ReadOnlyMemory<byte> replica, Proto.EntityTotals totals)
+    {
+        Guarded(() =>
+        {
+            _tables!.WriteCheckpoint(new(_checkpoint + 1, replica, totals));
+            Commit(_checkpoint + 1);
+        });
+        return () =>
+        {
+            lock (_syncLock)
+            {
+                if (!_isClosed) Sync(_files!.CopyLog);
+                else if (_failure is not null) ThrowIfFailed(); // otherwise Dispose has synced
+            }
+        };
+    }
+
+    public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => Guarded(() =>
+    {
+        var reader = _files!.Connect();
+        lock (_readers) _readers.Add(reader);
+        // The first read pins what the last checkpoint committed.
+        reader.Execute("BEGIN");
+        var tables = new EntityTables(reader);
+        var checkpoint = tables.ReadCheckpoint();
+        if (checkpoint.Number != _checkpoint) throw reader.Damaged($"it has checkpoint {checkpoint.Number} instead of {_checkpoint}");
+        return Read(reader, tables.ReadAll(checkpoint.Totals).GetEnumerator());
+    });
+
+    /// <summary>Verifies the next rows; see <see cref="IScrubbable"/>.</summary>
+    /// <param name="totals">What all rows must add up to now.</param>
+    public void ScrubStep(Proto.EntityTotals totals) => Guarded(() =>
+    {
+        for (_scrubBudget = Math.Min(_scrubBudget, 0) + ScrubBytesPerStep; _scrubBudget > 0;)
+        {
+            var row = _tables!.Seek(_scrubFrom);
+            // If the entity was deleted since the last step, this is the row before it, which is already counted.
+            if (EntityTables.Compare(row.Id, _scrubFrom) == 0) _scrubbed = _scrubbed.Plus(row.Id, row.State);
+            _scrubBudget -= ScrubBytesPerSeek + row.Id.Length + row.State.Length;
+            _scrubFrom = row.Next;
+            if (row.Next.Length > 0) continue;
+            _tables.Verify(_scrubbed, totals);
+            _scrubbed = default;
+            _scrubBudget -= _tables.ReadCheckpoint().Replica.Length;
+            _writer!.Execute("PRAGMA shrink_memory"); // the next pass must read the file, not SQLite's cache
+            return;
+        }
+    });
+
+    public void ThrowIfFailed()
+    {
+        if (Volatile.Read(ref _failure) is { } failure) throw Classify(failure);
+        if (_isClosed) throw new IOException($"{_path} was closed");
+    }
+
+    /// <summary>Closes all connections, including those of snapshots that are still being read. Never throws.</summary>
+    public void Dispose()
+    {
+        lock (_syncLock)
+        {
+            if (_isClosed) return;
+            try
+            {
+                if (_files is not null) Sync(_files.RemoveLogOnClose);
+            }
+            catch (Exception e) when (e is IOException or InvalidDataException)
+            {
+                // The failure is recorded: a checkpoint's pending sync reports it, and the next Open recovers from the log.
+            }
+            _isClosed = true;
+            lock (_readers)
+            {
+                foreach (var reader in _readers) reader.Dispose();
+                _readers.Clear();
+            }
+            _writer?.Dispose();
+            _files?.Dispose();
+        }
+    }
+
+    private (string Id, byte[] Key, EntityRow Row) Seek(string id)
+    {
+        var key = Encoding.UTF8.GetBytes(id);
+        return (_found = (id, key, _tables!.Seek(key))).Value;
+    }
+
+    private static byte[] StateOf((string Id, byte[] Key, EntityRow Row) found) =>
+        EntityTables.Compare(found.Key, found.Row.Id) == 0 ? found.Row.State : [];
+
+    private void Commit(long checkpoint)
+    {
+        _writer!.Execute("COMMIT");
+        Volatile.Write(ref _checkpoint, checkpoint);
+        // SQLite restarts its log only if all of it is in the database and no transaction is open.
+        if (_files!.LogBytes > maxLogBytes)
+            lock (_syncLock) Sync(_files.TruncateLog);
+        _writer.Execute("BEGIN");
+    }
+
+    // The caller holds _syncLock, so a failure is recorded before the next sync can start.
+    private void Sync(Action then) => Guarded(() =>
+    {
+        _files!.Sync(Volatile.Read(ref _checkpoint));
+        then();
+    });
+
+    private IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Read(StateConnection reader, IEnumerator<EntityRow> rows)
+    {
+        var moveNext = rows.MoveNext;
+        try
+        {
+            while (true)
+            {
+                lock (_readers)
+                {
+                    ThrowIfFailed();
+                    if (!_readers.Contains(reader)) throw new InvalidOperationException("a snapshot of entities can be read only once");
+                    if (!Guarded(moveNext)) break;
+                }
+                yield return new(Encoding.UTF8.GetString(rows.Current.Id), rows.Current.State);
+            }
+        }
+        finally
+        {
+            lock (_readers)
+                if (_readers.Remove(reader)) reader.Dispose();
+        }
+    }
+
+    private void Guarded(Action work) => Guarded(() =>
+    {
+        work();
+        return 0;
+    });
+
+    private T Guarded<T>(Func<T> work)
+    {
+        ThrowIfFailed();
+        try
+        {
+            return work();
+        }
+        catch (Exception e)
+        {
+            throw Classify(Interlocked.CompareExchange(ref _failure, e, null) ?? e);
+        }
+    }
+
+    // Each throw gets its own exception object, because several threads may throw at once.
+    private Exception Classify(Exception failure) => failure is InvalidDataException
+        ? new InvalidDataException(failure.Message, failure)
+        : new IOException(failure.Message.Contains(_path) ? failure.Message : $"{_path}: {failure.Message}", failure);
+}
