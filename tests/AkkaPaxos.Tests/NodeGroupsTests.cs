@@ -78,6 +78,19 @@ public sealed class NodeGroupsTests : GroupsTestBase
     }
 
     [Fact]
+    public async Task Groups_can_be_added_and_removed_regardless_of_their_order()
+    {
+        var written = new Dictionary<string, int>();
+        foreach (var names in (string[][])[["bills", "orders"], ["audit", "bills", "orders"], ["orders"], ["bills"]])
+        {
+            var system = Start(1, 1, string.Join('\n', names.Select(name => $"{name} {{ {Machine} }}")), InFolder);
+            foreach (var name in names)
+                Assert.Equal($"{written[name] = written.GetValueOrDefault(name) + 1}", await Add(Paxos.Get(system, name), "x"));
+            await system.Terminate();
+        }
+    }
+
+    [Fact]
     public async Task Leaders_spread_over_the_nodes_and_every_group_outlives_the_loss_of_one()
     {
         var groups = $"a {{ {Machine} }}\nb {{ {Machine} }}\nc {{ {Machine} }}";

@@ -45,7 +45,6 @@ internal sealed class JournalPlace : IDisposable
     {
         if (!Directory.Exists(folder)) throw new CliException($"there is no folder {Path.GetFullPath(folder)}", 2);
         _held = DataFolder.Take(folder, settings);
-        Owner = _held.Owner;
         Files = new JournalFiles(folder);
         try
         {
@@ -58,8 +57,11 @@ internal sealed class JournalPlace : IDisposable
         }
     }
 
-    /// <summary>The folder's owner, as the node wrote it: <c>node 1 of group default</c>. Empty where no node did.</summary>
-    public string Owner { get; }
+    /// <inheritdoc cref="DataFolder.Owner"/>
+    public Consensus.NodeId Owner => _held.Owner;
+
+    /// <inheritdoc cref="DataFolder.Groups"/>
+    public IReadOnlyList<string> Groups => _held.Groups;
 
     /// <summary>The journals in the folder.</summary>
     public JournalFiles Files { get; }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -16,7 +15,7 @@ namespace AkkaPaxos.Cli;
 /// <c>akkapaxos recover</c>: starts a new cluster from one disk of a cluster whose majority is lost for good. The values that the disk's
 /// acceptor had accepted are taken for decided, as nobody is left who could tell.
 /// </summary>
-internal static partial class RecoverCommand
+internal static class RecoverCommand
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
@@ -66,9 +65,12 @@ internal static partial class RecoverCommand
         var store = SnapshotRestore.NewApplication(settings);
         using (var place = JournalPlace.Of(from))
         {
-            var (lost, group) = Owner(from, place.Owner);
+            var group = GroupToRecover(from, place.Groups, settings.Group);
+            if (place.Groups.Count > 1)
+                terminal.Error.WriteLine($"only group {group} is recovered: keep {from}, which also has the data of group "
+                    + string.Join(", ", place.Groups.Where(g => g != group)));
             var read = await Read(
-                NodeConfig.StoresIn(from, place.IsLog()).WithFallback(place.Config), group, lost,
+                NodeConfig.StoresIn(from, place.IsLog()).WithFallback(place.Config), group, place.Owner,
                 new ReplicatedState(store, settings.Protocol.Sessions, settings.Membership.Founding), cancel);
             found = read.State ?? throw new CliException($"{from} cannot be read: {Program.OneLine(read.Problem!)}", 1);
         }
@@ -95,14 +97,16 @@ internal static partial class RecoverCommand
         return read;
     }
 
-    private static (NodeId Node, string Group) Owner(string folder, string owner) =>
-        OwnerForm().Match(owner) is { Success: true } match
-            ? (new NodeId(int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)), match.Groups[2].Value)
-            : throw new CliException(
-                $"{folder} does not say whose it was: its file node.lock is missing; write \"node N of group G\" into it", 1);
-
-    [GeneratedRegex("^node ([0-9]+) of group (.+)$")]
-    private static partial Regex OwnerForm();
+    // The new cluster may rename the group, unless that leaves it open which of several is meant.
+    private static string GroupToRecover(string folder, IReadOnlyList<string> groups, string configured) => groups switch
+    {
+        [] => throw new CliException(
+            $"{folder} does not say whose it was: its file node.lock is missing; write \"node N of group G\" into it", 1),
+        [var only] => only,
+        _ when groups.Contains(configured) => configured,
+        _ => throw new CliException(
+            $"{folder} has the groups {string.Join(", ", groups)}, but not {configured}: set akkapaxos.group to the one to recover", 2),
+    };
 
     private static string Number(int number) => number.ToString("N0", CultureInfo.InvariantCulture);
 }

@@ -64,6 +64,7 @@ internal static class NodeCommand
             user = NodeConfig.Load(file, set);
             config = NodeConfig.Of(user);
             settings = new PaxosSettings(config);
+            _ = PaxosSettings.OfGroups(config); // the data folder must not record a group that cannot start
             gatewaySettings = new GatewaySettings(config);
             _ = new UpkeepSettings(config); // an error in them is to be told before anything starts
             NodeTls.Read(config.WithFallback(PaxosSettings.DefaultConfig()));
@@ -82,6 +83,7 @@ internal static class NodeCommand
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         var stores = StoresIn(data, config, isLog);
         using var folder = stores.Any(isThere => isThere) ? DataFolder.Take(data, settings) : null;
+        if (folder?.Warning is { } warning) Say(log, warning);
         var mayEmpty = stores.All(isThere => isThere);
         if (mayEmpty && isLog && settings.Links.IsDirect) AnswerWhereItComes();
         while (true)

@@ -44,7 +44,8 @@ internal sealed class NodeGroups : IExtension
             system.Log.Warning("node {0}: {1}", first.NodeId, lost);
         if (first.Links.IsDirect)
         {
-            Direct = new LinkHub(system, first.NodeId.Value, first.Links);
+            // The groups share the links, whose buffers must fit the largest window.
+            Direct = new LinkHub(system, first.NodeId.Value, groups.MaxBy(g => g.Protocol.UnderWayBytes)!.Links);
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
         Top = system.ActorOf(Props.Create(typeof(PaxosGroups)), "paxos");

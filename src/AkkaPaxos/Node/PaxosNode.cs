@@ -99,7 +99,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         (_master, _subscriptions) = (master, subscriptions);
         (_settings, _peers, _stores, _serving, _owner) = (settings, peers, stores, serving, owner);
         _roles = [.. settings.Roles.Select(name => new NodeRole(name))];
-        _gate = new DiskGate(settings, stores.HasPredecessor);
+        _gate = new DiskGate(settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(settings));
         _quarantine = new Quarantine(settings, _log, () => Now);
     }
 

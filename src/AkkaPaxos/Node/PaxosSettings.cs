@@ -24,6 +24,7 @@ public sealed class PaxosSettings
     ];
 
     private readonly string _path = "akkapaxos";
+    private readonly Config _config;
     private readonly Type _stateMachine;
 
     /// <summary>Reads the settings.</summary>
@@ -39,6 +40,7 @@ public sealed class PaxosSettings
     /// <param name="place">How many groups of the node stand before this one.</param>
     private PaxosSettings(Config config, string? group, int part, int place)
     {
+        _config = config;
         var section = Section.Of(config, "akkapaxos");
         if (group is not null)
         {
@@ -52,7 +54,7 @@ public sealed class PaxosSettings
         var id = section.Whole("node-id", min: 0);
         if (id == 0) throw Wrong("node-id", " is not set; give this node its number among akkapaxos.members");
         NodeId = new NodeId(id);
-        Group = group is null ? section.Text("group") : part == 0 ? group : $"{group}-{part}";
+        Group = NameOf(section, group, part);
         if (!ActorPath.IsValidPathElement(Group))
             throw group is null ? section.Wrong("group", "a name of letters, digits, - and _")
                 : new SettingException(_path, $"{_path}: a group's name has letters, digits, - and _");
@@ -114,18 +116,28 @@ public sealed class PaxosSettings
     public static IReadOnlyList<PaxosSettings> OfGroups(Config config)
     {
         var whole = config.WithFallback(DefaultConfig());
+        PaxosSettings[] all = [.. Declared(whole).Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place))];
+        return all.GroupBy(g => g.Group).FirstOrDefault(same => same.Count() > 1) is not { } twice ? all
+            : throw new SettingException("akkapaxos.groups",
+                $"akkapaxos.groups: two groups are called {twice.Key}, as those with a count are numbered; give one of them another name");
+    }
+
+    // The group of akkapaxos.state-machine has no name here, and comes first.
+    private static List<(string? Name, int Part)> Declared(Config whole)
+    {
         var section = Section.Of(whole, "akkapaxos");
         var groups = whole.HasPath("akkapaxos.groups") ? section.Inner("groups").Names() : [];
         if (groups.Contains(section.Text("group")))
             throw new SettingException("akkapaxos.groups",
                 $"akkapaxos.groups: akkapaxos.group has the name {section.Text("group")} already; give one of them another name");
-        PaxosSettings[] first = groups.Count == 0 || section.Text("state-machine").Length > 0 ? [new PaxosSettings(whole, null, 0, 0)] : [];
-        var parts = groups.SelectMany(name => PartsOf(section.Inner($"groups.{HoconText.Key(name)}")).Select(part => (name, part)));
-        PaxosSettings[] all = [.. first, .. parts.Select((group, i) => new PaxosSettings(whole, group.name, group.part, first.Length + i))];
-        return all.GroupBy(g => g.Group).FirstOrDefault(same => same.Count() > 1) is not { } twice ? all
-            : throw new SettingException("akkapaxos.groups",
-                $"akkapaxos.groups: two groups are called {twice.Key}, as those with a count are numbered; give one of them another name");
+        List<(string? Name, int Part)> declared = groups.Count == 0 || section.Text("state-machine").Length > 0 ? [(null, 0)] : [];
+        foreach (var name in groups)
+            foreach (var part in PartsOf(section.Inner($"groups.{HoconText.Key(name)}"))) declared.Add((name, part));
+        return declared;
     }
+
+    private static string NameOf(Section section, string? group, int part) =>
+        group is null ? section.Text("group") : part == 0 ? group : $"{group}-{part}";
 
     private static IEnumerable<int> PartsOf(Section group) =>
         group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: MostParts)) : [0];
@@ -138,6 +150,14 @@ public sealed class PaxosSettings
 
     /// <summary>The log's name.</summary>
     public string Group { get; }
+
+    /// <summary>Whether the group is one of <c>akkapaxos.groups</c>, rather than that of <c>akkapaxos.state-machine</c>.</summary>
+    internal bool IsNamedGroup => _path != "akkapaxos";
+
+    /// <summary>The names of all groups of the node, including this one.</summary>
+    /// <remarks>It loads no state machine, so it also works in a tool that lacks the classes of the other groups.</remarks>
+    internal IReadOnlyList<string> GroupsOfNode() =>
+        [.. Declared(_config).Select(g => NameOf(Section.Of(_config, "akkapaxos"), g.Name, g.Part)).Union([Group])];
 
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null where it has its own.</summary>
     internal string? PartOf { get; }

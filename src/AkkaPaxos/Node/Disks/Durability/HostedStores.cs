@@ -46,6 +46,7 @@ internal static class HostedStores
         var folder = DataFolder.Take(settings.DataDirectory, settings);
         try
         {
+            if (folder.Warning is { } warning) system.Log.Warning("{0}", warning);
             var stores = InFolder(system, settings);
             system.RegisterOnTermination(folder.Dispose);
             return stores;

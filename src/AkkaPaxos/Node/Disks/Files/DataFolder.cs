@@ -1,4 +1,7 @@
+using System.Text;
+using System.Text.RegularExpressions;
 using Akka.Configuration;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using Microsoft.Data.Sqlite;
@@ -9,11 +12,15 @@ namespace AkkaPaxos.Node;
 /// A node's folder of journal and snapshots, locked while the node runs. Two writers would ruin a journal; and a node on another one's
 /// records, or on none, would have forgotten its promises.
 /// </summary>
-/// <remarks>A locked file cannot be read by others, so the number of the process that holds the lock stands in a second file.</remarks>
-internal sealed class DataFolder : IDisposable
+/// <remarks>
+/// The lock file names the node, and the first group that it ran. It is written once, so that earlier releases can still read it. A second
+/// file lists every group that has data in the folder. A third has the id of the locking process, as others cannot read a locked file.
+/// </remarks>
+internal sealed partial class DataFolder : IDisposable
 {
     private const string LockName = "node.lock";
     private const string HolderName = "node.pid";
+    private const string GroupsName = "node.groups";
     private const string AsideName = "set-aside-";
 
     /// <summary>How the name of the folder begins for the files of a state machine that keeps its own.</summary>
@@ -26,10 +33,16 @@ internal sealed class DataFolder : IDisposable
     private readonly string _folder;
     private readonly FileStream _lock;
 
-    private DataFolder(string folder, FileStream held, string owner) => (_folder, _lock, Owner) = (folder, held, owner);
+    private DataFolder(string folder, FileStream held) => (_folder, _lock) = (folder, held);
 
-    /// <summary>The node that the folder belongs to: <c>node 1 of group default</c>; empty where no node has used it.</summary>
-    public string Owner { get; }
+    /// <summary>The node that the folder belongs to; <see cref="NodeId.None"/> if the folder does not record one.</summary>
+    public NodeId Owner { get; private set; }
+
+    /// <summary>The groups that are known to have data in the folder. Earlier releases recorded only the first one.</summary>
+    public IReadOnlyList<string> Groups { get; private set; } = [];
+
+    /// <summary>A line for the log if the folder has data of groups that are not configured; otherwise null.</summary>
+    public string? Warning { get; private set; }
 
     /// <summary>Creates the folder where it is missing, and locks it.</summary>
     /// <param name="folder">The folder.</param>
@@ -55,16 +68,10 @@ internal sealed class DataFolder : IDisposable
         try
         {
             File.WriteAllText(Path.Combine(folder, HolderName), $"{Environment.ProcessId}\n");
-            string found;
-            using (var reader = new StreamReader(held, leaveOpen: true)) found = reader.ReadToEnd().TrimEnd();
-            if (settings is null) return new DataFolder(folder, held, found);
-            var owner = $"node {settings.NodeId} of group {settings.Group}";
-            if (found.Length > 0 && found != owner)
-                throw Unusable($"{where} belongs to {found}, and this is {owner}: give it a folder of its own");
-            held.SetLength(0);
-            using (var writer = new StreamWriter(held, leaveOpen: true)) writer.WriteLine(owner);
-            held.Flush(flushToDisk: true);
-            return new DataFolder(folder, held, owner);
+            var taken = new DataFolder(folder, held);
+            var listsAllGroups = taken.ReadOwner();
+            if (settings is not null) taken.Claim(settings, listsAllGroups, where);
+            return taken;
         }
         catch (Exception e)
         {
@@ -73,6 +80,72 @@ internal sealed class DataFolder : IDisposable
             throw;
         }
     }
+
+    /// <returns>Whether <see cref="Groups"/> is complete.</returns>
+    private bool ReadOwner()
+    {
+        using var reader = new StreamReader(_lock, leaveOpen: true);
+        if (OwnerForm().Match(reader.ReadToEnd().TrimEnd()) is not { Success: true } owner
+            || !int.TryParse(owner.Groups[1].ValueSpan, out var id)) return false;
+        var listed = GroupsListedIn(_folder);
+        (Owner, Groups) = (new NodeId(id), listed ?? [owner.Groups[2].Value]);
+        return listed is not null;
+    }
+
+    // Groups may be added and removed. A node that has none of the folder's groups would start empty, and look as if its data were lost.
+    private void Claim(PaxosSettings settings, bool listsAllGroups, string where)
+    {
+        var configured = settings.GroupsOfNode();
+        var mismatch = $"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
+            + $"group {string.Join(", ", configured)}";
+        if (Owner == NodeId.None)
+        {
+            _lock.SetLength(0);
+            WriteLines(_lock, [$"node {settings.NodeId} of group {settings.Group}"]);
+            Owner = settings.NodeId;
+        }
+        else if (Owner != settings.NodeId)
+            throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the folder of node "
+                + $"{settings.NodeId}; keep this folder, which has the data of node {Owner}");
+        // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
+        else if (!configured.Intersect(Groups).Any() && (listsAllGroups || (configured is [_] && !settings.IsNamedGroup)))
+            throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of the folder's groups "
+                + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the folder of another service");
+
+        if (Groups.Except(configured).ToList() is [_, ..] unused)
+            Warning = $"{where} has data of group {string.Join(", ", unused)}, which is not configured: the data is kept, and is served "
+                + $"again under that name; if the group was removed on purpose, delete its line in {GroupsName} to silence this warning";
+        if (listsAllGroups && !configured.Except(Groups).Any()) return;
+        Groups = [.. Groups.Union(configured)];
+        ListGroupsIn(_folder);
+    }
+
+    private static string[]? GroupsListedIn(string folder) =>
+        Path.Combine(folder, GroupsName) is var path && File.Exists(path) ? [.. File.ReadLines(path).Where(line => line != "")] : null;
+
+    private void ListGroupsIn(string folder)
+    {
+        var path = Path.Combine(folder, GroupsName);
+        using (var file = File.Create($"{path}.new")) WriteLines(file, Groups);
+        File.Move($"{path}.new", path, overwrite: true);
+        DiskFolder.SyncNames(folder);
+    }
+
+    private static void WriteLines(FileStream file, IEnumerable<string> lines)
+    {
+        file.Write(Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => $"{line}\n"))));
+        file.Flush(flushToDisk: true);
+    }
+
+    [GeneratedRegex("^node ([0-9]+) of group (.+)$")]
+    private static partial Regex OwnerForm();
+
+    /// <summary>
+    /// Whether a group was added after the folder's contents were last set aside. It has lost no promises, so it may bootstrap.
+    /// </summary>
+    public static bool IsAddedAfterSetAside(PaxosSettings group) =>
+        Directory.Exists(group.DataDirectory) && Directory.GetDirectories(group.DataDirectory, AsideName + "*") is [_, ..] aside
+        && aside.All(folder => GroupsListedIn(folder)?.Contains(group.Group) == false);
 
     /// <summary>How often the folder's contents have been put aside.</summary>
     public int Aside => Directory.GetDirectories(_folder, AsideName + "*").Length;
@@ -99,6 +172,7 @@ internal sealed class DataFolder : IDisposable
         {
             Directory.CreateDirectory(aside);
             File.WriteAllText(Path.Combine(aside, "why.txt"), $"{why}\n");
+            if (Groups.Count > 0) ListGroupsIn(aside);
             // A database goes before its write-ahead log, as SQLite takes no log for a database that is not there.
             foreach (var entry in Stores.SelectMany(store => Directory.GetFileSystemEntries(_folder, store + "*"))
                 .Order(StringComparer.Ordinal))

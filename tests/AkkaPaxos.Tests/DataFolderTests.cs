@@ -1,0 +1,85 @@
+using Akka.Configuration;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>Which node and groups may use a data folder.</summary>
+public sealed class DataFolderTests : IDisposable
+{
+    private const string Machine = "state-machine = \"AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests\"";
+    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private string LockPath => Path.Combine(_folder, "node.lock");
+
+    /// <summary>The group "default" stands for <c>akkapaxos.state-machine</c>.</summary>
+    private IReadOnlyList<PaxosSettings> Settings(string groups, int node = 1) =>
+        PaxosSettings.OfGroups(ConfigurationFactory.ParseString($$"""
+        akkapaxos {
+          node-id = {{node}}
+          members = [{ id = 1, address = "akka.tcp://a@h:1" }, { id = 2, address = "akka.tcp://a@h:2" }]
+          data-directory = {{HoconText.Quote(_folder)}}
+          {{string.Join('\n', groups.Split(' ').Select(name => name == "default" ? Machine : $"groups.{name}.{Machine}"))}}
+        }
+        """));
+
+    private string? Warning(string groups, int node = 1)
+    {
+        using var folder = DataFolder.Take(_folder, Settings(groups, node)[0]);
+        return folder.Warning;
+    }
+
+    private string Refusal(string groups, int node = 1) => Assert.ThrowsAny<ConfigurationException>(() => Warning(groups, node)).Message;
+
+    [Fact]
+    public void Adding_groups_leaves_the_lock_file_as_earlier_releases_expect_it()
+    {
+        foreach (var groups in (string[])["bills orders", "audit bills orders", "default audit bills orders"]) Assert.Null(Warning(groups));
+        Assert.Equal("node 1 of group bills\n", File.ReadAllText(LockPath));
+    }
+
+    [Fact]
+    public void A_removed_group_is_reported_until_it_is_configured_again()
+    {
+        Assert.Null(Warning("bills orders"));
+        for (var start = 0; start < 2; start++) Assert.Contains("has data of group bills, which is not configured", Warning("orders"));
+        Assert.Null(Warning("bills orders"));
+    }
+
+    [Fact]
+    public void Another_node_is_refused_and_told_to_keep_the_folder()
+    {
+        Assert.Null(Warning("bills orders"));
+        Assert.EndsWith("belongs to node 1 of group bills, orders, and this is node 2 of group bills: correct akkapaxos.node-id, or set "
+            + "akkapaxos.data-directory to the folder of node 2; keep this folder, which has the data of node 1", Refusal("bills", 2));
+    }
+
+    [Fact]
+    public void A_node_with_none_of_the_folders_groups_is_refused_and_changes_nothing()
+    {
+        Assert.Null(Warning("bills orders"));
+        Assert.Contains("configure at least one of the folder's groups", Refusal("audit"));
+        Assert.Null(Warning("bills orders"));
+    }
+
+    [Fact]
+    public void A_folder_that_records_only_its_first_group_may_lose_that_group()
+    {
+        File.WriteAllText(LockPath, "node 1 of group bills\n");
+        Assert.Contains("belongs to node 1 of group bills, and this is node 1 of group default", Refusal("default"));
+        Assert.Contains("has data of group bills", Warning("orders"));
+    }
+
+    [Fact]
+    public void Only_a_group_added_after_the_data_was_set_aside_may_bootstrap()
+    {
+        Assert.False(DataFolder.IsAddedAfterSetAside(Settings("audit")[0]));
+        string aside;
+        using (var folder = DataFolder.Take(_folder, Settings("bills")[0])) aside = folder.SetAside("a test");
+        Assert.Equal([true, false], Settings("audit bills").Select(DataFolder.IsAddedAfterSetAside));
+        File.Delete(Path.Combine(aside, "node.groups")); // as an earlier release leaves it
+        Assert.False(DataFolder.IsAddedAfterSetAside(Settings("audit")[0]));
+    }
+}
