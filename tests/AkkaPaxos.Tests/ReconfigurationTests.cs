@@ -229,6 +229,21 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         Assert.Contains("nothing is heard of 2", Refusal());
     }
 
+    [Theory]
+    [InlineData(100, 4, true)]
+    [InlineData(100, 6, false)]
+    [InlineData(1000, 20, true)] // an idle node reports every 20 s
+    [InlineData(1000, 24, false)]
+    public void Silence_is_measured_by_the_clock_in_an_idle_group(int progressMilliseconds, int silentSeconds, bool isAllowed)
+    {
+        Settings = Settings with { MayRest = true, ProgressInterval = TimeSpan.FromMilliseconds(progressMilliseconds) };
+        var replica = StartLeading();
+        Ticks(replica, (int)(TimeSpan.FromSeconds(silentSeconds) / Settings.ResendInterval));
+        Ask(replica, Remove(3));
+        if (isAllowed) Assert.Equal([1, 2], ExpectProposed().Configuration.Voters.Select(i => i.Value));
+        else Assert.StartsWith("no majority would be left", Refusal());
+    }
+
     [Fact]
     public void A_learner_is_promoted_when_it_is_there_and_close_and_its_disk_is_known()
     {

@@ -6,7 +6,10 @@ namespace AkkaPaxos.MultiPaxos;
 /// Whether a group rests on this node, as its replica has had nothing to do for a while. The ticks of its roles are rare then, so a node
 /// can have many groups. The first work for the replica ends the rest, and each role gets a tick at once.
 /// </summary>
-/// <remarks>Ticks never cease, and only liveness depends on them: a rest at the wrong moment makes something late, never wrong.</remarks>
+/// <remarks>
+/// A duration that is counted in ticks lasts up to <see cref="Slower"/> times as long while the group is idle. So count ticks only to pace
+/// retries and cleanup. A decision that depends on how old something is needs the scheduler's monotonic clock.
+/// </remarks>
 internal sealed class Rest
 {
     /// <summary>Intervals and time-outs are so many times as long during a rest.</summary>

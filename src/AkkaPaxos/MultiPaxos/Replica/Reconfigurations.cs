@@ -17,27 +17,26 @@ namespace AkkaPaxos.MultiPaxos;
 internal class Reconfigurations(RoleContext context, DecisionLog log)
 {
     private const int MostAsked = 100;
-    private static readonly TimeSpan Lately = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
 
     private sealed record Asked(Reconfigure What, IActorRef Client);
 
     private readonly List<Asked> _asked = [];
-    // What each replica last reported, at which tick, and how many slots it was behind this one then.
-    private readonly SortedDictionary<NodeId, (long Tick, long Behind, Progress Progress)> _heard = [];
-    private readonly long _latelyTicks = 1 + (long)Math.Ceiling(Lately / context.Settings.ResendInterval);
+    // What each replica last reported, when, and how many slots it was behind this one then.
+    private readonly SortedDictionary<NodeId, (TimeSpan At, long Behind, Progress Progress)> _heard = [];
     private (Asked For, Configuration Next)? _proposed;
-    private long _tick;
 
     private ConfigurationHistory Decided => log.State.Configurations;
 
     /// <summary>Whether there is a change to propose.</summary>
     public bool IsWaiting => _asked.Count > 0 && _proposed is null;
 
-    /// <summary>A resend interval has passed.</summary>
-    public void Tick() => _tick++;
+    /// <summary>Measures how long a node has been silent. Ticks cannot, as they slow down while the group is idle.</summary>
+    public ITimeProvider Clock { private get; set; } = null!;
 
     /// <summary>Another replica reports how far it is.</summary>
-    public void Heard(Progress other) => _heard[other.From] = (_tick, log.SlotOut - other.SlotOut, other);
+    public void Heard(Progress other) => _heard[other.From] = (Clock.MonotonicClock, log.SlotOut - other.SlotOut, other);
 
     /// <summary>Takes a change if this node leads, and else passes it on to the leader's replica.</summary>
     public void Ask(Reconfigure change, IActorRef client, Leadership leadership)
@@ -116,7 +115,12 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     private long Behind(NodeId node) =>
         Math.Max(_heard[node].Behind, _heard.Where(h => IsHeard(h.Key)).Max(h => h.Value.Progress.SlotOut) - _heard[node].Progress.SlotOut);
 
-    private bool IsHeard(NodeId node) => _heard.TryGetValue(node, out var heard) && _tick - heard.Tick <= _latelyTicks;
+    private bool IsHeard(NodeId node) => _heard.TryGetValue(node, out var heard) && Clock.MonotonicClock - heard.At <= MaxSilence;
+
+    // A live node must never count as silent between two reports, however rare the settings make them.
+    private TimeSpan MaxSilence =>
+        (context.Settings.MayRest ? Rest.Slower : 1) * context.Settings.ProgressInterval + ReportDelay is var due && due > MinSilence
+            ? due : MinSilence;
 
     /// <summary>The slot of the proposed configuration was decided as something else, or the proposal was taken back.</summary>
     public void NotDecided() => _proposed = null;

@@ -63,6 +63,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _relay = new ReplicaRelay(Context, context, _link, _leadership, _log);
         _reads = new Reads(Context, context, _link, _leadership, _relay, _log);
         _reconfigurations = NewReconfigurations(context, _log);
+        _reconfigurations.Clock = Context.System.Scheduler;
         _loading = new StateLoading(Context, context, _link, _log);
         _recollection = new Recollection(Self, context, _log);
     }
@@ -358,7 +359,6 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void OnTick()
     {
         _tick++;
-        _reconfigurations.Tick();
         _proposals.Tick(Patience);
         _requests.Tick(_leadership);
         _relay.Detour(_requests.ForAllLeaders);
