@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using AkkaPaxos.Consensus;
 using Microsoft.Data.Sqlite;
 using static AkkaPaxos.Cli.Tests.CommandLine;
 
@@ -12,6 +14,15 @@ public sealed class SnapshotCommandTests : NodeTestBase
 
     private async Task Has(string key, string value) =>
         Assert.Equal($"{key}\n{value}\n", (await Run("get", key, "--endpoints", Endpoint)).Output);
+
+    /// <summary>The round of the epoch that clients see now.</summary>
+    private async Task<long> EpochRound()
+    {
+        using var http = new HttpClient();
+        using var answer = await http.PostAsync($"http://{Endpoint}/v3/kv/range",
+            new StringContent("""{"key":"aw==","with_epoch":true}"""));
+        return Ballot.OfEpoch(long.Parse((string)JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["header"]!["epoch"]!)).Round;
+    }
 
     private async Task<string> Said(params string[] arguments)
     {
@@ -53,6 +64,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
             {
                 for (var i = 0; i < 23; i++) await Has($"k{i}", $"value {i}");
                 await Put("k23", "goes on");
+                Assert.InRange(await EpochRound(), 1_000_002, 1_000_100);
             },
             "--set", other);
 
@@ -97,6 +109,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
                 Assert.Equal(1, watch.Code);
                 Assert.Contains("what came next has been compacted", watch.Error);
                 await Put("k20", "goes on");
+                Assert.InRange(await EpochRound(), 1_000_002, 1_000_100);
             },
             "--set", other);
         SqliteConnection.ClearAllPools();
@@ -105,7 +118,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
     }
 
     [Fact]
-    public async Task The_revision_is_raised_as_one_says()
+    public async Task Revision_and_epoch_are_raised_as_the_options_say()
     {
         await WhileNodeRuns(async () =>
         {
@@ -122,10 +135,18 @@ public sealed class SnapshotCommandTests : NodeTestBase
             return said;
         }
         Assert.DoesNotContain("at revision", await Restored("--bump-revision", "0"));
-        Assert.Contains("at revision 9,", await Restored("--bump-revision", "7", "--mark-compacted"));
-        await WhileNodeRuns(() => Said("save", again, "--endpoints", Endpoint));
+        Assert.Contains("at revision 9,", await Restored("--bump-revision", "7", "--mark-compacted", "--bump-epoch", "2000000"));
+        await WhileNodeRuns(async () =>
+        {
+            await Said("save", again, "--endpoints", Endpoint);
+            Assert.InRange(await EpochRound(), 2_000_002, 2_000_100);
+        });
         Assert.Contains(", revision 9, 1 keys, ", await Said("status", again));
+        // The limit shows that the next restore counts from the epoch in the new backup.
+        await Refused(2, "leaves too few epochs for later leaders: use at most 9103", "restore", again, "--config", Config(),
+            "--bump-epoch", $"{long.MaxValue}");
         foreach (var (wrong, why) in ((string[], string)[])[(["--bump-revision=-1"], "is a number from 0 on"),
+            (["--bump-epoch", "0"], "--bump-epoch must be at least 1"),
             (["--bump-revision", "0", "--mark-compacted"], "--mark-compacted needs a --bump-revision above 0")])
         {
             var refused = await Run(["snapshot", "restore", Backup, "--config", Config(), .. wrong]);

@@ -157,14 +157,14 @@ public sealed class StampTests
     }
 
     [Fact]
-    public void A_cluster_that_goes_on_with_the_state_of_another_begins_its_epochs_anew()
+    public void A_cluster_that_goes_on_with_the_state_of_another_never_lowers_its_epoch()
     {
         var state = new ReplicatedState(new Noting(), 10, Founding);
         state.Execute(Opens.With(new Stamp(57, Noon)), (_, _) => { });
         state.FoundAnew(Founding);
-        Assert.Equal(0, state.Epoch);
+        Assert.Equal(57, state.Epoch);
         state.Execute(Opens.With(new Stamp(1, Noon)), (_, _) => { });
-        Assert.Equal(1, state.Epoch);
+        Assert.Equal(57, state.Epoch);
     }
 
     [Fact]

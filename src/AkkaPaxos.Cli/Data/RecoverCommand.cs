@@ -51,14 +51,16 @@ internal static class RecoverCommand
         };
         var revision = new RevisionOptions();
         revision.AddTo(command);
+        var epoch = new EpochOption();
+        epoch.AddTo(command);
         command.SetAction((parsed, cancel) =>
             Run(parsed.GetRequiredValue(from), parsed.GetRequiredValue(config), parsed.GetValue(set) ?? [],
-                store => revision.Apply(parsed, store), terminal, cancel));
+                store => revision.Apply(parsed, store), state => epoch.Apply(parsed, state), terminal, cancel));
         return command;
     }
 
     private static async Task<int> Run(string from, string file, string[] set, Func<IStateMachine, string> raise,
-        Terminal terminal, CancellationToken cancel)
+        Action<ReplicatedState> skipEpochs, Terminal terminal, CancellationToken cancel)
     {
         var (node, settings) = NodeConfig.Read(file, set, node => (node, new PaxosSettings(node)));
         SurvivingState found;
@@ -75,6 +77,7 @@ internal static class RecoverCommand
             found = read.State ?? throw new CliException($"{from} cannot be read: {Program.OneLine(read.Problem!)}", 1);
         }
         found.State.FoundAnew(settings.Membership.Founding);
+        skipEpochs(found.State);
         var goesOn = raise(store);
         using var folder = SnapshotRestore.BeginFolder(node, settings);
         await SnapshotRestore.Write(node, settings, found.State, terminal.Error.WriteLine, cancel);

@@ -105,6 +105,8 @@ internal static class SnapshotCommand
         };
         var revision = new RevisionOptions();
         revision.AddTo(command);
+        var epoch = new EpochOption();
+        epoch.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             var path = parsed.GetRequiredValue(file);
@@ -114,6 +116,7 @@ internal static class SnapshotCommand
             var store = SnapshotRestore.NewApplication(settings);
             var (state, bytes) = Read(path,
                 (stream, snapshot) => (SnapshotRestore.Try(store, settings.Membership.Founding, stream, snapshot), snapshot.Bytes));
+            epoch.Apply(parsed, state);
             var from = revision.Apply(parsed, store);
             using var held = SnapshotRestore.BeginFolder(node, settings);
             await SnapshotRestore.Write(node, settings, state, terminal.Error.WriteLine, cancel);

@@ -11,7 +11,8 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>
 /// Fills a node's empty folder from a cluster's state: a snapshot for the replica, and a journal in which the acceptor has forgotten every
-/// slot of the snapshot. If all nodes of a cluster start so from one state, no slot below it is ever decided again.
+/// slot of the snapshot. If all nodes of a cluster start so from one state, no slot below it is ever decided again. The acceptor
+/// has also promised the ballot of the state's epoch, so every leader of the new cluster has a higher one.
 /// </summary>
 internal static class SnapshotRestore
 {
@@ -55,7 +56,8 @@ internal static class SnapshotRestore
         var stores = await Stores.Open(config, settings, say, cancel);
         using var system = ActorSystem.Create("restore", stores.And(BootstrapSetup.Create().WithConfig(NodeConfig.Quiet(config))));
         using var inbox = Inbox.Create(system);
-        system.ActorOf(Props.Create(typeof(Writer), settings, new CapturedState(state.SlotOut, state.Snapshot()), inbox.Receiver));
+        system.ActorOf(Props.Create(typeof(Writer), settings, new CapturedState(state.SlotOut, state.Snapshot()),
+            Ballot.OfEpoch(state.Epoch), inbox.Receiver));
         var failure = (Written)await inbox.ReceiveAsync(Patience).WaitAsync(cancel);
         await system.Terminate();
         if (failure.Problem is { } problem)
@@ -89,7 +91,7 @@ internal static class SnapshotRestore
     private sealed record Written(string? Problem);
 
     /// <summary>Stands in for the node's acceptor, and writes the first entry of its journal after the snapshot is saved.</summary>
-    private sealed class Writer(PaxosSettings settings, CapturedState state, IActorRef told) : UntypedPersistentActor
+    private sealed class Writer(PaxosSettings settings, CapturedState state, Ballot promised, IActorRef told) : UntypedPersistentActor
     {
         public override string PersistenceId { get; } = RoleContext.PersistenceId(settings.Group, settings.NodeId, "acceptor");
 
@@ -120,7 +122,7 @@ internal static class SnapshotRestore
             {
                 // The snapshot comes first: an acceptor must not have forgotten slots that its replica does not know.
                 case SnapshotWriter.Written:
-                    Persist(new AcceptorTruncated(state.SlotOut, Ballot.Bottom), _ => told.Tell(new Written(null))); break;
+                    Persist(new AcceptorTruncated(state.SlotOut, promised), _ => told.Tell(new Written(null))); break;
                 case SnapshotWriter.NotWritten m: told.Tell(new Written(m.Cause.Message)); break;
                 default: Unhandled(message); break;
             }

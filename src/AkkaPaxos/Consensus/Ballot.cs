@@ -29,6 +29,9 @@ public readonly record struct Ballot(long Round, NodeId Leader) : IComparable<Ba
 
     private const long EpochsInRound = 10_000_000_000; // more than a node's number can be
 
+    /// <summary>The highest round whose <see cref="Epoch"/> fits in a <see cref="long"/>.</summary>
+    internal const long MaxRound = long.MaxValue / EpochsInRound - 1;
+
     /// <summary>
     /// The ballot as one number, in the order of ballots: the epoch that its leader begins. Two leaders may use one round, as neither has
     /// heard of the other, but never one epoch.

@@ -120,11 +120,13 @@ public class ReplicatedState
     /// <returns>Whether that changes it.</returns>
     public bool FoundAnew(ConfigurationHistory founding)
     {
-        _at = _at with { Epoch = 0 }; // the rounds of their leaders begin anew
         var changes = Configurations.Entries.Count > 1 || !Configurations.Latest.Equals(founding.Latest);
         if (changes) Change(founding);
         return changes;
     }
+
+    /// <summary>Skips the epochs up to that of a ballot, for a new cluster whose acceptors have all promised it.</summary>
+    internal void SkipEpochsTo(Ballot ballot) => _at = _at with { Epoch = Math.Max(Epoch, ballot.Epoch) };
 
     private void Change(ConfigurationHistory configurations)
     {
