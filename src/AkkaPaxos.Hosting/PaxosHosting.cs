@@ -19,7 +19,8 @@ public static class PaxosHosting
     /// <summary>
     /// Runs a Paxos node in the host's actor system, which listens at the node's own address among the members unless remoting is set
     /// otherwise. The health check <c>akkapaxos</c> says whether the node can serve, in each of its groups. When it can no longer take part
-    /// in one the host stops, with exit code 1; with 0 where the node was removed from the members.
+    /// in any of them the host stops, with exit code 1; with 0 if the node was removed from the members. At SIGTERM the node runs until the
+    /// host has finished its requests.
     /// </summary>
     /// <param name="akka">
     /// What <c>AddAkka</c> gives. Settings of the section <c>akkapaxos</c> are to be in it already: what is appended later stands behind
@@ -33,6 +34,8 @@ public static class PaxosHosting
     {
         if (options is not null) akka.AddHocon(options.ToHocon(), HoconAddMode.Prepend);
         akka.AddHocon(PaxosSettings.DefaultConfig(), HoconAddMode.Append);
+        // Akka's own hook would stop the actor system at SIGTERM, while the host still has requests in flight. The host stops it later.
+        akka.AddHocon("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off", HoconAddMode.Append);
         var own = Address.Parse(PaxosSettings.OfGroups(akka.Configuration.Value)[0].Address);
         if (own is { Host: { } host, Port: { } port }) akka.AddHocon(Remoting(host, port), HoconAddMode.Append);
         return akka
@@ -41,9 +44,7 @@ public static class PaxosHosting
             // The braces keep the task from the host, whose start would wait for it.
             .WithActors((system, registry, services) =>
             {
-                var groups = Paxos.GetAll(system);
-                foreach (var paxos in groups)
-                    _ = StopWithNode(paxos, groups.Count == 1 ? "" : $" in group {paxos.Settings.Group}", services);
+                _ = StopWithNode(Paxos.GetAll(system), services);
             });
     }
 
@@ -86,14 +87,29 @@ public static class PaxosHosting
         }
         """;
 
-    private static async Task StopWithNode(Paxos paxos, string where, IDependencyResolver services)
+    // One group's failure must not take the others down, unless only a new actor system can cure it.
+    private static async Task StopWithNode(IReadOnlyList<Paxos> groups, IDependencyResolver services)
     {
         var (host, log) = (services.GetService<IHostApplicationLifetime>(), services.GetService<ILogger<Paxos>>());
-        var why = await paxos.Failed.ConfigureAwait(false);
-        if (host.ApplicationStopping.IsCancellationRequested) return;
-        log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Critical,
-            "the host stops, as node {Node} can no longer take part{Where}: {Reason}", paxos.Settings.NodeId, where, why.Message);
-        if (!why.IsRemoved) Environment.ExitCode = 1; // so that a service manager starts it again
-        host.StopApplication();
+        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Failed), false);
+        await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
+        {
+            if (host.ApplicationStopping.IsCancellationRequested) return;
+            var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
+            running.Remove(failed);
+            hasFailed |= !why.IsRemoved;
+            if (running.Count > 0 && !why.StartAgain)
+            {
+                log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Error,
+                    "node {Node} can no longer take part in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
+                continue;
+            }
+            log.Log(hasFailed ? LogLevel.Critical : LogLevel.Information,
+                "the host stops, as node {Node} can no longer take part{Where}: {Reason}", settings.NodeId,
+                groups.Count == 1 ? "" : $" in group {settings.Group}", why.Message);
+            if (hasFailed) Environment.ExitCode = 1; // so that a service manager starts it again
+            host.StopApplication();
+            return;
+        }
     }
 }

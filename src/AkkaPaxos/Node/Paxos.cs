@@ -315,6 +315,19 @@ public sealed class Paxos : IExtension
     /// <summary>How many bytes wait to go to a member by its direct link.</summary>
     internal long Waiting(PeerStatus member) => _peers.Direct?.Node(member.Address).WaitingBytes ?? 0;
 
+    /// <summary>Makes a linearizable read that does not call the state machine.</summary>
+    /// <returns>Why it failed; null if it succeeded, so that this node has executed every write acknowledged before.</returns>
+    internal async Task<string?> ProbeRead(CancellationToken cancellation)
+    {
+        var probe = new QueryRequest([new Query(1, Serializable: false, default) { IsProbe = true }]);
+        return (await Ask<QueryResponse>(_peers.Replica(Settings.NodeId), probe, cancellation).ConfigureAwait(false))?.Results[0] switch
+        {
+            null => "a linearizable read was not answered within 1 s: this node is catching up, or no majority answers",
+            { Status: QueryStatus.Ok } => null,
+            var refused => $"a linearizable read was refused: {System.Text.Encoding.UTF8.GetString(refused.Result.Span)}",
+        };
+    }
+
     /// <summary>The commits of the node's journal.</summary>
     internal JournalCommits JournalCommits => JournalCommits.Of(_system);
 

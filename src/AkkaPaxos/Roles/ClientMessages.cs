@@ -78,6 +78,9 @@ public sealed record Query(long Id, bool Serializable, ReadOnlyMemory<byte> Oper
     /// client that is gone.
     /// </summary>
     internal static readonly TimeSpan HeldAtMost = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether the replica answers with no bytes instead of calling the state machine. It is not sent between nodes.</summary>
+    internal bool IsProbe { get; init; }
 }
 
 /// <summary>

@@ -121,6 +121,7 @@ internal sealed class Reads
     private QueryResult? AnswerAtOnce(PendingRead read)
     {
         read = AsOfNow(read);
+        if (read.Query.IsProbe) return ResultFor(read, default);
         try
         {
             var (answer, work) = _log.State.Read(read.Query.Operation);
