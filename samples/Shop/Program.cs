@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
@@ -26,13 +27,16 @@ builder.Services.AddAkka("shop", akka => akka.WithPaxos(new PaxosOptions
 builder.Services.AddPaxos();
 
 var app = builder.Build();
-// What is posted becomes a line of the log, and the answer is its number.
-app.MapPost("/{log}", async (string log, HttpRequest request, ActorSystem system, CancellationToken stop) =>
-    Text(await Paxos.Get(system, log).Submit(Bytes(await new StreamReader(request.Body).ReadToEndAsync(stop)), stop)));
-app.MapGet("/{log}", async (string log, ActorSystem system, CancellationToken stop) =>
-    Text(await Paxos.Get(system, log).Query(default, cancellation: stop)));
+// What is posted becomes a line of the log, and the answer is its number. The groups of the stock take no raw bytes from clients.
+foreach (var log in (string[])["orders", "bills"])
+{
+    app.MapPost($"/{log}", async (HttpRequest request, ActorSystem system, CancellationToken stop) =>
+        Text(await Paxos.Get(system, log).Submit(Bytes(await new StreamReader(request.Body).ReadToEndAsync(stop)), stop)));
+    app.MapGet($"/{log}", async (ActorSystem system, CancellationToken stop) =>
+        Text(await Paxos.Get(system, log).Query(default, cancellation: stop)));
+}
 app.MapPost("/stock/{article}/{change:int}", async (string article, int change, ActorSystem system, CancellationToken stop) =>
-    Text(await PaxosEntities.Get(system, "stock").Submit(article, Bytes($"{change}"), stop)));
+    Text(await PaxosEntities.Get(system, "stock").Submit(article, Bytes(change.ToString(CultureInfo.InvariantCulture)), stop)));
 app.MapGet("/stock/{article}", async (string article, ActorSystem system, CancellationToken stop) =>
     Text(await PaxosEntities.Get(system, "stock").Query(article, default, cancellation: stop)));
 app.Run();

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using AkkaPaxos.StateMachine;
 
@@ -10,7 +11,9 @@ public sealed class Article : IEntity
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
-        var change = int.Parse(Encoding.UTF8.GetString(operation.Span));
+        // An exception here would stop the group on every node, so a bad operation gets an answer instead.
+        if (!int.TryParse(operation.Span, CultureInfo.InvariantCulture, out var change)) return "not a whole number"u8.ToArray();
+        if (change > int.MaxValue - _pieces) return "too many pieces"u8.ToArray();
         if (_pieces + change < 0) return Encoding.UTF8.GetBytes($"only {_pieces} left");
         _pieces += change;
         return Query(default);
@@ -20,7 +23,7 @@ public sealed class Article : IEntity
 
     public ReadOnlyMemory<byte> Save() => _pieces == 0 ? default : Query(default);
 
-    public void Restore(ReadOnlyMemory<byte> state) => _pieces = int.Parse(Encoding.UTF8.GetString(state.Span));
+    public void Restore(ReadOnlyMemory<byte> state) => _pieces = int.Parse(state.Span, CultureInfo.InvariantCulture);
 }
 
 /// <summary>All articles of a group.</summary>

@@ -20,8 +20,10 @@ builder.Services.AddAkka("my-app", akka => akka.WithPaxos(new PaxosOptions
 builder.Services.AddPaxos(); // for what asks for a Paxos
 
 var app = builder.Build();
-app.MapPost("/", async (Paxos paxos) => BitConverter.ToInt64((await paxos.Submit(BitConverter.GetBytes(1L))).Span));
-app.MapGet("/", async (Paxos paxos) => BitConverter.ToInt64((await paxos.Query(default)).Span));
+app.MapPost("/", async (Paxos paxos, CancellationToken aborted) =>
+    BitConverter.ToInt64((await paxos.Submit(BitConverter.GetBytes(1L), aborted)).Span));
+app.MapGet("/", async (Paxos paxos, CancellationToken aborted) =>
+    BitConverter.ToInt64((await paxos.Query(default, cancellation: aborted)).Span));
 app.Run();
 
 /// <summary>An operation is a number that is added, and the answer is the sum.</summary>
@@ -29,8 +31,12 @@ public sealed class Counter : IStateMachine
 {
     private long _sum;
 
-    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) =>
-        BitConverter.GetBytes(_sum += BitConverter.ToInt64(operation.Span));
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
+    {
+        // An exception here would stop every node, so a malformed operation gets an empty answer.
+        if (operation.Length < sizeof(long)) return default;
+        return BitConverter.GetBytes(_sum += BitConverter.ToInt64(operation.Span));
+    }
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_sum);
 

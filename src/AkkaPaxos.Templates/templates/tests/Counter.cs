@@ -5,8 +5,12 @@ public sealed class Counter : IStateMachine
 {
     private long _sum;
 
-    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) =>
-        BitConverter.GetBytes(_sum += BitConverter.ToInt64(operation.Span));
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
+    {
+        // An exception here would stop every node, so a malformed operation gets an empty answer.
+        if (operation.Length < sizeof(long)) return default;
+        return BitConverter.GetBytes(_sum += BitConverter.ToInt64(operation.Span));
+    }
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_sum);
 
