@@ -15,36 +15,24 @@ internal sealed class PaxosHealthCheck : IAkkaHealthCheck
         var all = Paxos.GetAll(context.ActorSystem);
         // A node that was removed from some groups still serves the others.
         var groups = all.All(IsRemoved) ? all : [.. all.Where(paxos => !IsRemoved(paxos))];
-        var problems = await Task.WhenAll(groups.Select(paxos => Problem(paxos, groups, cancellationToken))).ConfigureAwait(false);
-        foreach (var (paxos, problem) in groups.Zip(problems))
-            if (problem is not null)
-                return new HealthCheckResult(context.Registration.FailureStatus,
-                    all.Count == 1 ? problem : $"group {paxos.Settings.Group}: {problem}");
-        return HealthCheckResult.Healthy();
+        var results = await Task.WhenAll(groups.Select(paxos => Examine(paxos, cancellationToken))).ConfigureAwait(false);
+        string? First(Func<(string? Problem, string? Warning), string?> text) => groups.Zip(results.Select(text))
+            .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
+            .FirstOrDefault();
+        return First(r => r.Problem) is { } problem ? new HealthCheckResult(context.Registration.FailureStatus, problem)
+            : First(r => r.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
+            : HealthCheckResult.Healthy();
     }
 
     private static bool IsRemoved(Paxos paxos) => paxos.Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
 
-    private static async Task<string?> Problem(Paxos paxos, IReadOnlyList<Paxos> groups, CancellationToken cancellation)
+    private static async Task<(string? Problem, string? Warning)> Examine(Paxos paxos, CancellationToken cancellation)
     {
-        if (paxos.Failed.IsCompleted) return (await paxos.Failed.ConfigureAwait(false)).Message;
-        if (paxos.DiskLost.IsCompleted)
-            return $"{await paxos.DiskLost.ConfigureAwait(false)}; {await Remedy(groups, cancellation).ConfigureAwait(false)}";
-        if ((await paxos.Status(cancellation).ConfigureAwait(false)).NotReady is { } notReady) return notReady;
+        if (paxos.Failed.IsCompleted) return ((await paxos.Failed.ConfigureAwait(false)).Message, null);
+        var status = await paxos.Status(cancellation).ConfigureAwait(false);
         // A node without a replica only votes.
-        return paxos.Settings.Roles.Contains("replica") ? await paxos.ProbeRead(cancellation).ConfigureAwait(false) : null;
-    }
-
-    // `akkapaxos node` moves a lost disk's files away by itself. In a host the operator has to, and that discards the data of all groups.
-    private static async Task<string> Remedy(IReadOnlyList<Paxos> groups, CancellationToken cancellation)
-    {
-        var statuses = await Task.WhenAll(groups.Select(paxos => paxos.Status(cancellation))).ConfigureAwait(false);
-        foreach (var (paxos, status) in groups.Zip(statuses))
-        {
-            var serving = status.Peers.Where(p => p.NodeId != status.NodeId && p is { IsReachable: true, Problem: null });
-            if (!paxos.Settings.Membership.Latest.IsKeptBy(serving.Select(p => p.NodeId).ToHashSet()))
-                return $"keep this node's data: too few other nodes are serving group {status.Group} to replace it";
-        }
-        return "stop this service, move its journal and snapshots away, and start it again: it joins anew";
+        var problem = status.NotReady
+            ?? (paxos.Settings.Roles.Contains("replica") ? await paxos.ProbeRead(cancellation).ConfigureAwait(false) : null);
+        return (problem, status.Warning);
     }
 }

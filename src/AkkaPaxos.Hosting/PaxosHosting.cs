@@ -96,7 +96,8 @@ public static class PaxosHosting
         {
             if (host.ApplicationStopping.IsCancellationRequested) return;
             var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
-            running.Remove(failed);
+            // A restart would not cure a stopped replica, and the node's acceptor still votes.
+            if (why.ReplicaFailure is null) running.Remove(failed);
             hasFailed |= !why.IsRemoved;
             if (running.Count > 0 && !why.StartAgain)
             {

@@ -121,10 +121,10 @@ public sealed class HealthTests : HostTestBase
         var hosts = await Task.WhenAll(Node(1, null, 2, 3), Node(2, null, 1, 3), Node(3, typeof(Miscounting), 1, 2));
         await PaxosOf(hosts[2]).DiskLost.WaitAsync(InTime);
         await Eventually.Holds(async () => Regex.IsMatch((await Health(hosts[2])).Description!,
-            "invariant R3 violated: .*; stop this service, move its journal and snapshots away, and start it again: it joins anew$"));
+            "invariant R3 violated: .*; a majority of the other nodes is serving, so stop this node, move its data directory away"));
         await hosts[0].StopAsync();
         await Eventually.Holds(async () => (await Health(hosts[2])).Description!
-            .EndsWith("; keep this node's data: too few other nodes are serving group default to replace it"));
+            .EndsWith("; keep its data until a majority of the other nodes is serving; it can then rejoin with an empty disk"));
     }
 
     [Fact]

@@ -51,6 +51,29 @@ public sealed class ChecksumHistoryTests
         Assert.Throws<StateDivergedException>(() => Says(Three, 2052, 7));
     }
 
+    private void Reports(NodeId node, ulong answers, long from = 1) =>
+        _one.Compare(new Progress(node, 2051, 1, 5) { Digest = new(5, answers, from) }, [One, Two, Three]);
+
+    [Fact]
+    public void Other_answers_are_a_difference_although_the_checksums_are_equal()
+    {
+        _one.Add(new StateChecksum(2051, 5) { Digest = new(5, 1, 1) });
+        Reports(Two, answers: 2);
+        Assert.Equal("before slot 2051 the state machine of node 1 gave other answers than that of node 2", _one.Doubt);
+        Assert.Throws<StateDivergedException>(() => Reports(Three, answers: 2));
+    }
+
+    [Fact]
+    public void Upgraded_replicas_agree_with_each_other_and_with_a_replica_that_sends_no_digest()
+    {
+        _one.Add(new StateChecksum(2051, 5) { Digest = new(5, 1, 1) });
+        Reports(Two, answers: 2, from: 2000);
+        Assert.Null(_one.Doubt);
+        _one.Add(new StateChecksum(2052, 6) { Digest = new(60, 1, 1) });
+        Says(Three, 2052, 6);
+        Assert.Null(_one.Doubt);
+    }
+
     [Fact]
     public void Where_all_differ_none_is_right()
     {

@@ -227,7 +227,7 @@ public sealed class CorruptRecordTests : IDisposable
             Assert.Collection(
                 errors.Select(e => $"{e.Message}"),
                 line => Assert.StartsWith($"{role} of node 1: paxos-default-1-{whose} cannot be read: ", line),
-                line => Assert.StartsWith($"role {role} of node 1 stopped for good: {named}", line));
+                line => Assert.StartsWith($"role {role} of node 1 stopped permanently: {named}", line));
         });
         Flip(table, column, where);
         await InNode(async (paxos, errors) =>
@@ -257,7 +257,7 @@ public sealed class CorruptRecordTests : IDisposable
             Assert.Collection(
                 errors.Select(e => $"{e.Message}"),
                 line => Assert.StartsWith($"disk of node 1: paxos-default-1-{whose} cannot be read: ", line),
-                line => Assert.StartsWith("role disk of node 1 stopped for good: a record of ", line));
+                line => Assert.StartsWith("role disk of node 1 stopped permanently: a record of ", line));
         });
         Flip(table, column, where);
         await InNode(async (paxos, errors) =>
@@ -288,7 +288,7 @@ public sealed class CorruptRecordTests : IDisposable
                 await Task.Delay(500); // more than twice the time after which a role that failed is started again
                 Assert.All((await paxos.Status()).Roles, r => Assert.False(r.IsRunning));
                 Assert.All(errors, e => Assert.Null(e.Cause));
-                Assert.Single(errors, e => $"{e.Message}".StartsWith("role disk of node 1 stopped for good: ", StringComparison.Ordinal));
+                Assert.Single(errors, e => $"{e.Message}".StartsWith("role disk of node 1 stopped permanently", StringComparison.Ordinal));
                 Assert.Equal(2, errors.Count);
             },
             "log");

@@ -9,6 +9,9 @@ namespace AkkaPaxos.Tests;
 /// <summary>Nodes in one process whose state machine keeps files of its own: <see cref="SqliteMachine"/>.</summary>
 public abstract class DurableStateMachineTestBase : IDisposable
 {
+    /// <summary>With this setting a stop is like a crash: the node saves no final snapshot.</summary>
+    protected const string Unclean = "akka.coordinated-shutdown.run-by-actor-system-terminate = off";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private readonly int[] _ports = Ports.Free(3);
 
@@ -70,7 +73,7 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
     {
         List<long> slots;
         long saved;
-        using (var system = Alone())
+        using (var system = Alone($"akkapaxos.snapshot.slots = 10, {Unclean}"))
         {
             (slots, saved) = await Write(Paxos.Get(system));
             await system.Terminate();
@@ -100,8 +103,8 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
         else Directory.Delete(StateOf(1), recursive: true);
         using var again = Alone("akkapaxos.recover = manual");
         var status = await Paxos.Get(again).Until(s => s.Problem?.StartsWith("replica: ", StringComparison.Ordinal) == true);
-        Assert.Matches($"^replica: {problem}; put back what was in its folder, as it was last, or move that away and start the node again, "
-            + "and it joins anew$", status.Problem);
+        Assert.Matches($"^replica: {problem}; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the "
+            + "other nodes$", status.Problem);
         await again.Terminate();
     }
 
@@ -156,7 +159,7 @@ public sealed class LargeStateTests : DurableStateMachineTestBase
 
     // The others keep the decisions for longer, so that node 2 finds there what it has to execute again.
     private ActorSystem System(int node) =>
-        System(node, 3, $"akkapaxos.snapshot.bytes = {(node == 2 ? 1 : 2) * Unsaved * ValueBytes}");
+        System(node, 3, $"akkapaxos.snapshot.bytes = {(node == 2 ? 1 : 2) * Unsaved * ValueBytes}, {Unclean}");
 
     [Fact]
     public async Task A_restart_replays_only_the_rest_and_a_new_disk_gets_the_state_as_a_stream()

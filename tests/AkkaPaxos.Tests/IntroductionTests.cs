@@ -202,8 +202,8 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(DiskMemory.Empty with { Unfit = "its journal is missing" });
         Assert.Equal(
             new Admissibility(false,
-                "its journal is missing: it does not vote or answer; it joins anew with an empty one once a majority of the others is "
-                    + "there", "its journal is missing"),
+                "its journal is missing: it does not vote or answer; keep its data until a majority of the other nodes is serving; "
+                    + "it can then rejoin with an empty disk", "its journal is missing"),
             Until(s => s.IsOver));
     }
 

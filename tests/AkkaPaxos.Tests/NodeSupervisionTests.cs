@@ -51,10 +51,10 @@ public sealed class NodeSupervisionTests : IAsyncLifetime
     {
         var paxos = Start();
         await paxos.Submit(Bytes("a"), new CancellationTokenSource(InTime).Token);
-        var bad = paxos.Submit(Bytes("throw"), new CancellationTokenSource(TimeSpan.FromSeconds(3)).Token);
+        var bad = paxos.Submit(Bytes("throw"), new CancellationTokenSource(InTime).Token);
         var status = await paxos.Until(s => !s.Roles.Single(r => r.Name == "replica").IsRunning);
         Assert.Contains("the state machine failed in slot", status.Problem);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bad);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => bad);
         Assert.False((await paxos.Status()).Roles.Single(r => r.Name == "replica").IsRunning);
     }
 

@@ -316,9 +316,8 @@ public sealed class NodeTests : IAsyncLifetime
 
         var why = await nodes[2].DiskLost.WaitAsync(InTime);
         Assert.Contains("replica: invariant R3 violated: before slot ", why);
-        Assert.Contains("as a majority has; it joins anew with an empty one once", (await nodes[2].Status()).Problem);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => nodes[2].Query(default, serializable: true, new CancellationTokenSource(TimeSpan.FromMilliseconds(500)).Token));
+        Assert.Contains("as a majority has; a majority of the other nodes is serving, so stop", (await nodes[2].Status()).Problem);
+        await Assert.ThrowsAsync<NodeFailedException>(() => nodes[2].Query(default, serializable: true, Soon));
         await nodes[1].Submit(Bytes("c"), Soon);
         Assert.Equal("a,b,c", Text(await nodes[0].Query(default, cancellation: Soon)));
         Assert.False(nodes[0].DiskLost.IsCompleted || nodes[1].DiskLost.IsCompleted);

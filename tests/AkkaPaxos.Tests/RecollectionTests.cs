@@ -27,6 +27,41 @@ public sealed class RecollectionTests : ReplicaTestBase
     }
 
     [Fact]
+    public void The_digest_rides_on_the_next_pvalue_and_is_written_separately_only_once_the_group_is_idle()
+    {
+        var replica = StartReplica();
+        replica.Tell(new Recalled(1, []));
+        for (var slot = 2; slot <= 4; slot++)
+        {
+            Decide(replica, slot, C(slot - 1));
+            Sync(replica);
+            Ticks(replica, 1);
+            var told = Received<INodeMessage>(replica, Acceptor);
+            Assert.Equal(slot + 1, Assert.Single(told.OfType<Decided>()).Digest?.SlotOut);
+            Assert.Empty(told.OfType<RecordExecuted>());
+        }
+        Ticks(replica, 3);
+        Assert.Single(Received<RecordExecuted>(replica, Acceptor));
+    }
+
+    [Fact]
+    public void Replayed_state_is_neither_read_nor_saved_before_it_is_verified()
+    {
+        var first = StartReplica();
+        Decide(first, 2, C(1));
+        Decide(first, 3, C(2));
+        var digests = new Recalled(1, []).Digests.Add(4, Sync(first).Digest);
+
+        var (replica, client) = (StartEmpty(node: 2), CreateTestProbe());
+        replica.Tell(new Recalled(1, [Opens, Slot(2)]) { Digests = digests });
+        replica.Tell(new QueryRequest([new Query(1, Serializable: true, default)]), client.Ref);
+        replica.Tell(CaptureState.Instance, client.Ref);
+        client.ExpectMsg<NotCaptured>(InTime);
+        replica.Tell(new Recalled(3, [Slot(3)]) { Digests = digests });
+        Assert.Equal("c1,c2", Text(client.ExpectMsg<QueryResponse>(InTime).Results[0].Result));
+    }
+
+    [Fact]
     public void It_executes_page_after_page_until_the_acceptor_has_no_more()
     {
         var replica = StartEmpty();

@@ -195,7 +195,9 @@ public sealed class SessionsTests
 
         Assert.Throws<FormatException>(() => new ReplicatedState(new ListMachine(), 10, Founding).Restore(Bytes("no snapshot")));
         Assert.Throws<FormatException>(() => new ReplicatedState(new ListMachine(), 10, Founding).Restore(default(ReadOnlyMemory<byte>)));
-        good[0][^1] ^= 1; // the checksum's last byte
+        var first = StateMachine.Proto.State.Parser.ParseFrom(good[0]);
+        first.StableChecksum ^= 1;
+        good[0] = Google.Protobuf.MessageExtensions.ToByteArray(first);
         Assert.Throws<FormatException>(() => new ReplicatedState(new ListMachine(), 10, Founding).Restore(good));
     }
 

@@ -365,14 +365,18 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
     }
 
     [Fact]
-    public void A_state_that_cannot_be_encoded_stops_it_and_says_in_which_slot()
+    public void A_rejected_snapshot_is_reported_and_does_not_count()
     {
         Settings = Settings with { SnapshotSlots = 10 };
-        var snapshotter = Start();
+        var node = Node();
+        var snapshotter = Sys.ActorOf(Props.Create(typeof(Snapshotter), node));
+        Offered(snapshotter);
         Look(snapshotter, At(11));
         Replica.ExpectMsg<CaptureState>(InTime);
-        EventFilter.Exception<AkkaPaxos.StateMachine.StateMachineException>(contains: "slot 11").ExpectOne(() =>
-            snapshotter.Tell(new CapturedState(11, () => throw new InvalidOperationException("asked to throw")), Replica.Ref));
+        snapshotter.Tell(new CapturedState(11, () => throw new StateMachine.SnapshotFailedException("Lines.Restore failed")), Replica.Ref);
+        AwaitCondition(() => node.Health.SnapshotProblem is not null, InTime);
+        Assert.StartsWith("the snapshot of slot 11 could not be saved: Lines.Restore failed; ", node.Health.SnapshotProblem);
+        Assert.Equal(0, Offered(snapshotter));
     }
 
     // --- an application that keeps its own files ---

@@ -272,8 +272,8 @@ internal sealed class MemberPromotion(
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw new CliException(
-                $"it is not so after {limit.TotalSeconds:0.###} s (--timeout) that {done}: node {request.ID} stays a learner; the last "
-                    + $"answer was: {_said}");
+                $"it is not so after {limit.TotalSeconds:0.###} s (--timeout) that {done}: node {request.ID} may still be promoted, so "
+                    + $"check `akkapaxos member list`; the last answer was: {_said}");
         }
     }
 

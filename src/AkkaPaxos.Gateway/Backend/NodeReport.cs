@@ -55,6 +55,10 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<NodeReport>? Groups { get; init; }
 
+    /// <summary>What needs attention although the node is serving; null if nothing does.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     /// <summary>Whether the node can serve clients at all: a node that only votes cannot.</summary>
     internal bool HasReplica => Roles.Any(r => r.Name == "replica");
 
@@ -84,6 +88,7 @@ public sealed record NodeReport(
         status.NotReady)
     {
         IsStarting = status.IsStarting,
+        Warning = status.Warning,
     };
 
     private static string? Text(DiskId disk) => disk == DiskId.None ? null : $"{disk}";

@@ -45,7 +45,8 @@ internal static class Refusal
             Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{e.Message}; nothing was done, try again later"),
         RequestTooLargeException => Of(StatusCode.InvalidArgument, "etcdserver: request is too large", e.Message),
         EpochOverException => Of(StatusCode.FailedPrecondition, "akkapaxos: the epoch is over", e.Message),
-        OutcomeUnknownException or SessionsForgottenException => Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}"),
+        OutcomeUnknownException or SessionsForgottenException or NodeFailedException =>
+            Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}"),
         _ => null,
     };
 

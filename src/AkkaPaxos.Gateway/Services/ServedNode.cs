@@ -200,7 +200,7 @@ internal sealed class ServedNode
             await Backend.Query(Probe, serializable: false, cancel);
             return true;
         }
-        catch (OverloadedException)
+        catch (Exception e) when (e is OverloadedException or NodeFailedException)
         {
             return false;
         }
@@ -254,6 +254,10 @@ internal sealed class ServedNode
         {
             await Backend.Query(Probe, serializable: false, patience.Token);
             return (status, null);
+        }
+        catch (Exception e) when (e is NodeFailedException or QueryFailedException)
+        {
+            return (status, status.Problem ?? e.Message);
         }
         catch (OverloadedException e)
         {

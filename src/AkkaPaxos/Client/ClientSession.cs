@@ -177,12 +177,10 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             if (bytes > 0 && bytes + call.Operation.Length > _settings.RequestBytes) SendBatch();
             bytes += call.Operation.Length;
             call.SentAt = SentNow;
+            call.WentToSeveral |= _replicas.Count > 1 && call.SentTo?.Equals(Contact()) == false;
+            call.SentTo = Contact();
             if (call.Message is Command command) commands.Add(command);
-            else
-            {
-                call.SentTo = Contact();
-                queries.Add((Query)call.Message!);
-            }
+            else queries.Add((Query)call.Message!);
         }
         SendBatch();
 
@@ -252,7 +250,10 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 break;
             case ReplyStatus.TooLarge:
                 Remove(reply.Sequence, call);
-                call.Fail(new RequestTooLargeException(Encoding.UTF8.GetString(reply.Result.Span)));
+                var limit = Encoding.UTF8.GetString(reply.Result.Span);
+                call.Fail(call.WentToSeveral
+                    ? new OutcomeUnknownException($"another node may have executed the command before this one refused it: {limit}")
+                    : new RequestTooLargeException(limit));
                 break;
             case ReplyStatus.NotExecuted:
                 // Sessions.cs says why that is certain. So the command is as good as a new one.

@@ -312,8 +312,11 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>A read's number; 0 where it has none yet.</summary>
     public long ReadId { get; set; }
 
-    /// <summary>The replica to which a read was last sent.</summary>
+    /// <summary>The replica to which it was last sent.</summary>
     public IActorRef? SentTo { get; set; }
+
+    /// <summary>Whether it was sent to more than one node, so that one node's refusal does not settle its outcome.</summary>
+    public bool WentToSeveral { get; set; }
 
     /// <summary>The whole size of an answer that comes in parts.</summary>
     public long Size { get; set; }

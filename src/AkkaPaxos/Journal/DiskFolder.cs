@@ -98,9 +98,6 @@ internal sealed class DiskFolder : ILogFolder
 
     /// <inheritdoc/>
     public void Dispose() => _lock.Dispose();
-
-    /// <inheritdoc cref="DiskSync.SyncDirectory"/>
-    internal static void SyncNames(string folder) => DiskSync.SyncDirectory(folder);
 }
 
 /// <summary>A segment's file on a real disk.</summary>

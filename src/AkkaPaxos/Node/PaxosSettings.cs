@@ -190,7 +190,7 @@ public sealed class PaxosSettings
     /// What becomes of a node whose disk counts for nothing any more, or what is to be done about it: the end of a line that says why.
     /// </summary>
     internal string RemedyOfLostDisk => Recovers
-        ? "it joins anew with an empty one once a majority of the others is there"
+        ? "keep its data until a majority of the other nodes is serving; it can then rejoin with an empty disk"
         : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy";
 
     /// <summary>Whether the node joins its fellow members in an Akka cluster, where nothing else does.</summary>

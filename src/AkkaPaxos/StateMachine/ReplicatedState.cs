@@ -186,6 +186,9 @@ public class ReplicatedState
     /// <summary>Closes the application's own files.</summary>
     internal void Close() => _files?.Close();
 
+    /// <inheritdoc cref="IScrubbable.ScrubStep"/>
+    internal void ScrubStep() => _files?.ScrubStep();
+
     /// <summary>Throws if the application's files have failed on any thread. This state must not be used afterwards.</summary>
     internal void ThrowIfFilesFailed() => _files?.ThrowIfFailed();
 

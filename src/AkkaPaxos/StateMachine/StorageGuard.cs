@@ -42,6 +42,12 @@ internal sealed class StorageGuard(IDurableStateMachine machine)
         return () => Access(sync!);
     }
 
+    /// <inheritdoc cref="IScrubbable.ScrubStep"/>
+    public void ScrubStep()
+    {
+        if (machine is IScrubbable files) Access(files.ScrubStep);
+    }
+
     /// <summary>Closes the files.</summary>
     public void Close() => machine.Dispose();
 

@@ -19,6 +19,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 {
     // Ages are counted in ticks, one each resend interval. A message of this age has had at least one whole interval for its answer.
     private const long Patience = 2;
+    private const long TicksPerScrub = 7; // about a second; an idle group's ticks are rarer than that
 
     private sealed class Flush
     {
@@ -369,6 +370,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         TellLeaderExecuted(); // for a leader that was started again
         FillGaps();
         ProposeSoon();
+        if (_tick % TicksPerScrub == 0 || _context.Rest.Join(Self)) _log.State.ScrubStep();
     }
 
     // A proposal that was lost with its replica leaves an undecided slot below decided ones. The leader's replica proposes a no-op there;

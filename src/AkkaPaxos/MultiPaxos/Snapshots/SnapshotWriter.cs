@@ -132,7 +132,7 @@ internal sealed class SnapshotWriter : UntypedActor
         {
             isThere = _own!.MoveNext();
         }
-        catch (Exception e) when (e is StateFilesException or SnapshotFailedException)
+        catch (Exception e) // ReplicatedState has classified it
         {
             Fail(e);
             return;

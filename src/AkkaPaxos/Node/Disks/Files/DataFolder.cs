@@ -4,6 +4,7 @@ using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
+using AkkaPaxos.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
@@ -54,7 +55,7 @@ internal sealed partial class DataFolder : IDisposable
         FileStream held;
         try
         {
-            Directory.CreateDirectory(folder);
+            DiskSync.CreateDirectory(folder);
             held = LockFile.Take(Path.Combine(folder, LockName));
         }
         catch (FileInUseException)
@@ -127,14 +128,13 @@ internal sealed partial class DataFolder : IDisposable
     {
         var path = Path.Combine(folder, GroupsName);
         using (var file = File.Create($"{path}.new")) WriteLines(file, Groups);
-        File.Move($"{path}.new", path, overwrite: true);
-        DiskFolder.SyncNames(folder);
+        DiskSync.Replace($"{path}.new", path);
     }
 
     private static void WriteLines(FileStream file, IEnumerable<string> lines)
     {
         file.Write(Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => $"{line}\n"))));
-        file.Flush(flushToDisk: true);
+        DiskSync.SyncFile(file);
     }
 
     [GeneratedRegex("^node ([0-9]+) of group (.+)$")]
@@ -178,7 +178,8 @@ internal sealed partial class DataFolder : IDisposable
                 .Order(StringComparer.Ordinal))
                 // Directory.Move moves files as well.
                 Directory.Move(entry, Path.Combine(aside, Path.GetFileName(entry)));
-            DiskFolder.SyncNames(_folder);
+            DiskSync.SyncDirectory(aside);
+            DiskSync.SyncDirectory(_folder);
             return aside;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -1,3 +1,5 @@
+using AkkaPaxos.Storage;
+
 namespace AkkaPaxos.Node;
 
 /// <summary>The folder in which a state machine with files of its own keeps them.</summary>
@@ -14,7 +16,7 @@ internal readonly record struct StateFolder(string Path)
         if (!Directory.Exists(Path)) return;
         if (Directory.Exists(Damaged)) Directory.Delete(Damaged, recursive: true);
         Directory.Move(Path, Damaged);
-        Journal.DiskFolder.SyncNames(System.IO.Path.GetDirectoryName(Path)!);
+        DiskSync.SyncParent(Path);
     }
 
     /// <summary>Deletes the files, and any damaged copy.</summary>

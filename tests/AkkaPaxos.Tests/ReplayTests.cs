@@ -1,0 +1,93 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>U1: after a restart with other code, an acknowledged operation keeps its effect, or the node refuses to serve.</summary>
+public sealed class ReplayTests : FaultTestBase
+{
+    // Using the log suppresses the final snapshot, so the next start replays; the digest is still journaled.
+    private async Task AddFiveAndLeaveLog<T>()
+    {
+        var paxos = await Start<T>();
+        _ = paxos.Log;
+        Assert.Equal("5", await Submit(paxos, "5"));
+    }
+
+    [Fact]
+    public async Task After_a_clean_stop_another_release_replays_nothing()
+    {
+        Assert.Equal("5", await Submit(await Start<Tally>(), "5"));
+        var paxos = await Start<Tally.Doubling>();
+        Assert.Equal("5", await Query(paxos));
+        Assert.Equal("7", await Submit(paxos, "1"));
+    }
+
+    [Fact]
+    public async Task A_requested_snapshot_spares_the_replay_after_a_crash()
+    {
+        var paxos = await Start<Tally>(Unclean);
+        var written = await paxos.SubmitWithSlot(Bytes("5"), Soon);
+        Assert.True(await paxos.SaveSnapshotAsync(Soon) > written.Slot);
+        Assert.Equal("5", await Query(await Start<Tally.Doubling>()));
+    }
+
+    [Fact]
+    public async Task A_release_that_replays_differently_refuses_to_serve_and_the_previous_one_starts()
+    {
+        await AddFiveAndLeaveLog<Tally>();
+        var changed = await Start<Tally.Doubling>();
+        var refusal = await Assert.ThrowsAsync<NodeFailedException>(() => Query(changed));
+        Assert.IsType<ReplayMismatchException>(refusal.ReplicaFailure);
+        Assert.Matches("this release or configuration executes .*slot.* differently .*another state.* previous release", refusal.Message);
+        Assert.Same(refusal, await changed.Failed);
+        Assert.False(changed.DiskLost.IsCompleted);
+
+        var previous = await Start<Tally>();
+        Assert.Equal("5", await Query(previous));
+        await using var log = previous.Log.ReadAsync(1, Soon).GetAsyncEnumerator();
+        Assert.True(await log.MoveNextAsync());
+        Assert.Equal("5", Text(log.Current.Operation));
+    }
+
+    [Fact]
+    public async Task Other_answers_are_noticed_without_a_checksum()
+    {
+        await AddFiveAndLeaveLog<Tally.WithoutChecksum>();
+        var changed = await Start<Tally.DoublingWithoutChecksum>();
+        Assert.Contains("(other answers)", (await changed.Failed.WaitAsync(Soon)).Message);
+    }
+
+    [Fact]
+    public async Task The_operator_can_accept_another_outcome_once()
+    {
+        await AddFiveAndLeaveLog<Tally>();
+        var forced = await Start<Tally.Doubling>("akkapaxos.verify-replay = off");
+        _ = forced.Log;
+        Assert.Equal("12", await Submit(forced, "1"));
+        Assert.Equal("12", await Query(await Start<Tally.Doubling>()));
+    }
+
+    [Fact]
+    public async Task A_node_that_diverged_under_a_new_release_can_be_rolled_back()
+    {
+        Paxos[] nodes = [await Start<Tally>("", 1, 3), await Start<Tally>("", 2, 3), await Start<Tally.Doubling>("", 3, 3)];
+        Assert.Equal("5", await Submit(nodes[0], "5"));
+        await nodes[2].DiskLost.WaitAsync(Soon);
+        Assert.Equal("5", await Query(await Start<Tally>("", 3, 3)));
+    }
+
+    [Fact]
+    public async Task Nodes_whose_answers_all_differ_stop_answering_and_keep_their_disks()
+    {
+        var nodes = await StartThree<RandomAnswers>();
+        await Submit(nodes[0], "5");
+        foreach (var node in nodes) await node.Until(s => s.Problem?.Contains("gave other answers") == true);
+        Assert.DoesNotContain(nodes, node => node.DiskLost.IsCompleted);
+    }
+
+    public sealed class RandomAnswers : Tally.WithoutChecksum
+    {
+        public override ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Guid.NewGuid().ToByteArray();
+    }
+}
