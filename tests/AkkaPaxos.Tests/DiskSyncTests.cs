@@ -51,6 +51,16 @@ public sealed partial class DiskSyncTests : IDisposable
     }
 
     [Fact]
+    public void Rewriting_a_file_keeps_its_content()
+    {
+        var (path, content) = (Path.Combine(_folder, "log"), new byte[200_001]);
+        new Random(1).NextBytes(content);
+        File.WriteAllBytes(path, content);
+        DiskSync.Rewrite(path);
+        Assert.Equal(content, File.ReadAllBytes(path));
+    }
+
+    [Fact]
     public void The_snapshot_store_asks_for_full_syncs()
     {
         using var connection = SqliteSnapshotStore.Open($"Data Source={Path.Combine(_folder, "s.db")};Pooling=False", isSynced: true);

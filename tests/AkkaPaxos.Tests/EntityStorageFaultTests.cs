@@ -160,10 +160,9 @@ public sealed class EntityStorageFaultTests : IDisposable
                 for (var i = 0; i < 6; i++) state.Put(Id(i), Value(i, 900));
                 state.Checkpoint()();
                 state.Put(Id(1), Value(7, 5000));
-                var sync = state.Checkpoint();
+                state.Checkpoint();
                 var snapshot = state.Snapshot(); // while it is open, only a part of the log can be copied
                 state.Put(Id(5), "");
-                sync();
                 state.Checkpoint()();
                 snapshot();
                 state.Put(Id(0), Value(8, 900));
@@ -425,6 +424,19 @@ public sealed class EntityStorageFaultTests : IDisposable
         state.Dispose();
         Assert.Throws<IOException>(unread);
         Assert.False(File.Exists($"{Database}-wal"));
+    }
+
+    [Fact]
+    public void An_abandoned_snapshot_does_not_keep_the_log_growing()
+    {
+        using var state = new Checked(_checkpoints, new UnsyncedDisk(), maxLogBytes: 0).Open(Folder);
+        var abandon = () => { state.Machine.Snapshot(); };
+        abandon();
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        state.Put(Id(0), "x");
+        state.Checkpoint();
+        Assert.Equal(0, new FileInfo($"{Database}-wal").Length);
     }
 
     [Fact]

@@ -67,6 +67,13 @@ internal sealed class FaultyStateDisk : StateDisk, IDisposable
         Tracked(path).Pending.Add((offset, bytes.ToArray()));
     }
 
+    public override void Rewrite(string path)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        Write(file, path, File.ReadAllBytes(path), 0);
+        SyncFile(file, path);
+    }
+
     public override void SyncFile(SafeFileHandle file, string path)
     {
         if (!Sync(path)) throw new IOException("injected");

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace AkkaPaxos.StateMachine;
@@ -18,7 +19,8 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     private const int ScrubBytesPerSeek = 512; // limits a step to 512 small rows
 
     private readonly Lock _syncLock = new(); // guards _files
-    private readonly HashSet<StateConnection> _readers = []; // of snapshots; locked while one of them is used
+    // The connections of snapshots; locked while one is used. They are held weakly, so that an abandoned snapshot stops pinning the log.
+    private readonly ConditionalWeakTable<StateConnection, object?> _readers = [];
     private string _path = "state.db";
     private StateFiles? _files;
     private StateConnection? _writer;
@@ -94,7 +96,7 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => Guarded(() =>
     {
         var reader = _files!.Connect();
-        lock (_readers) _readers.Add(reader);
+        lock (_readers) _readers.Add(reader, null);
         // The first read pins what the last checkpoint committed.
         reader.Execute("BEGIN");
         var tables = new EntityTables(reader);
@@ -146,7 +148,7 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
             _isClosed = true;
             lock (_readers)
             {
-                foreach (var reader in _readers) reader.Dispose();
+                foreach (var (reader, _) in _readers) reader.Dispose();
                 _readers.Clear();
             }
             _writer?.Dispose();
@@ -190,7 +192,7 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
                 lock (_readers)
                 {
                     ThrowIfFailed();
-                    if (!_readers.Contains(reader)) throw new InvalidOperationException("a snapshot of entities can be read only once");
+                    if (!_readers.TryGetValue(reader, out _)) throw new InvalidOperationException("a snapshot can be read only once");
                     if (!Guarded(moveNext)) break;
                 }
                 yield return new(Encoding.UTF8.GetString(rows.Current.Id), rows.Current.State);

@@ -12,6 +12,8 @@ internal class StateDisk
     public virtual void Write(SafeFileHandle file, string path, ReadOnlySpan<byte> bytes, long offset) =>
         RandomAccess.Write(file, bytes, offset);
 
+    public virtual void Rewrite(string path) => DiskSync.Rewrite(path);
+
     public virtual void SyncFile(SafeFileHandle file, string path) => DiskSync.SyncFile(file, path);
 
     public virtual void SyncDirectory(string path) => DiskSync.SyncDirectory(path);
@@ -46,7 +48,7 @@ internal sealed class StateFiles(string path, StateDisk disk) : IDisposable
         var folder = Path.GetDirectoryName(path)!;
         DiskSync.CreateDirectory(folder);
         if (!File.Exists(path)) File.Delete(_markPath);
-        if (File.Exists(_logPath)) RewriteLog();
+        if (File.Exists(_logPath)) disk.Rewrite(_logPath);
         _connection = Connect();
         using (var mode = _connection.Start("PRAGMA journal_mode = WAL"))
         {
@@ -94,16 +96,6 @@ internal sealed class StateFiles(string path, StateDisk disk) : IDisposable
         _log?.Dispose();
         _mark?.Dispose();
         _connection?.Dispose();
-    }
-
-    // SQLite holds no POSIX lock on its log, so closing this descriptor drops none.
-    private void RewriteLog()
-    {
-        using var log = OpenHandle(_logPath, FileMode.Open);
-        var buffer = new byte[64 << 10];
-        for (long offset = 0; RandomAccess.Read(log, buffer, offset) is > 0 and var read; offset += read)
-            disk.Write(log, _logPath, buffer.AsSpan(0, read), offset);
-        disk.SyncFile(log, _logPath);
     }
 
     private static SafeFileHandle OpenHandle(string file, FileMode mode) =>

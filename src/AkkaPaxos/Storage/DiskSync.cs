@@ -38,6 +38,19 @@ internal static class DiskSync
         else if ((OperatingSystem.IsLinux() ? ErrorOf(fdatasync, file) : FullSync(file)) is not 0 and var error) throw Failure(path, error);
     }
 
+    /// <summary>
+    /// Writes a file's content again and syncs it, so that it is durable even if an earlier sync failed. No one else may be writing it.
+    /// SQLite's write-ahead log may be rewritten, because SQLite holds no POSIX lock on it.
+    /// </summary>
+    public static void Rewrite(string path)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        var buffer = new byte[64 << 10];
+        for (long offset = 0; RandomAccess.Read(file, buffer, offset) is > 0 and var read; offset += read)
+            RandomAccess.Write(file, buffer.AsSpan(0, read), offset);
+        SyncFile(file, path);
+    }
+
     /// <summary>Syncs the names in a directory, after a file was created, renamed or deleted there. Windows needs no such sync.</summary>
     public static void SyncDirectory(string path)
     {

@@ -82,7 +82,14 @@ internal static class StoreFiles
         var mode = $"{Ask(connection, "PRAGMA journal_mode = WAL")}";
         // A lock is better found here than by Akka's plugin, which logs a stack trace at each of its attempts.
         Ask(connection, "BEGIN IMMEDIATE");
-        Ask(connection, "ROLLBACK");
+        try
+        {
+            if (!isRelaxed && File.Exists(connection.DataSource)) MakeDurable(connection.DataSource);
+        }
+        finally
+        {
+            Ask(connection, "ROLLBACK");
+        }
         // A changed page could hide journal entries that nobody would miss. Snapshots need no such check, as their chunks name each other.
         if (store == "journal" && $"{Ask(connection, "PRAGMA quick_check(1)")}" is var found and not "ok")
             throw new InvalidDataException($"{connection.DataSource} is not what was written: {found}");
@@ -97,21 +104,22 @@ internal static class StoreFiles
         };
         var what = $"{Durability.Words(store)} in {connection.DataSource}";
         if (mode == "memory") return new Durability(DurabilityLevel.InMemory, $"{what}, lost with the process");
-        // SQLite ignores a failure of its own directory sync.
-        if (!isRelaxed && File.Exists(connection.DataSource)) SyncParent(connection.DataSource);
         return Verified(
             $"{what}: SQLite {connection.ServerVersion}, journal_mode = {mode}, synchronous = {synchronous}",
             mode == "wal" && synchronous is "FULL" or "EXTRA",
             "journal_mode must be wal, which takes a file system with shared memory, and synchronous FULL", isRelaxed);
     }
 
-    private static void SyncParent(string database)
+    // SQLite recovers a commit whose sync failed from the kernel's cache and appends to it, and it ignores a failure of its own directory
+    // sync. The caller holds the database's write lock.
+    private static void MakeDurable(string database)
     {
         try
         {
+            if (File.Exists($"{database}-wal")) DiskSync.Rewrite($"{database}-wal");
             DiskSync.SyncParent(database);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new SqliteException(e.Message, SQLitePCL.raw.SQLITE_IOERR); // callers handle it like any other I/O error of the database
         }
