@@ -311,6 +311,8 @@ public sealed class EntityStorageFaultTests : IDisposable
     {
         using var disk = new FaultyStateDisk();
         using var state = new Checked(_checkpoints, disk).Open(Folder);
+        var snapshot = state.Snapshot(); // keeps the checkpoints in the log
+        var errors = new List<string?>();
         for (var i = 0; i < 3; i++)
         {
             state.Put(Id(i), Value(i, 3000));
@@ -331,7 +333,10 @@ public sealed class EntityStorageFaultTests : IDisposable
                 after.Snapshot()();
             });
             Assert.True(error is null or InvalidDataException, $"byte {offset}: {error}");
+            errors.Add(error?.Message);
         }
+        Assert.Contains($"{Path.Combine(_root, "after", "state.db")} is damaged: it ends at checkpoint 1, but 2 was synced", errors);
+        snapshot();
     }
 
     [Fact]
