@@ -28,8 +28,8 @@ internal sealed class EpochOption
         command.Add(_bump);
         command.Validators.Add(parsed =>
         {
-            if (parsed.GetResult(_bump)?.Errors.Any() == true) return; // the parser reports what is not a number
-            if (parsed.GetValue(_bump) < 1) parsed.AddError("--bump-epoch must be at least 1");
+            if (parsed.GetResult(_bump) is { Implicit: false } given && !given.Errors.Any() && given.GetValueOrDefault<long>() < 1)
+                parsed.AddError("--bump-epoch must be at least 1");
         });
     }
 
