@@ -9,7 +9,8 @@ namespace AkkaPaxos.Released.Tests;
 
 /// <summary>
 /// What a released program left on a disk opens, and is asked what that program was asked then: the answers are the same. The folders and
-/// answers are in stores/; <c>record</c> makes those of another commit.
+/// answers are in stores/; <c>record</c> makes those of another commit, and <c>record-service</c> those of an embedded service.
+/// 350cb5b.tar.gz came with that release: a lone node's folder, its configuration, and the keys that it served.
 /// </summary>
 public sealed class ReleasedDataTests : NodeTestBase
 {
@@ -47,6 +48,47 @@ public sealed class ReleasedDataTests : NodeTestBase
             var answer = await response.Content.ReadAsStringAsync();
             Assert.True(response.IsSuccessStatusCode, $"{path}: {answer}");
             return JsonNode.Parse(answer)!;
+        }
+    }
+
+    [Fact]
+    public async Task The_store_of_350cb5b_opens_with_every_key_and_revision()
+    {
+        await Unpack("350cb5b");
+        var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "expected.json")))!;
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{Endpoint}") };
+        await WhileNodeRuns(async () =>
+        {
+            using var response = await http.PostAsync("/v3/kv/range", new StringContent("""{"key":"AA==","range_end":"AA=="}"""));
+            var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+            Assert.Equal(expected["kvs"]!.ToJsonString(), answer["kvs"]!.ToJsonString());
+            Assert.Equal($"{expected["revision"]}", (string?)answer["header"]!["revision"]);
+        }, "--set", $"akkapaxos.data-directory=\"{Path.Combine(Data, "node-1")}\"");
+    }
+
+    /// <summary>Each group has a snapshot and a log tail. The second start reads what today's code made of them.</summary>
+    [Fact]
+    public async Task The_groups_composite_and_entities_of_350cb5b_open_with_every_value()
+    {
+        await Unpack("350cb5b-service");
+        var expected = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "stores", "350cb5b-service.txt"));
+        var (port, timeout) = (new Uri(Address).Port, TimeSpan.FromSeconds(60));
+        var addedGroup = $"groups.a.state-machine = \"{typeof(ServiceOf350cb5b.Ledger).AssemblyQualifiedName}\"";
+        foreach (var more in (string[])["", addedGroup])
+        {
+            var system = ServiceOf350cb5b.Start(Data, port, more);
+            try
+            {
+                Assert.Equal(expected, await ServiceOf350cb5b.Read(system).WaitAsync(timeout));
+                foreach (var (ledger, lines) in ServiceOf350cb5b.Ledgers.Zip(expected))
+                    Assert.Equal($"{lines.Split('=')[1].Split(',', StringSplitOptions.RemoveEmptyEntries).Length + 1}",
+                        await ServiceOf350cb5b.Append(system, ledger, "today").WaitAsync(timeout));
+                expected = await ServiceOf350cb5b.Read(system).WaitAsync(timeout);
+            }
+            finally
+            {
+                await system.Terminate();
+            }
         }
     }
 
