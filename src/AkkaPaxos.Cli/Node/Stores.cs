@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence.Sql.Config;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Node;
+using AkkaPaxos.Storage;
 using LinqToDB;
 using LinqToDB.Interceptors;
 using Microsoft.Data.Sqlite;
@@ -72,7 +73,8 @@ internal sealed class Stores
             // linq2db's names of providers may end in a version of the server.
             if (provider is "SQLite" or "SQLite.MS")
             {
-                if (_relaxed && isSql) _options.AddDataOptions(plugin, WithoutSync(provider, connectionString));
+                var pragmas = _relaxed ? StoreFiles.WithoutSync : OperatingSystem.IsMacOS() ? DiskSync.SqlitePragmas : null;
+                if (isSql && pragmas is not null) _options.AddDataOptions(plugin, WithPragmas(provider, connectionString, pragmas));
                 return await WhenThere(store, () => Task.FromResult(StoreFiles.OpenSqlite(store, connectionString, _relaxed)));
             }
             if (provider.StartsWith("PostgreSQL", StringComparison.Ordinal))
@@ -147,9 +149,9 @@ internal sealed class Stores
         }
     }
 
-    private static DataOptions WithoutSync(string provider, string connectionString) => new DataOptions()
+    private static DataOptions WithPragmas(string provider, string connectionString, string pragmas) => new DataOptions()
         .UseConnectionString(provider, connectionString)
-        .UseAfterConnectionOpened(connection => StoreFiles.Ask(connection, StoreFiles.WithoutSync));
+        .UseAfterConnectionOpened(connection => StoreFiles.Ask(connection, pragmas));
 
     // ---- PostgreSQL ----
 

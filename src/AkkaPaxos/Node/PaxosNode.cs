@@ -447,10 +447,16 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         ? $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
         : WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null;
 
-    private string? ReplicaProblem() => Replica is not { Actor: null, IsOver: true } replica ? null
-        : ProblemOf(replica) + (replica.AfterEnd != AfterEnd.NeedsRebuild ? ""
-            : _settings.Recovers ? "; it will rebuild them once a majority of the other nodes is serving"
-            : "; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the other nodes");
+    private string? ReplicaProblem() => Replica switch
+    {
+        { Actor: null, AfterEnd: AfterEnd.NeedsRebuild } damaged => ProblemOf(damaged) + (_settings.Recovers
+            ? "; it will rebuild them once a majority of the other nodes is serving"
+            : "; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the other nodes"),
+        { Actor: null, IsOver: true } stopped => ProblemOf(stopped),
+        { Cause: StateFilesException { IsDamage: false } } failed when _health.IsFailing =>
+            $"replica: {failed.Problem}; it is retrying from its last checkpoint",
+        _ => null,
+    };
 
     private string? ProblemOf(NodeRole role) => role.ProblemAt(Now) is { } problem ? $"{role.Name}: {problem}" : null;
 
