@@ -53,8 +53,14 @@ public sealed class SnapshotCommandTests : NodeTestBase
         SqliteConnection.ClearAllPools();
         var (lost, other) = ($"{Data} lost", $"akkapaxos.journal={otherJournal}");
         Directory.Move(Data, lost);
+        // The folder once had another group, which came first.
+        await File.WriteAllTextAsync(Path.Combine(lost, "node.lock"), "node 1 of group audit\n");
+        await File.WriteAllTextAsync(Path.Combine(lost, "node.groups"), "audit\ndefault\n");
+        Assert.EndsWith("has the groups audit, default, but not other: set akkapaxos.group to the one to recover",
+            Assert.Single((await Run("recover", "--from", lost, "--config", Config(), "--set", "akkapaxos.group=other")).ErrorLines));
         var outcome = await Run("recover", "--from", lost, "--config", Config(), "--set", other);
         Assert.True(outcome.Code == 0, outcome.Error);
+        Assert.Contains("which also has the data of group audit", outcome.Error);
         Assert.Matches($"^{Data} begins before slot [0-9]+ with what is in {lost}, [0-9]+ slots of it as they were accepted there: node "
             + "1 may start once every other node has", outcome.Output);
         Assert.Contains("the store goes on at revision 1000000024", outcome.Output);
