@@ -64,13 +64,12 @@ internal static class RecoverCommand
     {
         var (node, settings) = NodeConfig.Read(file, set, node => (node, new PaxosSettings(node)));
         SurvivingState found;
+        string otherGroups;
         var store = SnapshotRestore.NewApplication(settings);
         using (var place = JournalPlace.Of(from))
         {
             var group = GroupToRecover(from, place.Groups, settings.Group);
-            if (place.Groups.Count > 1)
-                terminal.Error.WriteLine($"only group {group} is recovered: keep {from}, which also has the data of group "
-                    + string.Join(", ", place.Groups.Where(g => g != group)));
+            otherGroups = string.Join(", ", place.Groups.Where(g => g != group));
             var read = await Read(
                 NodeConfig.StoresIn(from, place.IsLog()).WithFallback(place.Config), group, place.Owner,
                 new ReplicatedState(store, settings.Protocol.Sessions, settings.Membership.Founding), cancel);
@@ -86,6 +85,8 @@ internal static class RecoverCommand
                 + "of it as they were accepted there"
             + (found.LeftOut > 0 ? $" ({Number(found.LeftOut)} more lie behind one that is missing, and are left out)" : "")
             + $": node {settings.NodeId} may start once every other node has its folder from there{goesOn}");
+        if (otherGroups != "")
+            terminal.Error.WriteLine($"only one group was recovered: keep {from}, which also has the data of group {otherGroups}");
         return 0;
     }
 
