@@ -141,6 +141,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
             return said;
         }
         Assert.DoesNotContain("at revision", await Restored("--bump-revision", "0"));
+        Assert.Contains("at revision", await Restored("--mark-compacted"));
         Assert.Contains("at revision 9,", await Restored("--bump-revision", "7", "--mark-compacted", "--bump-epoch", "2000000"));
         await WhileNodeRuns(async () =>
         {

@@ -190,8 +190,9 @@ internal sealed class RevisionOptions
         command.Add(_mark);
         command.Validators.Add(parsed =>
         {
-            if (parsed.GetResult(_bump)?.Errors.Any() == true) return; // the parser has its own error for what is no number
-            var by = parsed.GetValue(_bump);
+            // Validators run before default values are applied, and the parser reports what is not a number.
+            if (parsed.GetResult(_bump) is not { Implicit: false } given || given.Errors.Any()) return;
+            var by = given.GetValueOrDefault<long>();
             if (by is < 0 or > long.MaxValue / 2) parsed.AddError("--bump-revision is a number from 0 on");
             else if (by == 0 && parsed.GetValue(_mark)) parsed.AddError("--mark-compacted needs a --bump-revision above 0");
         });

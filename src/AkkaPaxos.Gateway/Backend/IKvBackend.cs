@@ -74,6 +74,9 @@ public interface IKvBackend
     /// <summary>How this node is in each of its groups but the store's.</summary>
     Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) => Task.FromResult<IReadOnlyList<NodeReport>>([]);
 
+    /// <summary>Makes a linearizable read in each of the node's other groups; returns why one failed, or null.</summary>
+    internal Task<string?> ProbeOtherGroups(CancellationToken cancel) => Task.FromResult<string?>(null);
+
     /// <summary>Makes a node lead; returns when this node knows that it does.</summary>
     /// <param name="node">The node.</param>
     /// <param name="cancel">Gives up; the node may come to lead all the same.</param>

@@ -127,6 +127,13 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public async Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) =>
         await Task.WhenAll(_paxos.Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
 
+    async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
+    {
+        var probes = _paxos.Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))
+            .Select(async g => await g.ProbeRead(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
+        return (await Task.WhenAll(probes)).FirstOrDefault(problem => problem is not null);
+    }
+
     /// <inheritdoc/>
     /// <remarks>Each request that fails asks, which may be many at a time: they share an answer.</remarks>
     public Task<string?> Problems()

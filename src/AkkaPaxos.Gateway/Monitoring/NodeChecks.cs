@@ -20,8 +20,7 @@ internal sealed class NodeChecks(ServedNode node)
 
     /// <summary>
     /// Tells whether the next node may be stopped. For that this node must vote, write to its disk, and have executed all writes that were
-    /// acknowledged before, and vote in its other groups. A full store is no reason to wait: nodes are restarted to give them a higher
-    /// quota.
+    /// acknowledged before, in each of its groups. A full store is no reason to wait: nodes are restarted to give them a higher quota.
     /// </summary>
     /// <returns>How the node is, with <see cref="NodeReport.NotReady"/> where a check fails, and the checks.</returns>
     public async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> Ready(CancellationToken aborted)
@@ -29,7 +28,8 @@ internal sealed class NodeChecks(ServedNode node)
         var others = node.Backend.OtherGroups(aborted);
         var (status, checks) = await StoreIsReady(aborted);
         if (await others is not { Count: > 0 } groups) return (status, checks);
-        var notReady = groups.Where(g => g.NotReady is not null).Select(g => $"group {g.Group}: {g.NotReady}").FirstOrDefault();
+        var notReady = groups.Where(g => g.NotReady is not null).Select(g => $"group {g.Group}: {g.NotReady}").FirstOrDefault()
+            ?? await node.Backend.ProbeOtherGroups(aborted);
         return (status with { Groups = groups, NotReady = status.NotReady ?? notReady }, [.. checks, new("groups", notReady)]);
     }
 

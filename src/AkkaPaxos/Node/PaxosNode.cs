@@ -327,7 +327,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         _health.IsFailing = _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
         _rest.End(); // so that an idle leader steps down now
         if (!replica.IsOver) return;
-        var failure = new NodeFailedException($"group {_settings.Group} has stopped on node {_settings.NodeId}: {replica.Problem}")
+        var failure = new NodeFailedException($"group {_settings.Group} has stopped on this node: {replica.Problem}")
         {
             ReplicaFailure = replica.Cause,
         };
