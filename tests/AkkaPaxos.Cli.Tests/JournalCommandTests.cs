@@ -244,7 +244,7 @@ public sealed class JournalCommandTests : NodeTestBase
             .Select(line => line.Split('|', StringSplitOptions.TrimEntries)).ToList();
         Assert.Equal(["paxos-default-1-acceptor", "paxos-default-1-disk", "paxos-default-1-leader"], rows.Select(row => row[1]));
         // On a busy machine a leader may have begun again.
-        Assert.Matches("^AcceptorAccepted [0-9]+, AcceptorPromised [1-9][0-9]*$", rows[0][6]);
+        Assert.Matches("^AcceptorAccepted [0-9]+, AcceptorPromised [1-9][0-9]*, SlotsExecuted [1-9][0-9]*$", rows[0][6]);
         Assert.Equal("ClusterFounded 1, DiskMarked 1, DiskStarted 1, FoundingRecorded 1, StartWelcomed 1", rows[1][6]);
         Assert.Matches("^LeaderRound [1-9][0-9]*$", rows[2][6]);
         Assert.Equal(long.Parse(rows[0][4]) - long.Parse(rows[0][3]) + 1, long.Parse(rows[0][2]));

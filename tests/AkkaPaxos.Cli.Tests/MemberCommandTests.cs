@@ -146,8 +146,8 @@ public sealed class MemberCommandTests : IAsyncLifetime
         foreach (var _ in Enumerable.Range(0, 1000)) _node.Refusals.Enqueue("nothing is heard of node 5");
         var outcome = await Member("replace", "2", "5", At4 + "5", "--timeout", "500ms");
         Assert.Equal((1, ""), (outcome.Code, outcome.Output));
-        Assert.Matches("^akkapaxos: it is not so after 0.5 s .--timeout. that node 5 votes in the place of node 2: node 5 stays a "
-            + "learner; the last answer was: .*: nothing is heard of node 5$", outcome.ErrorLines[^1]);
+        Assert.Matches("^akkapaxos: it is not so after 0.5 s .--timeout. that node 5 votes in the place of node 2: node 5 may still be "
+            + "promoted, so check `akkapaxos member list`; the last answer was: .*: nothing is heard of node 5$", outcome.ErrorLines[^1]);
         Assert.Equal([2, 4], _node.Members.Voters.Select(v => v.Value));
         Assert.False(_node.Members.Find(new NodeId(5))!.Votes);
     }

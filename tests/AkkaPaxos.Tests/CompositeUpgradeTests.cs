@@ -55,6 +55,15 @@ public sealed class CompositeUpgradeTests
     }
 
     [Fact]
+    public void A_machine_that_was_changed_without_a_call_is_saved_even_if_its_checksum_is_weak()
+    {
+        var stock = new Tally.WithoutChecksum();
+        var composite = new Composite(("orders", new Tally()), ("stock", stock));
+        stock.Apply("5"u8.ToArray());
+        Assert.Equal(["stock", "5"], composite.Snapshot()().Select(part => System.Text.Encoding.UTF8.GetString(part.Span)));
+    }
+
+    [Fact]
     public void A_machine_with_files_is_refused() => Assert.Contains(
         "its own group", Assert.Throws<ArgumentException>(() => new Composite(("stock", new SqliteMachine()))).Message);
 }

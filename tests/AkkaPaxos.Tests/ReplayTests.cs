@@ -40,7 +40,7 @@ public sealed class ReplayTests : FaultTestBase
         var refusal = await Assert.ThrowsAsync<NodeFailedException>(() => Query(changed));
         Assert.IsType<ReplayMismatchException>(refusal.ReplicaFailure);
         Assert.Matches("this release or configuration executes .*slot.* differently .*another state.* previous release", refusal.Message);
-        Assert.Same(refusal, await changed.Failed);
+        Assert.Equal(refusal.Message, (await changed.Failed).Message);
         Assert.False(changed.DiskLost.IsCompleted);
 
         var previous = await Start<Tally>();

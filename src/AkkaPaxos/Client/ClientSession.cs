@@ -113,16 +113,16 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     }
 
     // A command that was sent may be in the log. Other nodes execute it then, and so does this one once it runs again.
-    private void FailAll(Exception failure)
+    private void FailAll(Func<Exception> failure)
     {
         foreach (var call in _commands.Values)
-            call.Fail(new OutcomeUnknownException($"the command may have been executed or may still be; {failure.Message}"));
+            call.Fail(new OutcomeUnknownException($"the command may have been executed or may still be; {failure().Message}"));
         foreach (var call in _again.Values.Concat(_waiting))
         {
             _calls.Left(call);
-            call.Fail(failure);
+            call.Fail(failure());
         }
-        foreach (var call in _reads.Values) call.Fail(failure);
+        foreach (var call in _reads.Values) call.Fail(failure());
         _commands.Clear();
         _again.Clear();
         _waiting.Clear();

@@ -277,8 +277,11 @@ public sealed class PaxosSession
     /// </summary>
     public long Round => _calls.Round;
 
-    /// <summary>Why the session's only replica has stopped; null while it runs. While this is set, pending and new calls fail.</summary>
-    internal Exception? Failure
+    /// <summary>
+    /// Set while the session's only replica is stopped: pending and new calls then fail with what this creates. Each gets its own
+    /// exception, because the stack trace of a shared one would grow with every call.
+    /// </summary>
+    internal Func<Exception>? Failure
     {
         get => _calls.Failure;
         set => _calls.Failure = value;
@@ -360,11 +363,11 @@ internal sealed class ClientCalls(SessionSettings settings)
     private readonly ByteBudget _room = new(settings.WaitingBytes); // of the calls that wait, here and in the actor
     private int _signaled;
     private volatile bool _closed;
-    private volatile Exception? _failure;
+    private volatile Func<Exception>? _failure;
     private long _round;
 
     /// <summary>See <see cref="PaxosSession.Failure"/>.</summary>
-    public Exception? Failure
+    public Func<Exception>? Failure
     {
         get => _failure;
         set
@@ -386,7 +389,7 @@ internal sealed class ClientCalls(SessionSettings settings)
     {
         if (Failure is { } failure)
         {
-            call.Fail(failure);
+            call.Fail(failure());
             return call.Task;
         }
         var length = call.Operation.Length;

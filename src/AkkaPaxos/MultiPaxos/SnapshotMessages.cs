@@ -130,7 +130,10 @@ internal sealed record Decided(IReadOnlyList<DecidedRun> Runs) : INodeMessage
 /// <param name="ForgetsDigests">Whether all digests so far are void: a majority contradicts them, or the operator overrides them.</param>
 internal sealed record RecordExecuted(bool ForgetsDigests = false) : INodeMessage;
 
-/// <summary>To the local replica at a clean stop: execute no more slots, and pass <see cref="RecordExecuted"/> to the acceptor.</summary>
+/// <summary>
+/// At a clean stop. The local replica executes no more slots, and passes <see cref="RecordExecuted"/> to the acceptor. The snapshotter
+/// truncates no more, so that the stopped node's journal can be inspected.
+/// </summary>
 internal sealed record StopExecuting : INodeMessage;
 
 /// <summary>

@@ -80,7 +80,7 @@ public sealed class Paxos : IExtension
         _log = new(() => new PaxosLog(() => _peers.Replica(Settings.NodeId), Task.WhenAny(Failed, system.WhenTerminated)));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
-        var owner = new NodeOwner(Fail, why => _diskLost.TrySetResult(why), why => _session.Failure = why, HandOver);
+        var owner = new NodeOwner(Fail, why => _diskLost.TrySetResult(why), FailCalls, HandOver);
         var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, shared.ServingPeers, owner, _masterLease,
             _subscriptions);
         shared.Top.Tell(new StartGroup(Settings, node, Fail));
@@ -104,14 +104,17 @@ public sealed class Paxos : IExtension
 
     private void Fail(NodeFailedException why)
     {
-        _session.Failure = why;
+        FailCalls(why);
         _failed.TrySetResult(why);
     }
+
+    private void FailCalls(NodeFailedException? why) => _session.Failure = why is null ? null
+        : () => new NodeFailedException(why.Message, why.StartAgain, why.IsRemoved) { ReplicaFailure = why.ReplicaFailure };
 
     /// <summary>Throws if the replica has stopped, so that no call waits for it.</summary>
     internal void ThrowIfStopped()
     {
-        if (_session.Failure is { } failure) throw failure;
+        if (_session.Failure is { } failure) throw failure();
         if (_system.WhenTerminated.IsCompleted) throw new OperationCanceledException("the node's actor system has terminated");
     }
 

@@ -47,10 +47,12 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
             using var deadline = new CancellationTokenSource(shutdown.Timeout(ShutdownPhase) * 0.95);
             try
             {
-                if (await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, deadline.Token).ConfigureAwait(false)
-                    is not { Doubt: null } || Snapshotter.IsNobody()) return Done.Instance;
-                await Paxos.Ask<RecordExecuted>(Replica, new StopExecuting(), deadline.Token).ConfigureAwait(false);
-                if (!skipsSnapshot()) await Save(deadline.Token).ConfigureAwait(false);
+                if (Replica.IsNobody()) return Done.Instance;
+                var replica = await Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, deadline.Token).ConfigureAwait(false);
+                if (replica.Doubt is not null) return Done.Instance;
+                Snapshotter.Tell(new StopExecuting(), ActorRefs.NoSender);
+                var recorded = Ask<RecordExecuted>(() => Replica, new StopExecuting(), deadline.Token);
+                await Task.WhenAll(recorded, skipsSnapshot() ? Task.CompletedTask : Save(deadline.Token)).ConfigureAwait(false);
             }
             catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)
             {

@@ -148,8 +148,7 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     /// </remarks>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
-        var taken = _machines.Values.Where(m => m.IsUsed || !m.IsAsCreated)
-            .Select(m => (Name: Encoding.UTF8.GetBytes(m.Name), Parts: m.Machine.Snapshot())).ToList();
+        var taken = _machines.Values.Select(m => (Name: Encoding.UTF8.GetBytes(m.Name), Parts: m.SnapshotUnlessEmpty())).ToList();
         return () => taken.SelectMany(m => m.Parts().SelectMany(part => (ReadOnlyMemory<byte>[])[m.Name, part]));
     }
 
@@ -181,12 +180,21 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     private sealed class Part
     {
         private readonly ulong _emptyChecksum;
+        private readonly List<byte[]>? _emptySnapshot;
 
         public Part(string name, IStateMachine machine)
         {
             (Name, Machine, KeepsPart) = (name, machine, IStateInOnePart.IsImplementedBy(machine));
             NameHash = XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name));
             _emptyChecksum = StableChecksum;
+            try
+            {
+                if (machine is not IDurableStateMachine) _emptySnapshot = Copy(machine.Snapshot());
+            }
+            catch (Exception)
+            {
+                // It is then always saved, and the node reports the exception at its first snapshot.
+            }
         }
 
         public string Name { get; }
@@ -203,5 +211,17 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
         public ulong StableChecksum => (Machine as IExtensibleState)?.StableChecksum ?? Machine.Checksum;
 
         public bool IsAsCreated => StableChecksum == _emptyChecksum;
+
+        // The bytes decide, because another part may have changed this one directly and the checksum may be weak.
+        public Func<IEnumerable<ReadOnlyMemory<byte>>> SnapshotUnlessEmpty()
+        {
+            var encode = Machine.Snapshot();
+            if (IsUsed || _emptySnapshot is not { } empty) return encode;
+            return () => Copy(encode) is var parts
+                && parts.Count == empty.Count && parts.Zip(empty).All(p => p.First.SequenceEqual(p.Second))
+                ? [] : parts.Select(part => (ReadOnlyMemory<byte>)part);
+        }
+
+        private static List<byte[]> Copy(Func<IEnumerable<ReadOnlyMemory<byte>>> encode) => [.. encode().Select(part => part.ToArray())];
     }
 }

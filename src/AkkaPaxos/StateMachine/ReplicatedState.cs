@@ -320,9 +320,10 @@ public class ReplicatedState
         Checkpoint(); // it need not outlive the machine yet: the snapshot does
     }
 
-    // Computed the way that the saved one was.
+    // Computed the way that the saved one was. A snapshot without a digest may be from before a composite gained a state machine.
     private ulong RestoredChecksum => _application is not IExtensibleState extensible ? Checksum
-        : ChecksumWith(_saved is { IsStable: true } ? extensible.StableChecksum : extensible.RestoredChecksum);
+        : _saved is { IsStable: true } ? ChecksumWith(extensible.StableChecksum)
+        : Checksum == _saved?.Checksum ? Checksum : ChecksumWith(extensible.RestoredChecksum);
 
     // splitmix64's finalizer: every bit of both reaches every bit of the result.
     private static ulong Mix(ulong a, ulong b)

@@ -106,6 +106,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             case ReplicaStatus m: OnReplicaStatus(m); break;
             case CapturedState m: OnCaptured(m); break;
             case NotCaptured: _isTaking = false; break;
+            case StopExecuting: _truncatedBelow = long.MaxValue; break;
             case SaveSnapshotNow m: OnRequest(m); break;
             case CheckpointLost: (_snapshot, _lastAt) = (_snapshot with { SlotOut = 1 }, 1); break;
             case SnapshotChunk m: OnSent(m); break;
