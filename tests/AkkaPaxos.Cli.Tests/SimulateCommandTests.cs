@@ -127,7 +127,7 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--profile", "storm", "there is no profile \"storm\"; there are swarm, calm, liveness")]
+    [InlineData("--profile", "storm", "there is no profile \"storm\"; there are swarm, calm, liveness, all")]
     [InlineData("--journal", "tape", "there is no journal \"tape\"; there are sql, log")]
     [InlineData("--time", "soon", "\"soon\" is no duration, like 15s, 500ms, 2m or 1h")]
     [InlineData("--nodes", "0", "--nodes: 0 is less than 1")]

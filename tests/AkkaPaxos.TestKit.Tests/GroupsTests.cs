@@ -13,11 +13,37 @@ public sealed class GroupsTests
     {
         var campaign = Campaign.Run(Enumerable.Range(1, Circles.AreAll ? 60 : 6).Select(seed => new SimulationCase(seed)
         {
-            Profile = seed % 3 == 0 ? SimulationProfile.Liveness : SimulationProfile.Swarm,
+            Profile = seed % 3 == 0 ? SimulationProfile.All : SimulationProfile.Swarm,
             Groups = 3,
             Journal = JournalModel.Log,
         }), 2);
         Assert.True(campaign.Failed is null, $"{campaign.Failed?.Violation}: {campaign.Failed?.Case}");
+    }
+
+    [Fact]
+    public void Every_group_is_reconfigured() => RunUntilAllGroups(
+        new SimulationSettings { Reconfigurations = TimeSpan.FromMilliseconds(100) }, group => group.Observer.Members.Version > 0);
+
+    [Fact]
+    public void Every_group_replaces_a_rolled_back_disk() => RunUntilAllGroups(
+        new SimulationSettings
+        {
+            RolledBackDisks = TimeSpan.FromMilliseconds(200),
+            Crashes = TimeSpan.FromSeconds(2),
+            Downtime = TimeSpan.FromMilliseconds(100),
+            Protocol = MultiPaxosNode.Settings("snapshot.slots = 5"),
+            HasFiles = true,
+        },
+        group => group.Observer.Members.Members.Any(m => m.Disk != group.Founding.Find(m.Id)!.Disk));
+
+    private static void RunUntilAllGroups(SimulationSettings settings, Func<SimulatedGroup, bool> condition)
+    {
+        var world = new ClusterWorld(1, 3, settings with { Groups = 3, Clients = 1, Think = TimeSpan.FromMilliseconds(200) }, false);
+        world.Start();
+        using var _ = world.Driver.Enter();
+        for (var second = 1; second <= 60 && !world.Groups.All(condition); second++) world.RunTo(TimeSpan.FromSeconds(second));
+        Assert.Empty(world.Observer.Violations);
+        Assert.All(world.Groups, group => Assert.True(condition(group), group.Name));
     }
 
     [Fact]

@@ -22,12 +22,12 @@ internal static class SimulateCommand
         Option<int?> Nodes, Option<QuorumSystem?> Quorums, Option<TimeSpan?> Time, Option<string?> Without,
         Option<int?> Clients, Option<long?> Operations, Option<TimeSpan?> From, Option<TimeSpan?> Until,
         Option<string?> Mutant, Option<bool> Mutants,
-        Option<int?> Threads, Option<string?> Keep, Option<int?> Groups, Option<bool> Files)
+        Option<int?> Threads, Option<string?> Keep, Option<int?> Groups, Option<bool> Files, Option<bool> OldRelease)
     {
         public IEnumerable<Option> All =>
         [
             Runs, Seed, Profile, Journal, Nodes, Groups, Files, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, Clients, Operations,
-            From, Until,
+            From, Until, OldRelease,
         ];
     }
 
@@ -54,8 +54,9 @@ internal static class SimulateCommand
             new("--profile")
             {
                 Description =
-                    "Which faults happen. swarm: a random subset, then none; liveness: all, then none; calm: none. Default: swarm.",
-                HelpName = "swarm|liveness|calm",
+                    "Which faults happen. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with the "
+                    + "bootstrap handshake and disk rollbacks in every seed; calm: none. Default: swarm.",
+                HelpName = "swarm|liveness|all|calm",
                 CustomParser = a => Parsers.OneOf<SimulationProfile>(a, "profile"),
             },
             new("--journal")
@@ -117,7 +118,8 @@ internal static class SimulateCommand
                 HelpName = "DIR"
             },
             new("--groups") { Description = "How many groups share the nodes, their disks and their links. Default: 1.", HelpName = "N" },
-            new("--files") { Description = "Let the state machine keep its state in files of its own." });
+            new("--files") { Description = "Let the state machine keep its state in files of its own." },
+            new("--old-release") { Description = "Run as if a node still had a release whose log has no epochs and no time." });
 
     public static Command Create(Terminal terminal)
     {
@@ -186,6 +188,7 @@ internal static class SimulateCommand
             Time = parsed.GetValue(options.Time) ?? one.Time,
             Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
             HasFiles = parsed.GetValue(options.Files),
+            OldRelease = parsed.GetValue(options.OldRelease),
             Without = without,
             Clients = AtLeast(options.Clients, parsed.GetValue(options.Clients), 1),
             Operations = AtLeast(options.Operations, parsed.GetValue(options.Operations), 0),

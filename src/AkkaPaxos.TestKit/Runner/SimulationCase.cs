@@ -21,6 +21,12 @@ public enum SimulationProfile
     /// virtual time.
     /// </summary>
     Liveness,
+
+    /// <summary>
+    /// As <see cref="Liveness"/>, but in every seed nodes start with the bootstrap handshake and disks are rolled back. In half of the
+    /// seeds the state machine keeps files of its own.
+    /// </summary>
+    All,
 }
 
 /// <summary>
@@ -54,6 +60,9 @@ public sealed record SimulationCase(int Seed)
 
     /// <summary>Whether the state machine keeps files of its own, as in <see cref="SimulationSettings.HasFiles"/>.</summary>
     public bool HasFiles { get; init; }
+
+    /// <summary>Whether the log has no epochs and no time, as in <see cref="SimulationSettings.OldRelease"/>.</summary>
+    public bool OldRelease { get; init; }
 
     /// <summary>The number of groups, as in <see cref="SimulationSettings.Groups"/>; null: one, unless a mutant needs more.</summary>
     public int? Groups { get; init; }
@@ -110,6 +119,7 @@ public sealed record SimulationCase(int Seed)
         {
             SimulationProfile.Swarm => SimulationSettings.Swarm(Seed),
             SimulationProfile.Liveness => SimulationSettings.Chaos(Seed),
+            SimulationProfile.All => SimulationSettings.AllFaults(Seed),
             _ => SimulationSettings.Calm,
         };
         var mutant = Mutant is null ? null : Mutants.Mutant.Named(Mutant);
@@ -119,8 +129,10 @@ public sealed record SimulationCase(int Seed)
             Journal = mutant is { IsOfLog: true } ? JournalModel.Log : Journal,
             LogFlaw = mutant?.LogFlaw,
             HasFiles = HasFiles || drawn.HasFiles,
+            OldRelease = OldRelease,
             // Half of the seeds have masters, which a variant of the protocol need not keep apart.
-            HasMasters = mutant is null ? Roles is null && new SeededChance(Seed, "masters").Next(2) == 0 : drawn.HasMasters,
+            HasMasters = mutant is not null ? drawn.HasMasters
+                : Roles is null && !OldRelease && new SeededChance(Seed, "masters").Next(2) == 0,
             Groups = Groups ?? drawn.Groups,
             Quorums = Quorums ?? drawn.Quorums,
             Clients = Clients ?? drawn.Clients,
@@ -179,6 +191,7 @@ public sealed record SimulationCase(int Seed)
             if (Quorums is not null) words.AddRange(["--quorums", $"{Quorums}".Replace(" ", "")]);
             if (Journal != default) words.AddRange(["--journal", $"{Journal}".ToLowerInvariant()]);
             if (HasFiles) words.Add("--files");
+            if (OldRelease) words.Add("--old-release");
             if (Groups is { } groups) words.AddRange(["--groups", Number(groups)]);
             if (Without.Count > 0) words.AddRange(["--without", string.Join(',', Without)]);
             if (Clients is { } clients) words.AddRange(["--clients", Number(clients)]);

@@ -40,6 +40,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     private readonly SortedDictionary<string, long> _saved = new(StringComparer.Ordinal);
     private readonly Dictionary<Ballot, HashSet<(NodeId, DiskId)>> _adopted = []; // the acceptors that adopted it
     private readonly Membership _members = new(founding); // as the chosen slots below _chosenBelow change them
+    private readonly HashSet<NodeId> _everMembers = [.. founding.Ids];
     private long _chosenBelow = 1;
     private readonly Dictionary<string, long> _checks = new(StringComparer.Ordinal);
 
@@ -193,6 +194,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             {
                 CheckDisks(_members.Latest, configuration);
                 if (_members.Learn(_members.History.Decided(_chosenBelow, configuration))) Count("configuration");
+                _everMembers.UnionWith(Members.Ids);
             }
         foreach (var (higher, (other, _)) in slot.PValues)
             if (higher > ballot)
@@ -494,21 +496,28 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     /// Whether a node was a member and is needed no more. The configuration without it governs all slots that are still open, and a quorum
     /// has on disk that configuration and all that was chosen before.
     /// </summary>
-    public bool IsGone(string node) =>
-        !IsMember(node)
-            && (!areIntroduced
-                || Members.IsKeptBy(Members.Ids.Where(id => MemoryOf($"n{id}").Configurations?.Latest.Version >= Members.Version)
-                    .ToHashSet())) && _acceptors.ContainsKey(node) && _chosenBelow >= _members.History.LatestFrom
-                        && Members.IsKeptBy(HaveBelow(_snapshots, _members.History.QuorumsFrom));
+    public bool IsGone(string node) => !IsMember(node) && _acceptors.ContainsKey(node) && IsLatestSelfSufficient;
+
+    private bool IsLatestSelfSufficient =>
+        (!areIntroduced || Members.IsKeptBy(
+            Members.Ids.Where(id => MemoryOf($"n{id}").Configurations?.Latest.Version >= Members.Version).ToHashSet()))
+        && _chosenBelow >= _members.History.LatestFrom && Members.IsKeptBy(HaveBelow(_snapshots, _members.History.QuorumsFrom));
+
+    /// <summary>Whether the group can do without a node's disk, be the node a member, a former member or neither.</summary>
+    public bool ToleratesLoss(string node) =>
+        IsMember(node) ? MayLoseDisk(node) : !_everMembers.Contains(Id(node)) || IsLatestSelfSufficient;
 
     /// <summary>
     /// Whether a cluster can bear that a node loses its disk. All other voters must have theirs and be enough for a quorum, and a majority
     /// must have on disk what was decided before they voted.
     /// </summary>
-    public bool MayLoseDisk(string node) =>
-        IsMember(node) && (!areIntroduced || HaveMet) && Members.IsKeptBy(Members.Voters.Where(v => v != Id(node)).ToHashSet())
+    private bool MayLoseDisk(string node) =>
+        (!areIntroduced || HaveMet) && Members.IsKeptBy(Members.Voters.Where(v => v != Id(node)).ToHashSet())
             && Members.Members.Where(m => m.Votes || m.Id == Id(node)).All(m => m.Disk == disk($"n{m.Id}"))
-        && _chosenBelow >= _members.History.LatestFrom && Members.IsKeptBy(HaveBelow(_snapshots, _members.History.QuorumsFrom));
+        && _chosenBelow >= _members.History.LatestFrom
+        // The initial voters need no snapshot. Waiting for one in an idle group would keep the other groups from ever losing a disk.
+        && ((Beside is not null && _members.History.QuorumsFrom == 1)
+            || Members.IsKeptBy(HaveBelow(_snapshots, _members.History.QuorumsFrom)));
 
     /// <summary>
     /// Whether enough voters have the disks that the log knows, in their latest state. Where they do not, a member was removed while
@@ -546,6 +555,9 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         _rolledBack.Add(node);
         _snapshots.Remove(node);
     }
+
+    /// <summary>Whether a node's disk is an older copy.</summary>
+    public bool IsRolledBack(string node) => _rolledBack.Contains(node);
 
     private void CheckWhole(string node)
     {

@@ -39,26 +39,31 @@ internal sealed partial class ClusterWorld
             () => Someone(ref chance).ClockOffset = TimeSpan.FromSeconds(chance.Next(-3600, 3600))));
         Faults.Every("reconfiguration", s => s.Reconfigurations, chance => Always(() =>
         {
-            Tell(ClientNode, "operator", Operator.Change.Instance);
-            if (Members.Where(n => Observer.IsGone(n.Name) && OtherGroupsBearLoss(n)).ToList() is not { Count: > 0 } gone) return;
+            var group = SomeGroup(ref chance);
+            Tell(ClientNode, $"{group.Prefix}operator", Operator.Change.Instance);
+            var gone = Members.Where(n => group.Observer.IsGone(n.Name) && AllGroupsTolerateLoss(n.Name)).ToList();
+            if (gone.Count == 0) return;
             Faults.Count("decommission");
             LoseDisk(gone[chance.Next(gone.Count)], ref chance);
         }));
         Faults.Every("lost-disk", s => s.LostDisks, chance =>
         {
             var node = Someone(ref chance);
-            if (!Observer.MayLoseDisk(node.Name) || !OtherGroupsBearLoss(node)) return false;
+            if (!MayLoseDisk(node.Name)) return false;
             LoseDisk(node, ref chance);
             return true;
         });
         Faults.Every("rolled-back-disk", s => s.RolledBackDisks, RollBackSomeDisk);
         if (_settings is { StateMachine: null, Clients: > 0 })
-            Faults.Every("reconnect", s => s.Reconnects, chance => Always(
-                () => Tell(ClientNode, $"c{1 + chance.Next(_settings.Clients)}", Reconnect.Instance)));
+            Faults.Every("reconnect", s => s.Reconnects, chance => Always(() =>
+            {
+                var group = SomeGroup(ref chance);
+                Tell(ClientNode, $"{group.Prefix}c{1 + chance.Next(ClientSettings(group).Clients)}", Reconnect.Instance);
+            }));
     }
 
-    private bool OtherGroupsBearLoss(SimulatedNode node) =>
-        _groups.Skip(1).All(g => !g.Observer.IsMember(node.Name) || g.Observer.MayLoseDisk(node.Name));
+    // A single group takes no draw, so that its recorded seeds keep their meaning.
+    private SimulatedGroup SomeGroup(ref SeededChance chance) => _groups.Count == 1 ? First : _groups[chance.Next(_groups.Count)];
 
     private static bool Always(Action fault)
     {
@@ -252,7 +257,7 @@ internal sealed partial class ClusterWorld
         var node = Someone(ref chance);
         var roles = MultiPaxosNode.ProductRoles;
         var role = roles[chance.Next(roles.Count)];
-        role = _groups[chance.Next(_groups.Count)].Prefix + role;
+        role = SomeGroup(ref chance).Prefix + role;
         if (node.Current is not { } life || !life.TrySend(ActorPath.Parse(SimulatedNode.PathOf(node.Name, role)), new Terminate()))
             return false;
         Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("the simulation ended it")));
@@ -261,7 +266,7 @@ internal sealed partial class ClusterWorld
 
     private void RestartLater(SimulatedNode node, ref SeededChance chance) => Faults.After(_settings.Downtime * chance.NextDouble(), () =>
     {
-        if (node.Current is null && !_dismissed.Contains(node.Name)) Restart(node.Name);
+        if (node.Current is null && !IsDismissed(node.Name)) Restart(node.Name);
     });
 
     public void Crash(string name)
@@ -277,7 +282,7 @@ internal sealed partial class ClusterWorld
         if (node.Disk.Log is { } log) Crash(node.Disk.JournalTail, log, ref chance);
         else node.Synced(node.Disk.JournalTail.Crash(Kept(node.Disk.JournalTail, ref chance)));
         node.Synced(node.Disk.SnapshotTail.Crash(Kept(node.Disk.SnapshotTail, ref chance)));
-        if (node.Disk.StateFiles is { IsUnsynced: true } files)
+        foreach (var files in node.Disk.StateFiles.Where(f => f.IsUnsynced))
         {
             if (chance.Next(2) == 0) files.Lose();
             else files.Sync();

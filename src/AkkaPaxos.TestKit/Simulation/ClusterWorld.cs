@@ -39,11 +39,9 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     public ClusterWorld(int seed, int size, SimulationSettings settings, bool keepsSystems)
         : base(new Random(SeededChance.Seed(seed, "schedule")), settings.Config)
     {
-        if (settings.Groups > 1) settings = settings with { RolledBackDisks = null };
         (_seed, _settings, _keepsSystems, _areIntroduced) = (seed, settings, keepsSystems, settings.RolledBackDisks is not null);
         _size = settings.Reconfigurations is null ? size : size + Spares;
         _disks = new Random(SeededChance.Seed(seed, "disks"));
-        _useStamps = new SeededChance(seed, "stamps").Next(4) > 0 || settings.HasMasters;
         _protocol = settings.Protocol ?? MultiPaxosNode.Settings();
         Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
         Faults = new FaultSchedule(seed, Driver, () => _settings);
@@ -55,8 +53,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     {
         List<int> founders = [.. Enumerable.Range(number - 1, _settings.GroupSize ?? size).Select(i => 1 + i % size)];
         var founding = MultiPaxosNode.Founding(founders.Order(), _protocol.Window, _settings.Quorums, id => Disk($"n{id}"));
-        var hasSpares = number == 1 && _size > size;
-        return new SimulatedGroup(number, founding, hasSpares ? [.. Enumerable.Range(1, _size)] : founders,
+        return new SimulatedGroup(number, founding, _size > size ? [.. founders.Union(Enumerable.Range(1, _size))] : founders,
             new ClusterObserver(() => Driver.Now, founding, Disk, _areIntroduced)
             {
                 Exempt = _settings.Exempt,
@@ -110,8 +107,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             var drifts = _settings.ClockDrift > 0 && Faults.Has("clock-drift");
             if (drifts) Faults.Count("clock-drift");
             var drift = drifts ? (new SeededChance(_seed, "clock-drift", id).NextDouble() * 2 - 1) * _settings.ClockDrift : 0;
-            var node = new SimulatedNode(this, name,
-                n => _areIntroduced ? IntroducedRoles(n, self) : Roles(n, self))
+            var node = new SimulatedNode(this, name, start => GroupsRunBy(name)
+                .SelectMany(group => _areIntroduced ? IntroducedRoles(group, start, self) : Roles(group, start, self)))
             {
                 RestartRolesAfter = TimeSpan.FromMilliseconds(200),
                 TimerRate = 1 + drift,
@@ -135,10 +132,11 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     };
 
     private Func<IStateMachine> StateMachineOf(SimulatedGroup group, string node) =>
-        _settings.StateMachine ?? (_settings.HasFiles && group == First
-            ? () => new SimulatedFileStore(node, Observer, Node(node).Disk.StateFiles, () => DiskFails(Node(node), out _),
+        _settings.StateMachine is { } create ? () => group.Comparison.Wrap(node, create)
+        : _settings.HasFiles
+            ? () => new SimulatedFileStore(node, group.Observer, Node(node).Disk.FilesOf(group.Name), () => DiskFails(Node(node), out _),
                 _settings.SyncsLaterState)
-            : () => new SimulatedStore(node, group.Observer));
+            : () => new SimulatedStore(node, group.Observer);
 
     private IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(SimulatedGroup group, NodeStart start, int self,
         Membership membership)
@@ -161,16 +159,18 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         var (prefix, clients, seed) = (group.Prefix, group.Clients, group.Seed(_seed));
         var replicas = group.Nodes.Select(id => node.Peer($"n{id}", $"{prefix}replica")).ToArray();
         yield return new($"{prefix}user", Props.Create(typeof(UserClient), replicas, clients, SeededChance.Seed(seed, "client")));
-        if (group == First)
-            yield return new("operator", Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
+        yield return new($"{prefix}operator", Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
         yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
         if (_settings.StateMachine is not null) yield break;
-        // From the third group on there is one client with long pauses, so faults also befall groups that rest.
-        var settings = _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * Rest.After };
+        var settings = ClientSettings(group);
         for (var i = 1; i <= settings.Clients; i++)
             yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, settings, group.Observer,
                 clients, SeededChance.Seed(seed, "client", i)));
     }
+
+    // From the third group on there is one client with long pauses, so that faults also hit idle groups.
+    private SimulationSettings ClientSettings(SimulatedGroup group) =>
+        _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * Rest.After };
 
     public void RunTo(TimeSpan until)
     {
@@ -198,7 +198,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         _failingUntil.Clear();
         foreach (var node in _corrupt.Keys.ToList()) Repair(node);
         Heal();
-        foreach (var node in Members.Where(n => n.Current is null && !_dismissed.Contains(n.Name))) Restart(node.Name);
+        foreach (var node in Members.Where(n => n.Current is null && !IsDismissed(n.Name))) Restart(node.Name);
         if (!_areIntroduced) IntroduceMembers();
         foreach (var group in _groups)
         {
@@ -342,7 +342,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             // A node has to log an error where its disk refuses a write or has a flipped bit. Its gatekeeper has to log one where the disk
             // counts for nothing or the node is no member.
             case Error e when !_corrupt.ContainsKey(node.Name)
-                && !HasJustFailed(node) && !e.LogSource.Contains($"/{Gatekeeper.Role}/", StringComparison.Ordinal):
+                && !HasJustFailed(node) && !e.LogSource.Contains($"{Gatekeeper.Role}/", StringComparison.Ordinal):
                 Observer.Violated("failure", $"{node.Name}: {e}");
                 break;
         }
@@ -434,19 +434,29 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         _copies.Remove(node.Name);
         _disksLost[node.Name] = _disksLost.GetValueOrDefault(node.Name) + 1;
         foreach (var group in _groups) group.Observer.DiskLost(node.Name);
-        if (_areIntroduced && !Observer.IsMember(node.Name)) Dismiss(node.Name);
-        else RestartLater(node, ref chance);
+        RestartAsMember(node, ref chance);
     }
+
+    private void RestartAsMember(SimulatedNode node, ref SeededChance chance)
+    {
+        if (_areIntroduced)
+            foreach (var group in GroupsOf(node.Name).Where(g => !g.Observer.IsMember(node.Name))) Dismiss(group, node.Name);
+        if (!IsDismissed(node.Name)) RestartLater(node, ref chance);
+    }
+
+    // The groups of a node share its disk, so each of them must be able to do without it.
+    private bool AllGroupsTolerateLoss(string node) => _groups.TrueForAll(g => g.Observer.ToleratesLoss(node));
+
+    private bool MayLoseDisk(string node) => _groups.Exists(g => g.Observer.IsMember(node)) && AllGroupsTolerateLoss(node);
 
     // ---- introductions: other nodes judge a disk, which may be an older copy, before its node's roles run ----
 
     private const int Copies = 3; // the number of older copies that are kept of each disk
 
     private readonly bool _areIntroduced;
-    private readonly bool _useStamps; // without introductions, which tell nodes whether all of them read stamps
-    private readonly Dictionary<string, List<(SimulatedDisk Disk, DiskMemory Memory)>> _copies = []; // the disks at earlier crashes
+    // The disks at earlier crashes, with what each group had recorded of the disk.
+    private readonly Dictionary<string, List<(SimulatedDisk Disk, Dictionary<SimulatedGroup, DiskMemory> Memory)>> _copies = [];
     private readonly HashSet<string> _havePutAside = []; // the nodes that have put a disk aside themselves
-    private readonly HashSet<string> _dismissed = []; // the removed members that have ended by themselves
 
     /// <summary>This state machine only stands in a node's file. The simulation gives the node's roles another one.</summary>
     public sealed class NoStateMachine : IStateMachine
@@ -471,44 +481,54 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     // A spare node's file names the node itself beside the founders of the cluster. The founders' quorums may have no room for one more, so
     // that file has majorities instead.
-    private Config FileOf(int self) => ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
+    private Config FileOf(SimulatedGroup group, int self) =>
+        ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
         akkapaxos {
           node-id = {{self}}
-          window = {{First.Founding.Window}}
-          leader.priority = {{ProtocolOf(First, self).LeaderPriority}}
-          quorums = "{{(First.Founding.Ids.Contains(new NodeId(self)) ? First.Founding.Quorums : QuorumSystem.Majority)}}"
-          members = [{{string.Join(", ", First.Founding.Members.Select(m => m.Id.Value).Union([self]).Select(MemberOf))}}]
+          group = {{group.Name}}
+          window = {{group.Founding.Window}}
+          leader.priority = {{ProtocolOf(group, self).LeaderPriority}}
+          quorums = "{{(group.Founding.Ids.Contains(new NodeId(self)) ? group.Founding.Quorums : QuorumSystem.Majority)}}"
+          members = [{{string.Join(", ", group.Founding.Members.Select(m => m.Id.Value).Union([self]).Select(MemberOf))}}]
           state-machine = "{{typeof(NoStateMachine).AssemblyQualifiedName}}"
         }
         """));
 
     private static string MemberOf(int id) => $$"""{ id = {{id}}, address = "akka://n{{id}}" }""";
 
-    private IEnumerable<SimulatedRole> IntroducedRoles(NodeStart start, int self)
+    private IEnumerable<SimulatedGroup> GroupsOf(string node) => _groups.Where(g => g.Nodes.Any(id => $"n{id}" == node));
+
+    private IEnumerable<SimulatedGroup> GroupsRunBy(string node) => GroupsOf(node).Where(g => !g.Dismissed.Contains(node));
+
+    /// <summary>Whether a node has left all its groups, and so stays down.</summary>
+    private bool IsDismissed(string node) => GroupsOf(node).Any() && !GroupsRunBy(node).Any();
+
+    // As on a real node, each group has its own handshake and its own record of the disk.
+    private IEnumerable<SimulatedRole> IntroducedRoles(SimulatedGroup group, NodeStart start, int self)
     {
-        var (name, number, settings) = (start.Name, start.Number, new PaxosSettings(FileOf(self)));
-        var roles = Contexts(First, start, self, settings.Membership).ToList();
+        var (name, number, settings) = (start.Name, start.Number, new PaxosSettings(FileOf(group, self)));
+        var roles = Contexts(group, start, self, settings.Membership).ToList();
         var stores = roles.ConvertAll(r => r.Context.Store);
         var context = roles[0].Context with { Store = new StoreWatch() };
-        var hasPredecessor = _havePutAside.Contains(name);
-        var draw = Numbers(name, number);
-        yield return new SimulatedRole(Gatekeeper.Role, Props.Create(() => new Gatekeeper(
-            settings, context, id => start.Peer($"n{id}", Gatekeeper.Role), stores, hasPredecessor, draw,
-            _settings.TrustsOwnDisk, why => Faults.After(TimeSpan.Zero, () => OnUnfit(name, number, why)))));
-        foreach (var (role, _) in roles) yield return role with { WaitsForGate = true };
+        var (gate, hasPredecessor) = (group.Prefix + Gatekeeper.Role, _havePutAside.Contains(name));
+        Func<NodeId, IActorRef> others = id => start.Peer($"n{id}", gate);
+        Action<Gatekeeper.Unfitness> unfit = why => Faults.After(TimeSpan.Zero, () => OnUnfit(group, name, number, why));
+        yield return new SimulatedRole(gate, Props.Create(typeof(Gatekeeper),
+            settings, context, others, stores, hasPredecessor, Numbers(group, name, number), _settings.TrustsOwnDisk, unfit));
+        foreach (var (role, _) in roles) yield return role with { Gate = gate };
     }
 
-    private IEnumerable<SimulatedRole> Roles(NodeStart start, int self) => _groups.Where(g => g.Nodes.Contains(self)).SelectMany(group =>
+    private IEnumerable<SimulatedRole> Roles(SimulatedGroup group, NodeStart start, int self)
     {
         // A node that ends forgets the configurations that it learned from others.
         var membership = group.Memberships[start.Name] = new Membership(group.Founding);
         foreach (var id in group.Nodes)
         {
-            membership.ReadsStamps(new NodeId(id), _useStamps);
+            membership.ReadsStamps(new NodeId(id), !_settings.OldRelease || _settings.HasMasters);
             membership.HasPriority(new NodeId(id), ProtocolOf(group, id).LeaderPriority);
         }
         return Contexts(group, start, self, membership).Select(role => role.Role);
-    });
+    }
 
     // Once all faults have ended, nodes without introductions tell each other their configurations too. Otherwise nobody might ever lead:
     // the only node that has executed a change may have lost the decisions and its vote, while the new voters do not know of the change.
@@ -521,53 +541,72 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     });
 
     // An empty disk draws its id first, and then a number for its first start. Any other disk draws only a number for the next start.
-    private Func<ulong> Numbers(string name, int start)
+    private Func<ulong> Numbers(SimulatedGroup group, string name, int start)
     {
         var (isId, drawn) = (false, 0);
         return () =>
         {
-            isId = Observer.MemoryOf(name).Own is null && !isId;
-            return isId ? Disk(name).Value : SeededChance.Key(_seed, $"number {++drawn} of start {start} of {name}");
+            isId = group.Observer.MemoryOf(name).Own is null && !isId;
+            return isId ? Disk(name).Value : SeededChance.Key(group.Seed(_seed), $"number {++drawn} of start {start} of {name}");
         };
     }
 
-    private void OnUnfit(string name, int start, Gatekeeper.Unfitness why)
+    private void OnUnfit(SimulatedGroup group, string name, int start, Gatekeeper.Unfitness why)
     {
         var node = Node(name);
-        if (node.Current is null || node.Starts != start) return;
+        if (node.Current is null || node.Starts != start || group.Dismissed.Contains(name)) return;
         var chance = new SeededChance(_seed, $"{why} of {name}", start);
         if (why == Gatekeeper.Unfitness.Disk)
         {
-            Faults.Count("set-aside");
-            _havePutAside.Add(name);
-            LoseDisk(node, ref chance);
-            return;
+            // The gatekeeper reports again each second.
+            if (_groups.TrueForAll(g => g == group || g.Observer.IsRolledBack(name) || g.Observer.ToleratesLoss(name)))
+                SetAside(node, ref chance);
         }
-        Crash(node, ref chance);
-        if (why == Gatekeeper.Unfitness.Dismissed)
+        else if (why == Gatekeeper.Unfitness.Stranger && _groups.Count == 1)
         {
-            Faults.Count("dismissed");
-            Dismiss(name);
-            return;
+            // An operator starts the node again, and may have added it to the members meanwhile.
+            Crash(node, ref chance);
+            Faults.After(TimeSpan.FromSeconds(1 + chance.NextDouble()), () =>
+            {
+                if (node.Current is null && !IsDismissed(name)) Restart(name);
+            });
         }
-        // Somebody starts the node again, and may have added it to the members meanwhile.
-        Faults.After(TimeSpan.FromSeconds(1 + chance.NextDouble()), () =>
+        else
         {
-            if (node.Current is null) Restart(name);
-        });
+            if (why == Gatekeeper.Unfitness.Dismissed) Faults.Count("dismissed");
+            if (GroupsRunBy(name).Any(g => g != group)) Tell(name, group.Prefix + Gatekeeper.Role, new Gatekeeper.Leave());
+            else Crash(node, ref chance);
+            Dismiss(group, name);
+        }
     }
 
-    // Whoever adds the node to the members again also starts it. While it is down, nobody finds the other nodes by way of it, and it founds
-    // no second cluster with other empty nodes.
-    private void Dismiss(string name)
+    private void SetAside(SimulatedNode node, ref SeededChance chance)
     {
-        if (_dismissed.Add(name)) StartOnceMember(name);
+        Faults.Count("set-aside");
+        _havePutAside.Add(node.Name);
+        LoseDisk(node, ref chance);
     }
 
-    private void StartOnceMember(string name) => Faults.After(TimeSpan.FromSeconds(1), () =>
+    // The operator who adds the node to the group again also restarts it with that group. Until then no node finds the others through it,
+    // and it bootstraps no second cluster with other empty nodes.
+    private void Dismiss(SimulatedGroup group, string name)
     {
-        if (!Observer.IsMember(name)) StartOnceMember(name);
-        else if (_dismissed.Remove(name) && Node(name).Current is null) Restart(name);
+        if (group.Dismissed.Add(name)) StartOnceMember(group, name);
+    }
+
+    private void StartOnceMember(SimulatedGroup group, string name) => Faults.After(TimeSpan.FromSeconds(1), () =>
+    {
+        if (!group.Observer.IsMember(name))
+        {
+            StartOnceMember(group, name);
+            return;
+        }
+        var (node, chance) = (Node(name), new SeededChance(_seed, $"return of {name}", Now.Ticks));
+        // Otherwise this group would come to depend on a disk that another group needs replaced.
+        if (_groups.Exists(g => g != group && g.Observer.IsRolledBack(name))) SetAside(node, ref chance);
+        if (node.Current is not null) Crash(node, ref chance);
+        group.Dismissed.Remove(name);
+        Restart(name);
     });
 
     private void KeepCopy(SimulatedNode node)
@@ -580,23 +619,23 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             copy.Log = LogOn(copy, node.Name);
             copy.Log.CopyFrom(log);
         }
-        copies.Add((copy, Observer.MemoryOf(node.Name)));
+        copies.Add((copy, _groups.ToDictionary(g => g, g => g.Observer.MemoryOf(node.Name))));
         if (copies.Count > Copies) copies.RemoveAt(0);
     }
 
     private bool RollBackSomeDisk(SeededChance chance)
     {
         var node = Someone(ref chance);
-        if (_corrupt.ContainsKey(node.Name) || !Observer.MayLoseDisk(node.Name) || !_copies.TryGetValue(node.Name, out var copies))
-            return false;
-        var older = copies.Where(c => c.Memory.Own is { } own && own != Observer.MemoryOf(node.Name).Own).ToList();
+        if (_corrupt.ContainsKey(node.Name) || !MayLoseDisk(node.Name) || !_copies.TryGetValue(node.Name, out var copies)) return false;
+        var groups = _groups.FindAll(g => g.Observer.IsMember(node.Name));
+        var older = copies.FindAll(c => groups.TrueForAll(g => c.Memory[g].Own is { } own && own != g.Observer.MemoryOf(node.Name).Own));
         if (older.Count == 0) return false;
         var (disk, memory) = older[chance.Next(older.Count)];
         if (node.Current is not null) Crash(node, ref chance);
         node.Disk = disk;
         _copies.Remove(node.Name);
-        Observer.RolledBack(node.Name, memory);
-        RestartLater(node, ref chance);
+        foreach (var group in _groups) group.Observer.RolledBack(node.Name, memory[group]);
+        RestartAsMember(node, ref chance);
         return true;
     }
 }

@@ -33,6 +33,9 @@ internal sealed class Gatekeeper(
     /// <param name="IsOpen">Whether the roles may run.</param>
     internal sealed record Gate(bool IsOpen) : INodeMessage;
 
+    /// <summary>Stops the group's roles until the node restarts. The node's other groups go on.</summary>
+    internal sealed record Leave : INodeMessage;
+
     /// <summary>Why a node cannot go on as it is.</summary>
     internal enum Unfitness
     {
@@ -54,8 +57,11 @@ internal sealed class Gatekeeper(
     private IActorRef _introduction = ActorRefs.Nobody;
     private IActorRef? _disk;
     private int _starts;
+    private bool _hasLeft;
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private bool IsOpen => _gate.IsOpen && !_hasLeft;
 
     protected override void PreStart()
     {
@@ -74,14 +80,18 @@ internal sealed class Gatekeeper(
         switch (message)
         {
             case not null when DiskGate.Takes(message):
-                var wasOpen = _gate.IsOpen;
+                var wasOpen = IsOpen;
                 if (trustsItself && message is Admissibility { IsOver: true }) message = new Admissibility(true, null);
                 _gate.Pass(message, _disk, _introduction, Self);
-                if (_gate.IsOpen != wasOpen) Context.Parent.Tell(new Gate(_gate.IsOpen), Self);
+                if (IsOpen != wasOpen) Context.Parent.Tell(new Gate(IsOpen), Self);
+                break;
+            case Leave:
+                _hasLeft = true;
+                Context.Parent.Tell(new Gate(false), Self);
                 break;
             case Look:
                 LookLater();
-                _introduction.Tell(new OwnProblem(null, _gate.IsOpen && stores.All(s => !s.IsReading)), Self);
+                _introduction.Tell(new OwnProblem(null, IsOpen && stores.All(s => !s.IsReading)), Self);
                 _gate.RecordMembers(_disk, Self);
                 if (_gate.WhyLost(null) is not null) unfit(Unfitness.Disk);
                 if (_gate.Memory is { IsMember: true } && settings.Membership.Latest.Find(settings.NodeId) is null)

@@ -154,7 +154,7 @@ public sealed class SimulatedCluster
             }
         }
         if (Violations.Count > 0) return;
-        _world.Observer.Count(_world.Observer.CanDecide ? "liveness" : "no disks left");
+        _world.Observer.Count(_world.Groups.All(g => g.Observer.CanDecide) ? "liveness" : "no disks left");
         Recovery = Now - from;
         _world.CheckWhole();
     }

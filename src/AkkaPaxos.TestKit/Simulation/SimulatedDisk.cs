@@ -13,6 +13,7 @@ internal sealed class SimulatedDisk
 {
     private readonly SortedDictionary<string, JournalFile> _journals = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, SortedDictionary<long, StoredSnapshot>> _snapshots = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, SimulatedFiles> _stateFiles = new(StringComparer.Ordinal); // by group
 
     /// <summary>The journal's writes.</summary>
     public DiskTail JournalTail { get; }
@@ -23,8 +24,8 @@ internal sealed class SimulatedDisk
     /// <summary>The journal as a real node keeps it in files; null where it is a table, each event of which is there or not.</summary>
     public SimulatedLog? Log { get; set; }
 
-    /// <summary>The files of the node's state machine, where it keeps its own.</summary>
-    public SimulatedFiles StateFiles { get; private set; } = new();
+    /// <summary>The files of the state machines that keep their own.</summary>
+    public IEnumerable<SimulatedFiles> StateFiles => _stateFiles.Values;
 
     public SimulatedDisk() => (JournalTail, SnapshotTail) = (new DiskTail(this), new DiskTail(this));
 
@@ -43,7 +44,7 @@ internal sealed class SimulatedDisk
     public SimulatedDisk Copy()
     {
         var copy = CopyOfJournals();
-        copy.StateFiles = StateFiles.Copy();
+        foreach (var (group, files) in _stateFiles) copy._stateFiles.Add(group, files.Copy());
         foreach (var (id, snapshots) in _snapshots) copy._snapshots.Add(id, new SortedDictionary<long, StoredSnapshot>(snapshots));
         return copy;
     }
@@ -64,7 +65,7 @@ internal sealed class SimulatedDisk
     {
         _journals.Clear();
         _snapshots.Clear();
-        StateFiles = new SimulatedFiles();
+        _stateFiles.Clear();
         JournalTail.Crash(0);
         SnapshotTail.Crash(0);
     }
@@ -83,6 +84,12 @@ internal sealed class SimulatedDisk
         var (at, bit) = (chance.Next(record.Bytes.Length), chance.Next(8));
         record.Flip(at, bit);
         return () => record.Flip(at, bit);
+    }
+
+    public SimulatedFiles FilesOf(string group)
+    {
+        if (!_stateFiles.TryGetValue(group, out var files)) _stateFiles.Add(group, files = new SimulatedFiles());
+        return files;
     }
 
     public JournalFile Journal(string persistenceId)

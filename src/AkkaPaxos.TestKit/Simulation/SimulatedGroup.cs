@@ -7,7 +7,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// One log of a simulated cluster, with roles, clients and invariants of its own. The groups of a node share its actor system, its disk,
 /// its clock and its links, so each fault befalls them all.
 /// </summary>
-/// <param name="number">Its number, from 1. Only the first group's members change.</param>
+/// <param name="number">Its number, from 1.</param>
 /// <param name="founding">Who founds it.</param>
 /// <param name="nodes">The nodes that run its roles, spare ones among them.</param>
 /// <param name="observer">Checks its invariants.</param>
@@ -34,6 +34,12 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
 
     /// <summary>By node, the lease of its latest life.</summary>
     public SortedDictionary<string, MasterLease> Masters { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes that have left the group, and do not run it until they are members again.</summary>
+    public HashSet<string> Dismissed { get; } = [];
+
+    /// <summary>Compares the replicas of a test's own state machine.</summary>
+    public ReplicaComparison Comparison { get; } = new(observer);
 
     public static string NameOf(int number) => number == 1 ? First : $"g{number}";
 

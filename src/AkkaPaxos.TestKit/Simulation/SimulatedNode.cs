@@ -11,8 +11,8 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <param name="Props">The props of its actor.</param>
 public sealed record SimulatedRole(string Name, Props Props)
 {
-    /// <summary>Whether it runs only while <see cref="Gatekeeper"/> says so.</summary>
-    internal bool WaitsForGate { get; init; }
+    /// <summary>The name of the <see cref="Gatekeeper"/> whose gate must be open for it to run; null if it always runs.</summary>
+    internal string? Gate { get; init; }
 }
 
 /// <summary>One start of a node, with all that the node's roles may need at that start.</summary>
@@ -244,7 +244,7 @@ internal sealed class SimulatedNode
 internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] roles) : UntypedActor, IWithTimers
 {
     private readonly HashSet<string> _over = [];
-    private bool _isOpen; // whether the gate is open
+    private readonly HashSet<string> _openGates = [];
 
     private sealed record StartRole(string Name);
 
@@ -252,7 +252,7 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
 
     protected override void PreStart()
     {
-        foreach (var role in roles.Where(r => !r.WaitsForGate)) Start(role);
+        foreach (var role in roles.Where(r => r.Gate is null)) Start(role);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
@@ -282,12 +282,14 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
                 break; // the role stops, and is started again like any other
             case StartRole m:
                 if (roles.First(r => r.Name == m.Name) is var role
-                    && (_isOpen || !role.WaitsForGate) && Context.Child(role.Name).IsNobody()) Start(role);
+                    && (role.Gate is null || _openGates.Contains(role.Gate)) && Context.Child(role.Name).IsNobody()) Start(role);
                 break;
             case Gatekeeper.Gate m:
-                _isOpen = m.IsOpen;
-                foreach (var waiting in roles.Where(r => r.WaitsForGate))
-                    if (!_isOpen) Context.Stop(Context.Child(waiting.Name));
+                var gate = Sender.Path.Name;
+                if (m.IsOpen) _openGates.Add(gate);
+                else _openGates.Remove(gate);
+                foreach (var waiting in roles.Where(r => r.Gate == gate))
+                    if (!m.IsOpen) Context.Stop(Context.Child(waiting.Name));
                     else if (Context.Child(waiting.Name).IsNobody()) Start(waiting);
                 break;
             default:

@@ -38,8 +38,8 @@ public sealed record SimulationSettings
     public Func<int, int>? LeaderPriorities { get; init; }
 
     /// <summary>
-    /// The number of groups, which share the nodes with their disks and links, and have clients of their own. Only the first one's members
-    /// change, and only it has files. With several groups no disk is rolled back.
+    /// The number of groups, which share the nodes with their disks and links, and have clients of their own. Every fault and
+    /// reconfiguration applies to every group.
     /// </summary>
     public int Groups { get; init; } = 1;
 
@@ -52,12 +52,19 @@ public sealed record SimulationSettings
     /// <summary>Whether each node wants to be the master, which takes a read lease.</summary>
     public bool HasMasters { get; init; }
 
+    /// <summary>
+    /// Whether the cluster behaves as if a node still ran a release without epochs and log time: <see cref="AppliedAt.Epoch"/> stays 0 and
+    /// <see cref="AppliedAt.Time"/> stays at 1970. It has no effect with <see cref="HasMasters"/> or <see cref="RolledBackDisks"/>.
+    /// </summary>
+    public bool OldRelease { get; init; }
+
     /// <summary>The quorums of the nodes that found the cluster; null for majorities.</summary>
     public QuorumSystem? Quorums { get; init; }
 
     /// <summary>
     /// Makes an empty application of a test's own, which keeps its state in memory, and gets its operations by
-    /// <c>SimulatedCluster.Submit</c>; null for the simulation's key-value store, on which <see cref="Clients"/> work.
+    /// <c>SimulatedCluster.Submit</c>; null for the simulation's key-value store, on which <see cref="Clients"/> work. The simulation
+    /// compares the answers and snapshot bytes of its replicas, for which it takes snapshots and makes instances of its own.
     /// </summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
@@ -322,6 +329,20 @@ public sealed record SimulationSettings
         LostDisks = TimeSpan.FromSeconds(5),
         TimeToDecide = TimeSpan.FromSeconds(20), // twice a leader's longest time-out, with its random part
     });
+
+    /// <summary>
+    /// <see cref="Chaos"/> with the bootstrap handshake and disk rollbacks in every seed. A disk is lost or rolled back only at a moment
+    /// when every group tolerates that, so rollbacks are tried often, and faults that keep nodes down are rarer.
+    /// </summary>
+    internal static SimulationSettings AllFaults(int seed) => Chaos(seed) with
+    {
+        HasFiles = new SeededChance(seed, "files").Next(2) == 0,
+        RolledBackDisks = TimeSpan.FromMilliseconds(150),
+        LostDisks = TimeSpan.FromSeconds(3),
+        Reconfigurations = TimeSpan.FromSeconds(1),
+        Downtime = TimeSpan.FromSeconds(1),
+        PartitionTime = TimeSpan.FromSeconds(2),
+    };
 
     // Half of the seeds have a read lease. It may be longer than the time-out after which others try to lead. A node's settings do not
     // allow that, but safety must not rest on it.
