@@ -34,6 +34,10 @@ public sealed class FaultTests
         ["corrupt-record"] = new() { CorruptRecords = Often },
         ["clock-jump"] = new() { ClockJumps = Often },
         ["reconnect"] = new() { Reconnects = Often },
+        ["threw-in-apply"] = new() { ThrowingCode = Often, Downtime = Often / 2 },
+        ["threw-in-query"] = new() { ThrowingCode = Often, Downtime = Often / 2, HasFiles = true },
+        ["failed-query"] = new() { StorageErrors = Often / 4, HasFiles = true },
+        ["refused-replay"] = new() { ChangedReleases = Often * 3, Downtime = Often },
         // Slow disks and many slots: writes of many records that are not on the disk yet when a node crashes.
         ["torn-write"] = new()
         {

@@ -45,11 +45,11 @@ public sealed class SimulatedClusterTests
         var campaign = Campaign.Run(cases, Environment.ProcessorCount);
         Assert.Null(campaign.Failed);
         string[] invariants = ["A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1",
-            "S2", "linearizability", "history"];
+            "S2", "U1", "U2", "linearizability", "history"];
         Assert.All(invariants, i => Assert.True(campaign.Checks.GetValueOrDefault(i) > 0, $"{i} was never checked"));
-        // A torn write needs a crash in the middle of a large one: FaultTests has one.
+        // A torn write needs a crash in the middle of a large one, and a storage error needs files: FaultTests has both.
         Assert.All(
-            SimulationCase.FaultKinds.Except(["clock-drift", "torn-write"]).Append("failed-write"),
+            SimulationCase.FaultKinds.Except(["clock-drift", "torn-write", "storage-error"]).Append("failed-write"),
             f => Assert.True(campaign.Faults.GetValueOrDefault(f) > 0, $"{f} never happened"));
     }
 

@@ -116,3 +116,14 @@ internal sealed class ForgetsItsLease(RoleContext context) : Acceptor(context)
 
 /// <summary>This acceptor leaves its group out of its journal's name, so it has the records of the first group's acceptor (S1).</summary>
 internal sealed class ReadsAnotherGroup(RoleContext context) : Acceptor(context with { Group = Simulation.SimulatedGroup.First });
+
+/// <summary>This acceptor does not read back the digests of its replica's execution at a restart (U1).</summary>
+internal sealed class ForgetsDigests(RoleContext context) : Acceptor(context)
+{
+    protected override void OnRecover(object message) => base.OnRecover(message switch
+    {
+        AcceptorAccepted e => e with { Digest = null },
+        SlotsExecuted e => e with { Digest = null },
+        _ => message,
+    });
+}

@@ -52,6 +52,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         with { Under = LeaseAndCrashes },
         Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "takes the records of another group's acceptor for its own")
         with { Under = drawn => drawn with { Groups = 3 } },
+        Acceptor<ForgetsDigests>("forgets-digests", "U1", "does not read back at a restart what its replica's execution produced")
+        with { Under = Releases },
         Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout hands on the pvalue of a slot's lowest ballot, not the highest"),
         Scout<AdoptsOnMinority>("adopts-on-minority", "C2", "the scout takes n/2 of n promises for a majority"),
         Scout<AdoptsFirstPage>("adopts-first-page", "C2", "the scout takes the first page of a promise for all of it"),
@@ -93,6 +95,12 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Replica<ReadsTooEarly>("reads-too-early", "linearizability", "asks the leader for the slot to wait for, and does not wait"),
         Replica<ProposesBeyondWindow>("proposes-beyond-window", "R4", "proposes for slots beyond the window"),
         Replica<ExecutesUnlikeOthers>("executes-unlike-others", "R3", "has a state machine whose outcome depends on the node"),
+        Replica<SkipsReplayCheck>("skips-replay-check", "U1", "does not compare what it replays with the digests in its journal")
+        with { Under = Releases },
+        Replica<SwallowsStorageErrors>("swallows-storage-errors", "U2", "takes a storage error in a read for a bug in the query")
+        with { Under = drawn => drawn with { HasFiles = true, StorageErrors = TimeSpan.FromSeconds(0.5), Questions = 0.5 } },
+        Replica<BlamesTheDisk>("blames-the-disk", "U2", "takes user code's IOException or InvalidDataException for a disk fault")
+        with { Under = drawn => drawn with { ThrowingCode = TimeSpan.FromSeconds(1) } },
         Snapshotter<SnapshotsWithoutSessions>("snapshots-without-sessions", "R3", "leaves the sessions out of its snapshots"),
         Snapshotter<SnapshotsOneSlotLate>("snapshots-one-slot-late", "R3", "says that its snapshot holds one slot more than it does"),
         Snapshotter<CountsWhatItWrites>("counts-what-it-writes", "A3",
@@ -248,6 +256,9 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Downtime = TimeSpan.FromMilliseconds(100),
         Protocol = (drawn.Protocol ?? MultiPaxosNode.Settings()) with { SnapshotSlots = 20_000 },
     };
+
+    private static SimulationSettings Releases(SimulationSettings drawn) =>
+        drawn with { ChangedReleases = TimeSpan.FromSeconds(2), Questions = Math.Max(drawn.Questions, 0.4) };
 
     private static SimulationSettings OlderDisks(SimulationSettings drawn) =>
         drawn with { RolledBackDisks = TimeSpan.FromSeconds(0.5), TrustsOwnDisk = true };

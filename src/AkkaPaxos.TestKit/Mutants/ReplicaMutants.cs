@@ -206,6 +206,45 @@ internal sealed class ExecutesUnlikeOthers(RoleContext context)
     }
 }
 
+/// <summary>This replica does not verify what it replays after a restart (U1).</summary>
+internal sealed class SkipsReplayCheck(RoleContext context) : Replica(context)
+{
+    protected override void OnCommand(object message) =>
+        base.OnCommand(message is Recalled recalled ? recalled with { Digests = recalled.Digests.Clear() } : message);
+}
+
+/// <summary>This replica takes every exception of its state machine for a bug, and so goes on after a failed read (U2).</summary>
+internal sealed class SwallowsStorageErrors(RoleContext context) : Replica(context)
+{
+    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+        new State(application, sessions, founding);
+
+    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
+        : ReplicatedState(application, sessions, founding)
+    {
+        internal override void ThrowIfStorageFault(Exception failure)
+        {
+        }
+    }
+}
+
+/// <summary>This replica classifies an exception by its type, and not by where it came from (U2).</summary>
+internal sealed class BlamesTheDisk(RoleContext context) : Replica(context)
+{
+    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+        new State(application, sessions, founding);
+
+    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
+        : ReplicatedState(application, sessions, founding)
+    {
+        internal override void ThrowIfStorageFault(Exception failure)
+        {
+            if (failure is IOException or InvalidDataException)
+                throw new StateFilesException(failure.Message, isDamage: failure is InvalidDataException, failure);
+        }
+    }
+}
+
 /// <summary>This fetcher ignores the decisions that it has asked others for (liveness).</summary>
 internal sealed class NeverCatchesUp(RoleContext context) : Fetcher(context)
 {

@@ -42,9 +42,9 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The kinds of faults that can be left out.</summary>
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
-        "clock-drift", "clock-jump", "corrupt-record", "crash", "delay", "drop", "duplicate", "failing-disk",
+        "changed-release", "clock-drift", "clock-jump", "corrupt-record", "crash", "delay", "drop", "duplicate", "failing-disk",
         "lost-disk", "partition", "reconfiguration", "reconnect", "reorder",
-        "role-crash", "rolled-back-disk", "slow-disk", "torn-write",
+        "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code", "torn-write",
     ];
 
     /// <summary>Whether a text names a fault that can be left out: a kind, or one fault of a kind, as in <c>crash.2</c>.</summary>
@@ -123,6 +123,9 @@ public sealed record SimulationCase(int Seed)
             _ => SimulationSettings.Calm,
         };
         var mutant = Mutant is null ? null : Mutants.Mutant.Named(Mutant);
+        // A variant of the protocol need not have the product's replica.
+        if (mutant is null && Roles is null && Profile != SimulationProfile.Calm)
+            drawn = drawn.WithApplicationFaults(Seed, all: Profile != SimulationProfile.Swarm);
         drawn = mutant?.Under?.Invoke(drawn) ?? drawn;
         return drawn with
         {

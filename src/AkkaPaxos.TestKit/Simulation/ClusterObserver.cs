@@ -33,6 +33,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     private readonly Dictionary<(Ballot Ballot, DiskId Disk), Life> _scouts = [];
     private readonly Dictionary<(Ballot, long), Life> _commanders = [];
     private readonly Dictionary<long, (ulong Checksum, NodeId Node)> _checksums = [];
+    private readonly Dictionary<long, (ExecutionDigest Digest, string Node)> _digests = [];
     private readonly Dictionary<string, long> _decidedUpTo = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _slotOut = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, long> _snapshots = new(StringComparer.Ordinal); // on disk, of all slots below
@@ -64,6 +65,8 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         public Dictionary<long, SortedSet<Ballot>> Accepted { get; } = [];
 
         public long HighestSlot { get; set; }
+
+        public long LastDigestSlot { get; set; }
     }
 
     private sealed class SlotView
@@ -120,13 +123,19 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         {
             // The log of an older copy reports again the writes that were under way when its node crashed, and they were seen then. Only
             // what the copy says of itself is news.
-            case AcceptorPromised or AcceptorAccepted or AcceptorTruncated or SavedSnapshot when _rolledBack.Contains(node): break;
+            case AcceptorPromised or AcceptorAccepted or AcceptorTruncated or SlotsExecuted or SavedSnapshot
+                when _rolledBack.Contains(node): break;
             case AcceptorPromised e:
                 Adopted(node, e.Ballot);
                 if (!_adopted.TryGetValue(e.Ballot, out var by)) _adopted.Add(e.Ballot, by = []);
                 by.Add((Id(node), disk(node)));
                 break;
-            case AcceptorAccepted e: Accepted(node, e.PValue); break;
+            case AcceptorAccepted e:
+                Accepted(node, e.PValue);
+                Recorded(node, e.Digest);
+                break;
+            case SlotsExecuted { ForgetsDigests: true }: View(node).LastDigestSlot = 0; break;
+            case SlotsExecuted e: Recorded(node, e.Digest); break;
             case AcceptorTruncated e:
                 var view = View(node);
                 for (var slot = view.TruncatedBelow; slot < e.BelowSlot; slot++)
@@ -151,6 +160,23 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
                 _disks[node] = MemoryOf(node).With(payload);
                 break;
         }
+    }
+
+    /// <summary>The slot below which a node's journal has a digest of what execution produced; 0 if it has none.</summary>
+    public long LastDigestSlot(string node) => IsRolledBack(node) ? 0 : _acceptors.GetValueOrDefault(node)?.LastDigestSlot ?? 0;
+
+    private void Recorded(string node, RecordedDigest? recorded)
+    {
+        if (recorded is not var (slot, digest)) return;
+        View(node).LastDigestSlot = Math.Max(View(node).LastDigestSlot, slot);
+        CheckDigest("U1", node, slot, digest);
+    }
+
+    private void CheckDigest(string invariant, string node, long slot, ExecutionDigest digest)
+    {
+        if (!digest.IsKnown || _digests.TryAdd(slot, (digest, node))) return;
+        var (first, other) = _digests[slot];
+        Check(invariant, first.Matches(digest), () => $"before slot {slot} {node} has another state or other answers than {other} had");
     }
 
     private void Adopted(string node, Ballot ballot)
@@ -361,6 +387,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             Check("R3", checksum == progress.Checksum,
                 () => $"at slot {progress.SlotOut} nodes {progress.From} and {other} have different states");
         }
+        CheckDigest("R3", node, progress.SlotOut, progress.Digest);
         var from = _decidedUpTo.GetValueOrDefault(node, 1);
         for (var slot = from; slot < progress.SlotOut; slot++)
         {
@@ -396,6 +423,8 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             var known = _log[(int)position - 1];
             Check("R3", (known.Entry, known.Checksum) == (entry, checksum),
                 () => $"{node} executed entry {entry:x} as number {position}, others executed {known.Entry:x}");
+            Check("R3", !_results.TryGetValue(entry, out var first) || Equals(first.Result, result),
+                () => $"{node} answered entry {entry:x} with {result}, others with {first.Result}");
             Check("E1", known.At == at, () => $"{node} was told {at} of number {position}, others {known.At}");
             return;
         }
@@ -420,9 +449,13 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     /// <param name="client">The client.</param>
     /// <param name="entry">The entry that it wrote.</param>
     /// <param name="position">The entry's position, as the client was told.</param>
+    /// <param name="result">The answer that the client got.</param>
     /// <param name="floor">The value of <see cref="Returned"/> when the client first sent the write.</param>
-    public void Written(string client, ulong entry, long position, long floor)
+    public void Written(string client, ulong entry, long position, KvResult result, long floor)
     {
+        if (_results.TryGetValue(entry, out var first))
+            Check("U1", Equals(first.Result, result),
+                () => $"{client} was told {result} for entry {entry:x}, whose first execution answered {first.Result}");
         Check("linearizability", position >= 1 && position <= _log.Count && _log[(int)position - 1].Entry == entry,
             () => $"{client} was told that entry {entry:x} was executed as number {position}, which it was not");
         Check("linearizability", position > floor,

@@ -54,6 +54,7 @@ internal sealed partial class ClusterWorld
             return true;
         });
         Faults.Every("rolled-back-disk", s => s.RolledBackDisks, RollBackSomeDisk);
+        if (_settings.StateMachine is null) ScheduleApplicationFaults();
         if (_settings is { StateMachine: null, Clients: > 0 })
             Faults.Every("reconnect", s => s.Reconnects, chance => Always(() =>
             {
@@ -86,6 +87,7 @@ internal sealed partial class ClusterWorld
         Driver.Trace.Add(frame.To);
         if (frame.Bytes is not null) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.Target).Sent(frame.From.Name, frame.Message, frame.Sender, frame.From.Starts, frame.To, frame.Target.Name);
+        NoteFailedQueries(frame);
         var link = (frame.From.Name, frame.To);
         if (!_links.TryGetValue(link, out var known))
             _links.Add(link, known = new Link(SeededChance.Key(_seed, $"{frame.From.Name} {frame.To}")));

@@ -70,8 +70,12 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private SimulatedGroup First => _groups[0];
 
     // An actor is at /user/node/g2.leader/scout-1, and a record is of paxos-g2-1-leader.
-    private ClusterObserver ObserverOf(ActorPath actor) => _groups.Count > 1 && actor.Elements is [_, _, var role, ..]
-        ? _byName.GetValueOrDefault(role.Split('.')[0], First).Observer : Observer;
+    private SimulatedGroup GroupOf(ActorPath actor) => _groups.Count > 1 && actor.Elements is [_, _, var role, ..]
+        ? GroupOfRole(role) : First;
+
+    private SimulatedGroup GroupOfRole(string role) => _byName.GetValueOrDefault(role.Split('.')[0], First);
+
+    private ClusterObserver ObserverOf(ActorPath actor) => GroupOf(actor).Observer;
 
     private ClusterObserver ObserverOf(string persistenceId) => _groups.Count > 1 && persistenceId.Split('-') is [_, var group, ..]
         ? _byName.GetValueOrDefault(group, First).Observer : Observer;
@@ -134,14 +138,15 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     private Func<IStateMachine> StateMachineOf(SimulatedGroup group, string node) =>
         _settings.StateMachine is { } create ? () => group.Comparison.Wrap(node, create)
         : _settings.HasFiles
-            ? () => new SimulatedFileStore(node, group.Observer, Node(node).Disk.FilesOf(group.Name), () => DiskFails(Node(node), out _),
-                _settings.SyncsLaterState)
-            : () => new SimulatedStore(node, group.Observer);
+            ? () => new SimulatedFileStore(node, group.Observer, ApplicationOf(group, node), Node(node).Disk.FilesOf(group.Name),
+                () => DiskFails(Node(node), out _), _settings.SyncsLaterState)
+            : () => new SimulatedStore(node, group.Observer, ApplicationOf(group, node));
 
     private IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(SimulatedGroup group, NodeStart start, int self,
         Membership membership)
     {
         var lease = group.Masters[start.Name] = new MasterLease { IsWanted = _settings.HasMasters && _protocol.ReadLease > TimeSpan.Zero };
+        group.Health[start.Name] = new ReplicaHealth();
         // Two masters can only come about at the moment at which one of them gets a lease.
         lease.Changed += () =>
         {
@@ -198,6 +203,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         _failingUntil.Clear();
         foreach (var node in _corrupt.Keys.ToList()) Repair(node);
         Heal();
+        foreach (var node in Members)
+            if (EndApplicationFaults(node.Name)) Redeploy(node);
         foreach (var node in Members.Where(n => n.Current is null && !IsDismissed(n.Name))) Restart(node.Name);
         if (!_areIntroduced) IntroduceMembers();
         foreach (var group in _groups)
@@ -313,12 +320,14 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     public override void OnFailed(SimulatedNode node, string role, Exception cause)
     {
         Events.Add(new RoleFailed(Now, node.Name, role, cause));
+        if (HandleApplicationFailure(node, role, cause)) return;
         var why = cause is SerializationException ? cause.Message : $"{cause}";
         Observer.Violated(cause is InvariantViolationException known ? known.Invariant : "failure", $"{node.Name}/{role}: {why}");
     }
 
     public override void OnRecoveryFailed(SimulatedNode node, string role, Exception cause)
     {
+        if (HandleApplicationFailure(node, role, cause)) return;
         var isExpected = cause is SerializationException ? _corrupt.ContainsKey(node.Name) : cause is IOException && HasJustFailed(node);
         if (!isExpected) OnFailed(node, role, cause);
     }
@@ -330,7 +339,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     {
         switch (what)
         {
-            case UnhandledMessage { Message: Decided or Recall }: break; // an acceptor of one's own cannot know these, and need not
+            case UnhandledMessage { Message: Decided or Recall or RecordExecuted }: break; // a custom acceptor need not know these
             case UnhandledMessage m:
                 Observer.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
                 break;
@@ -340,8 +349,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
                 if (m.Message is Executed executed) ObserverOf(m.Recipient.Path).ExecutedAtLeast(node.Name, executed.SlotOut);
                 break;
             // A node has to log an error where its disk refuses a write or has a flipped bit. Its gatekeeper has to log one where the disk
-            // counts for nothing or the node is no member.
-            case Error e when !_corrupt.ContainsKey(node.Name)
+            // counts for nothing or the node is no member. A faulty release causes errors too.
+            case Error e when !_corrupt.ContainsKey(node.Name) && !RunsFaultyRelease(node.Name)
                 && !HasJustFailed(node) && !e.LogSource.Contains($"{Gatekeeper.Role}/", StringComparison.Ordinal):
                 Observer.Violated("failure", $"{node.Name}: {e}");
                 break;
@@ -439,6 +448,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     private void RestartAsMember(SimulatedNode node, ref SeededChance chance)
     {
+        EndApplicationFaults(node.Name); // without its journal no node can tell that a release changes history
         if (_areIntroduced)
             foreach (var group in GroupsOf(node.Name).Where(g => !g.Observer.IsMember(node.Name))) Dismiss(group, node.Name);
         if (!IsDismissed(node.Name)) RestartLater(node, ref chance);

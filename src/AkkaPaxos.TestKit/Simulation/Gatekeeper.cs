@@ -91,7 +91,7 @@ internal sealed class Gatekeeper(
                 break;
             case Look:
                 LookLater();
-                _introduction.Tell(new OwnProblem(null, IsOpen && stores.All(s => !s.IsReading)), Self);
+                _introduction.Tell(new OwnProblem(null, IsOpen && stores.All(s => !s.IsReading) && !context.Health.IsFailing), Self);
                 _gate.RecordMembers(_disk, Self);
                 if (_gate.WhyLost(null) is not null) unfit(Unfitness.Disk);
                 if (_gate.Memory is { IsMember: true } && settings.Membership.Latest.Find(settings.NodeId) is null)

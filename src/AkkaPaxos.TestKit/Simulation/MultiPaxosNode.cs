@@ -82,6 +82,7 @@ public static class MultiPaxosNode
     {
         var (prefix, master, rest) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new Rest());
         var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
+        var health = group?.Health[node.Name] ?? new ReplicaHealth();
         foreach (var (name, role) in Classes(classes))
         {
             // The seed differs by node, role and start, so that a leader that comes back does not wait just as long as before.
@@ -89,7 +90,7 @@ public static class MultiPaxosNode
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
             var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
-            { Disk = disk, Master = master, Rest = rest };
+            { Disk = disk, Master = master, Rest = rest, Health = health, StateFolder = $"/simulated/{node.Name}/{prefix}state" };
             yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
         }
     }

@@ -64,6 +64,7 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
     private void CheckRestore(IStateMachine machine, Func<IStateMachine> create, List<byte[]> parts, long slot)
     {
         var copy = create();
+        if (ReferenceEquals(copy, machine)) return; // a factory that returns one instance, as a test of one node may have
         var (state, restored) = (Hash(parts), TryEncode(() =>
         {
             foreach (var part in parts) copy.Restore(part.ToArray());

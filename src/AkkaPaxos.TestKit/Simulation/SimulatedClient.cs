@@ -186,7 +186,7 @@ internal sealed class SimulatedClient(
                 counts.Written++;
                 var (position, result) = SimulatedStore.ReadAnswer(reply.Result);
                 Returned(write.Lane, result);
-                observer.Written(name, write.Entry, position, write.Floor);
+                observer.Written(name, write.Entry, position, result, write.Floor);
                 break;
             case ReplyStatus.EpochOver:
                 _writes.Remove(reply.Sequence);

@@ -35,6 +35,9 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
     /// <summary>By node, the lease of its latest life.</summary>
     public SortedDictionary<string, MasterLease> Masters { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>By node, the condition of the replica in its latest life.</summary>
+    public Dictionary<string, ReplicaHealth> Health { get; } = [];
+
     /// <summary>The nodes that have left the group, and do not run it until they are members again.</summary>
     public HashSet<string> Dismissed { get; } = [];
 

@@ -22,7 +22,8 @@ internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider pr
     {
         if (message is null) throw new InvalidMessageException("Message is null");
         // What a replica and the acceptor beside it say about their disk is no step of the protocol, and no scenario holds it back.
-        if (message is MultiPaxos.Decided or MultiPaxos.Recall) provider.ResolveActorRef(path).Tell(message, sender);
+        if (message is MultiPaxos.Decided or MultiPaxos.Recall or MultiPaxos.RecordExecuted)
+            provider.ResolveActorRef(path).Tell(message, sender);
         else Send(message, sender);
     }
 

@@ -3,6 +3,7 @@ using Akka.Dispatch.SysMsg;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -259,7 +260,7 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
     {
         // The strategy runs while the child's failure is handled, so the sender is the child.
         var cause = Innermost(failure);
-        if (cause is InvariantViolationException) _over.Add(Sender.Path.Name);
+        if (cause is InvariantViolationException or StateMachineException) _over.Add(Sender.Path.Name);
         incarnation.Node.Failed(Sender.Path.Name, cause);
         return Directive.Stop;
     });
@@ -300,7 +301,8 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
 
     private static Exception Innermost(Exception failure)
     {
-        while (failure is not InvariantViolationException && failure.InnerException is { } inner) failure = inner;
+        while (failure is not (InvariantViolationException or StateMachineException or StateFilesException)
+            && failure.InnerException is { } inner) failure = inner;
         return failure;
     }
 

@@ -13,7 +13,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// position among all executed ones, and the call's result. A read is a key. Its answer has the number of executed entries, their checksum
 /// and the key's value.
 /// </remarks>
-internal class SimulatedStore(string node, ClusterObserver observer) : IStateMachine
+internal class SimulatedStore(string node, ClusterObserver observer, ApplicationFaults faults) : IStateMachine
 {
     /// <summary>The whole state.</summary>
     /// <param name="Executed">The number of executed entries.</param>
@@ -27,6 +27,7 @@ internal class SimulatedStore(string node, ClusterObserver observer) : IStateMac
     private static readonly KvModel Model = new();
     private KvState _values = KvState.Empty;
     private long _executed;
+    private long _changedSlot; // the first slot that a changed release has executed differently; 0 if there is none
 
     public ulong Checksum { get; private set; }
 
@@ -46,8 +47,16 @@ internal class SimulatedStore(string node, ClusterObserver observer) : IStateMac
     {
         var entry = BinaryPrimitives.ReadUInt64BigEndian(operation.Span);
         (_values, var result) = Model.Step(_values, SimulatedCalls.Of(entry));
+        Inject(StoreCall.Apply); // in the middle of the operation
         Checksum = unchecked((Checksum ^ entry) * 1099511628211 + 1);
-        observer.Applied(node, ++_executed, entry, Checksum, result, at);
+        _executed++;
+        if (faults.Running is ApplicationFaults.Changed release && at.Slot < release.BelowSlot)
+        {
+            if (_changedSlot == 0) _changedSlot = at.Slot;
+            if (release.ChangesState) Checksum++;
+            else result = new KvValue("changed");
+        }
+        if (_changedSlot == 0) observer.Applied(node, _executed, entry, Checksum, result, at);
         return Bytes(w =>
         {
             w.Write(_executed);
@@ -57,6 +66,8 @@ internal class SimulatedStore(string node, ClusterObserver observer) : IStateMac
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Bytes(w =>
     {
+        Inject(StoreCall.Query);
+        CheckUnchanged("answers a query from");
         w.Write(_executed);
         w.Write(Checksum);
         Write(w, new KvValue(_values[SimulatedCalls.Key(query.Span[0])]));
@@ -65,19 +76,31 @@ internal class SimulatedStore(string node, ClusterObserver observer) : IStateMac
     // The first part has the position and the checksum, and each key has a part of its own. So parts differ much in size.
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
+        Inject(StoreCall.Snapshot);
+        CheckUnchanged("takes a snapshot of");
         var (executed, checksum, values) = (_executed, Checksum, _values);
-        return () => values.Entries.Select(entry => Part(w =>
-            {
-                w.Write(entry.Key);
-                w.Write(entry.Value);
-            }))
-            .Prepend(Part(w =>
-            {
-                w.Write("");
-                w.Write(executed);
-                w.Write(checksum);
-            }));
+        return () =>
+        {
+            Inject(StoreCall.Encode);
+            return values.Entries.Select(entry => Part(w =>
+                {
+                    w.Write(entry.Key);
+                    w.Write(entry.Value);
+                }))
+                .Prepend(Part(w =>
+                {
+                    w.Write("");
+                    w.Write(executed);
+                    w.Write(checksum);
+                }));
+        };
     }
+
+    /// <summary>Throws if a fault hits this call.</summary>
+    protected virtual void Inject(StoreCall call) => faults.ThrowIfBuggy(call);
+
+    protected void CheckUnchanged(string use) => observer.Check("U1", _changedSlot == 0,
+        () => $"{node} {use} a state in which slot {_changedSlot} was executed differently than before its restart");
 
     public void Restore(ReadOnlyMemory<byte> part)
     {
@@ -171,13 +194,19 @@ internal class SimulatedStore(string node, ClusterObserver observer) : IStateMac
 /// </summary>
 /// <param name="node">The node's name.</param>
 /// <param name="observer">Checks what the store does.</param>
+/// <param name="faults">The faults that hit it.</param>
 /// <param name="files">The files.</param>
 /// <param name="fails">Whether the disk fails now.</param>
 /// <param name="syncsLaterState">Whether a checkpoint gets the state as it is when it is synced, for a mutant.</param>
 internal sealed class SimulatedFileStore(
-    string node, ClusterObserver observer, SimulatedFiles files, Func<bool> fails, bool syncsLaterState)
-    : SimulatedStore(node, observer), IDurableStateMachine
+    string node, ClusterObserver observer, ApplicationFaults faults, SimulatedFiles files, Func<bool> fails, bool syncsLaterState)
+    : SimulatedStore(node, observer, faults), IDurableStateMachine
 {
+    private readonly string _node = node;
+    private readonly ClusterObserver _observer = observer;
+    private readonly ApplicationFaults _faults = faults;
+    private bool _hasFailed;
+
     public ReadOnlyMemory<byte>? Open(string folder)
     {
         if (files.Latest is not { } kept) return null;
@@ -189,13 +218,31 @@ internal sealed class SimulatedFileStore(
 
     public Action Checkpoint(ReadOnlyMemory<byte> replica)
     {
+        Inject(StoreCall.Checkpoint);
+        CheckUnchanged("checkpoints");
         files.Write(new SimulatedFiles.Kept(replica, State));
         return () =>
         {
-            if (fails()) throw new IOException("the simulated disk failed");
+            if (fails()) Fail();
             if (syncsLaterState) files.Write(new SimulatedFiles.Kept(replica, State));
             files.Sync();
         };
+    }
+
+    protected override void Inject(StoreCall call)
+    {
+        // Encoding reads an earlier checkpoint, which the error has not touched.
+        if (call != StoreCall.Encode)
+            _observer.Check("U2", !_hasFailed, () => $"{_node} calls {call} after a storage error has rolled its state back");
+        if (_faults.TakeStorageError(call)) Fail();
+        base.Inject(call);
+    }
+
+    // Like a database, the store rolls back its open transaction: everything after the last checkpoint.
+    private void Fail()
+    {
+        (State, _hasFailed) = (files.Latest?.Content ?? Content.Empty, true);
+        throw ApplicationFaults.NewStorageError();
     }
 
     public void Dispose()

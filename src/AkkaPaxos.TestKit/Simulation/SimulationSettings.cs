@@ -245,6 +245,24 @@ public sealed record SimulationSettings
     public TimeSpan? Reconnects { get; init; }
 
     /// <summary>
+    /// The mean time between two bugs that make the simulation's own state machine throw in <c>Apply</c>, <c>Query</c> or <c>Snapshot</c>,
+    /// on one node or on all; null for none. Within <see cref="Downtime"/> each node is restarted with a fixed release.
+    /// </summary>
+    public TimeSpan? ThrowingCode { get; init; }
+
+    /// <summary>
+    /// The mean time between two storage errors of the simulation's own state machine, with <see cref="HasFiles"/>; null for none. Each
+    /// rolls its state back to the last checkpoint.
+    /// </summary>
+    public TimeSpan? StorageErrors { get; init; }
+
+    /// <summary>
+    /// The mean time between two restarts of one node, or of all, with a release of the simulation's own state machine that executes past
+    /// operations differently; null for none. Within <see cref="Downtime"/> each node is rolled back to the previous release.
+    /// </summary>
+    public TimeSpan? ChangedReleases { get; init; }
+
+    /// <summary>
     /// The virtual time that the cluster has, after the last fault, to answer every client and to bring all replicas to one slot.
     /// </summary>
     public TimeSpan TimeToDecide { get; init; } = TimeSpan.FromSeconds(60);
@@ -262,7 +280,7 @@ public sealed record SimulationSettings
             Drop: 0, Duplicate: 0, Delay: 0, Reorder: false, Crashes: null, Partitions: null, SlowDisks: null, FailingDisks: null,
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
             Reconfigurations: null, LostDisks: null,
-            RolledBackDisks: null,
+            RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null,
         };
 
     /// <summary>
@@ -344,6 +362,16 @@ public sealed record SimulationSettings
         PartitionTime = TimeSpan.FromSeconds(2),
     };
 
+    /// <summary>These settings with the faults of the state machine: with all of them, or with each in a third of the seeds.</summary>
+    internal SimulationSettings WithApplicationFaults(int seed, bool all)
+    {
+        var random = new SeededChance(seed, "application-faults");
+        return this with { ThrowingCode = Mean(8), StorageErrors = Mean(1), ChangedReleases = Mean(8) };
+
+        TimeSpan? Mean(double seconds) =>
+            all ? TimeSpan.FromSeconds(seconds) : random.Next(3) > 0 ? null : TimeSpan.FromSeconds(seconds * (0.2 + random.NextDouble()));
+    }
+
     // Half of the seeds have a read lease. It may be longer than the time-out after which others try to lead. A node's settings do not
     // allow that, but safety must not rest on it.
     private static SimulationSettings WithReadLease(int seed, SimulationSettings settings)
@@ -401,6 +429,9 @@ public sealed record SimulationSettings
         Reconfigurations = null,
         LostDisks = null,
         RolledBackDisks = null,
+        ThrowingCode = null,
+        StorageErrors = null,
+        ChangedReleases = null,
     };
 
     // In half of the seeds nodes take the lead from each other.
