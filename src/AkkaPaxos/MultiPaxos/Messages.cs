@@ -303,6 +303,9 @@ public sealed record ReplicaStatus(
     /// <summary>Why its state must not be shown to clients or saved at the moment; null if it can be.</summary>
     internal string? Doubt { get; init; }
 
+    /// <summary>The latest verified state, while later slots are replayed and not verified yet; otherwise null.</summary>
+    internal StateChecksum? LastVerified { get; init; }
+
     /// <summary>Whether its snapshots are restored as a check before they count.</summary>
     internal bool NeedsSnapshotCheck { get; init; }
 }

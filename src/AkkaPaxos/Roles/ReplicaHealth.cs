@@ -5,6 +5,7 @@ internal sealed class ReplicaHealth
 {
     private volatile bool _isFailing;
     private volatile bool _isRebuilding;
+    private volatile bool _acceptorKeepsDigests;
     private volatile string? _snapshotProblem;
     private long _lostSlot;
 
@@ -13,6 +14,9 @@ internal sealed class ReplicaHealth
     /// local acceptor bounds its log, which no snapshot will truncate.
     /// </summary>
     public bool IsFailing { get => _isFailing; set => _isFailing = value; }
+
+    /// <summary>Whether the local acceptor journals digests, so that the replica waits for them. A custom acceptor may not.</summary>
+    public bool AcceptorKeepsDigests { get => _acceptorKeepsDigests; set => _acceptorKeepsDigests = value; }
 
     /// <summary>Whether damaged state files were moved aside, and the replica has not regained what they held.</summary>
     public bool IsRebuilding => _isRebuilding;

@@ -55,7 +55,11 @@ public class Acceptor : JournaledRole
     private readonly ExecutionRecords _executed = new();
 
     /// <summary>The acceptor of the node that <paramref name="context"/> describes.</summary>
-    public Acceptor(RoleContext context) : base(context, "acceptor") => _context = context;
+    public Acceptor(RoleContext context) : base(context, "acceptor")
+    {
+        _context = context;
+        context.Health.AcceptorKeepsDigests = true;
+    }
 
     /// <summary>The highest slot in which it has accepted something, as far as its journal says; 0 where there is none.</summary>
     protected long HighestSlot => Math.Max(_accepted.Highest, _truncatedBelowOnDisk - 1);

@@ -93,8 +93,11 @@ public class Fetcher : UntypedActor, IWithTimers
         _isLooking = false;
         _strangers.Clear();
         _slotOut = replica.SlotOut;
-        _progress = new Progress(_context.Self, replica.SlotOut, replica.SnapshotSlot, replica.Checksum, _context.Disk, replica.Agreed)
-        { Digest = replica.Digest };
+        // Nodes that replay with the same changed release would otherwise outvote the one that still has the true state (U1).
+        var state = replica.LastVerified ?? new StateChecksum(replica.SlotOut, replica.Checksum) { Digest = replica.Digest };
+        var agreed = replica.Agreed.Slot <= state.Slot ? replica.Agreed : default;
+        _progress = new Progress(_context.Self, state.Slot, replica.SnapshotSlot, state.Checksum, _context.Disk, agreed)
+        { Digest = state.Digest };
         foreach (var peer in _context.Membership.Replicas(_slotOut).Where(n => n != _context.Self)) Tell(peer, _progress);
 
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;

@@ -93,19 +93,24 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
         replies.Add(reply);
     }
 
-    /// <summary>Sends the replies that have gathered.</summary>
+    /// <summary>Drops the replies that have gathered. Their clients retry.</summary>
+    public void DropReplies()
+    {
+        _replies.Clear();
+        _order.Clear();
+        _traced.Clear();
+    }
+
+    /// <summary>Sends the replies that have gathered, unless they come from a replay that is not verified yet (U1).</summary>
     /// <param name="slot">The slot that they come from; 0 where they come from none in particular.</param>
     public void Send(long slot)
     {
-        if (_order.Count == 0) return;
+        if (_order.Count == 0 || log.IsUnverified) return;
         foreach (var client in _order)
             foreach (var page in Pages(_replies[client]))
                 link.Tell(NodeId.None, "client", client, new Response(page, leadership.Round), slot);
-        _replies.Clear();
-        _order.Clear();
-        if (_traced.Count == 0) return;
         foreach (var (command, of, from) in _traced) link.Done("answer", command, of, from);
-        _traced.Clear();
+        DropReplies();
     }
 
     private IEnumerable<IReadOnlyList<Reply>> Pages(List<Reply> replies)

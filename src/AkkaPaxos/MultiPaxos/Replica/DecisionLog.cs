@@ -204,9 +204,18 @@ internal sealed class DecisionLog
 
     /// <summary>Why the state must not be shown to clients or saved at the moment; null if it can be.</summary>
     public string? Doubt => _context.Health.IsRebuilding ? "its state files were damaged, and it is rebuilding them from its peers"
-        : _replay.IsPending(SlotOut) ? "it is replaying and verifying its log"
+        : IsUnverified ? "it is replaying and verifying its log"
         : _checksums.Doubt is { } difference ? $"{difference}; it is waiting for a majority to show which is right"
         : null;
+
+    /// <summary>Whether slots were replayed that a digest has yet to verify. Neither clients nor peers may see their outcome.</summary>
+    public bool IsUnverified => _replay.IsPending(SlotOut);
+
+    /// <inheritdoc cref="ReplayCheck.Verified"/>
+    public StateChecksum Verified => _replay.Verified;
+
+    /// <inheritdoc cref="ReplayCheck.AwaitsDigests"/>
+    public bool AwaitsDigests { get => _replay.AwaitsDigests; set => _replay.AwaitsDigests = value; }
 
     /// <summary>Whether slots remain that were executed before the restart, and have a digest in the journal.</summary>
     public bool IsReplaying => SlotOut < _replay.Last;
@@ -221,7 +230,11 @@ internal sealed class DecisionLog
     /// <exception cref="InvariantViolationException">
     /// R3: a majority's checksum differs, or another replica's does and no majority says which one is right.
     /// </exception>
-    public void Compare(Progress other) => _checksums.Compare(other, _context.Membership.Latest.Voters);
+    public void Compare(Progress other)
+    {
+        // A changed release must be reported as that by the journal's digests, and not as a divergence that condemns the disk.
+        if (!IsUnverified) _checksums.Compare(other, _context.Membership.Latest.Voters);
+    }
 
     // ---- snapshots ----
 
@@ -247,7 +260,7 @@ internal sealed class DecisionLog
         _lowest = Math.Max(_lowest, SlotOut);
         Highest = Math.Max(Highest, SlotOut - 1);
         _checksums.StartFrom(ComputeChecksum());
-        _replay.StartFrom(SlotOut);
+        _replay.StartFrom(Checksum);
         _context.Membership.Learn(State.Configurations);
         if (State.Epoch > 0) _context.Membership.HasStamps();
     }

@@ -120,6 +120,11 @@ internal sealed class Reads
 
     private QueryResult? AnswerAtOnce(PendingRead read)
     {
+        if (_log.IsUnverified)
+        {
+            Refuse(read, QueryStatus.Overloaded, $"node {_context.Self} is replaying and verifying its log");
+            return null;
+        }
         read = AsOfNow(read);
         if (read.Query.IsProbe) return ResultFor(read, default);
         try
@@ -180,6 +185,7 @@ internal sealed class Reads
     /// <summary>Answers the linearizable reads whose slot is executed, and the held ones that have something to tell.</summary>
     public void AnswerReady()
     {
+        if (_log.IsUnverified) return;
         Answer(_linearizable.TakeReady(_log.SlotOut));
         AnswerHeld();
         Push();
@@ -189,7 +195,7 @@ internal sealed class Reads
 
     private void Push()
     {
-        if (IsKnown) _context.Subscriptions.Push(_log.State, Failed);
+        if (IsKnown && !_log.IsUnverified) _context.Subscriptions.Push(_log.State, Failed);
     }
 
     private void Hold(PendingRead read)
@@ -273,7 +279,7 @@ internal sealed class Reads
         if (_leadership.IsLed && _linearizable.AskAgain(_tick, patience) is { } question) _relay.AskAgain(question);
         var forgotten = _tick - ForwardTimeouts * _settings.ForwardTicks;
         _linearizable.Forget(forgotten);
-        AnswerHeld();
+        if (!_log.IsUnverified) AnswerHeld();
         _largeAnswers.Forget(forgotten);
     }
 }

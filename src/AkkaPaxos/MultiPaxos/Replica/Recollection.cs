@@ -25,6 +25,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     private long _askedFrom;
     private long _silentTicks;
     private long _digestSlot; // of the last digest that the acceptor was sent
+    private bool _hasDigests; // the acceptor has reported those in its journal
     private bool _isUnwritten; // that digest may still be waiting for a pvalue to carry it
 
     /// <summary>Whether more decisions may come from the acceptor, so that other nodes need not be asked yet.</summary>
@@ -40,11 +41,13 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     {
         if (Acceptor.IsNobody()) IsUnderWay = false;
         if (IsUnderWay) Acceptor.Tell(new Recall(_askedFrom = slotOut), replica);
+        log.AwaitsDigests = IsUnderWay && !_hasDigests && context.Health.AcceptorKeepsDigests;
     }
 
     /// <summary>The acceptor has answered; false where the answer has no decisions, or is to an earlier question.</summary>
     public bool Answered(Recalled answer)
     {
+        (_hasDigests, log.AwaitsDigests) = (true, false);
         if (context.Settings.VerifyReplay) log.Expect(answer.Digests);
         else if (IsUnderWay && !answer.Digests.IsEmpty) ForgetDigests();
         if (!IsUnderWay || answer.FromSlot != _askedFrom) return false;
@@ -62,7 +65,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
         }
         if (!IsUnderWay) return;
         IsUnderWay = ++_silentTicks * context.Settings.ResendInterval < Patience;
-        if (_silentTicks > 1) Ask(slotOut); // the acceptor may have been started again
+        if (_silentTicks > 1 || !IsUnderWay) Ask(slotOut); // the acceptor may have been started again
     }
 
     /// <summary>Has the acceptor journal everything that was executed, and then answer <paramref name="waiting"/>.</summary>

@@ -15,16 +15,21 @@ internal sealed class ReplayMismatchException(string message) : InvariantViolati
 internal sealed class ReplayCheck
 {
     private ImmutableSortedDictionary<long, ExecutionDigest> _recorded = ImmutableSortedDictionary<long, ExecutionDigest>.Empty;
-    private long _verified = 1; // the slots below are in the snapshot, or were verified
+
+    /// <summary>The latest state that came from a snapshot or matched a digest.</summary>
+    public StateChecksum Verified { get; private set; }
+
+    /// <summary>Whether the local acceptor has yet to report the journal's digests.</summary>
+    public bool AwaitsDigests { get; set; }
 
     /// <summary>The slot of the last digest in the journal; 0 if there is none.</summary>
     public long Last { get; private set; }
 
     /// <summary>Whether a replica at this slot has executed slots that a later digest will verify.</summary>
-    public bool IsPending(long slotOut) => _verified < slotOut && slotOut < Last;
+    public bool IsPending(long slotOut) => Verified.Slot < slotOut && (AwaitsDigests || slotOut < Last);
 
-    /// <summary>The state was loaded from a snapshot of the slots below this one.</summary>
-    public void StartFrom(long slotOut) => _verified = slotOut;
+    /// <summary>The state was loaded from a snapshot.</summary>
+    public void StartFrom(StateChecksum state) => Verified = state;
 
     /// <summary>Takes the journal's digests, and verifies those of slots that were executed before they arrived.</summary>
     /// <exception cref="ReplayMismatchException">One differs.</exception>
@@ -43,14 +48,14 @@ internal sealed class ReplayCheck
     /// <exception cref="ReplayMismatchException">It differs.</exception>
     public void Verify(StateChecksum state)
     {
-        if (state.Slot > Last || state.Slot <= _verified || !_recorded.TryGetValue(state.Slot, out var recorded)) return;
+        if (state.Slot > Last || state.Slot <= Verified.Slot || !_recorded.TryGetValue(state.Slot, out var recorded)) return;
         if (!recorded.Matches(state.Digest))
         {
-            var slots = _verified == state.Slot - 1 ? $"slot {_verified}" : $"one of slots {_verified} to {state.Slot - 1}";
+            var slots = Verified.Slot == state.Slot - 1 ? $"slot {Verified.Slot}" : $"one of slots {Verified.Slot} to {state.Slot - 1}";
             throw new ReplayMismatchException($"this release or configuration executes {slots} differently than before the restart "
                 + $"({(recorded.State == state.Digest.State ? "other answers" : "another state")}), or the state machine is not "
                 + "deterministic; the data is intact, and the previous release and configuration will start");
         }
-        _verified = state.Slot;
+        Verified = state;
     }
 }

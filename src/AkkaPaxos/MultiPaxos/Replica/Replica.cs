@@ -246,7 +246,13 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (Stash.Count < StateLoading.MaxStashed) Stash.Stash();
             return;
         }
+        var wasUnverified = _log.IsUnverified;
         OnCommand(message);
+        if (wasUnverified && !_log.IsUnverified)
+        {
+            _clients.Send(SlotOut - 1);
+            _reads.AnswerReady();
+        }
         if (!_isHolding || _log.Doubt is not null) return;
         _isHolding = false;
         Stash.UnstashAll();
@@ -435,7 +441,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void OnSnapshotSaved(long slotOut)
     {
         // The fetcher has brought another node's snapshot, as no node keeps the decisions any more that this replica lacks.
-        if (slotOut > SlotOut) _loading.Begin();
+        if (slotOut > SlotOut)
+        {
+            _clients.DropReplies(); // any that are left come from a replay that will never be verified
+            _loading.Begin();
+        }
         else
         {
             _log.Saved(slotOut);
@@ -476,6 +486,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         IsRecalling = _recollection.IsUnderWay,
         Digest = _log.Checksum.Digest,
         Doubt = _log.Doubt,
+        LastVerified = _log.IsUnverified ? _log.Verified : null,
         NeedsSnapshotCheck = _log.State.NeedsSnapshotCheck,
     };
 
