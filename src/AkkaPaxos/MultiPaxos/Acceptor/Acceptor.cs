@@ -284,8 +284,8 @@ public class Acceptor : JournaledRole
         if (Journal.MayWrite) PersistTruncation(); // otherwise with TryJournal
     }
 
-    // The event repeats the ballot. So with it on disk every earlier entry can go that no remaining pvalue needs, and the acceptor takes no
-    // snapshots.
+    // The event repeats the ballot. So with it on disk every earlier entry can go that no remaining pvalue or digest needs, and the
+    // acceptor takes no snapshots.
     private void PersistTruncation()
     {
         Journal.Writes();
@@ -293,7 +293,7 @@ public class Acceptor : JournaledRole
         {
             Journal.Wrote();
             Apply(e);
-            DeleteBefore(_accepted.FirstNeeded(LastSequenceNr)); // this event at the latest
+            DeleteBefore(_executed.FirstNeeded(_accepted.FirstNeeded(LastSequenceNr))); // this event at the latest
         });
     }
 
@@ -364,14 +364,14 @@ public class Acceptor : JournaledRole
         if (_inFlight.TryGetValue(pvalue.Slot, out var issued) && issued.Ballot == pvalue.Ballot) _inFlight.Remove(pvalue.Slot);
         if (pvalue.Slot >= _truncatedBelowOnDisk) _accepted.Set(pvalue, LastSequenceNr);
         foreach (var run in e.Decided) _accepted.Decided(run);
-        _executed.Written(e.Digest);
+        _executed.Written(e.Digest, LastSequenceNr);
     }
 
     private void Apply(SlotsExecuted e)
     {
         foreach (var run in e.Decided) _accepted.Decided(run);
         if (e.ForgetsDigests) _executed.ForgetDigests();
-        _executed.Written(e.Digest);
+        _executed.Written(e.Digest, LastSequenceNr);
     }
 
     private void Apply(AcceptorTruncated e)

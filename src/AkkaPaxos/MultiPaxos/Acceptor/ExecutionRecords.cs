@@ -11,6 +11,7 @@ namespace AkkaPaxos.MultiPaxos;
 internal sealed class ExecutionRecords
 {
     private readonly DecidedRuns _runs = new();
+    private readonly Dictionary<long, long> _sequenceNrs = []; // of the journal entries with the digests, by slot
     private RecordedDigest? _digest;
 
     /// <summary>The digests on disk, by slot.</summary>
@@ -42,18 +43,27 @@ internal sealed class ExecutionRecords
     }
 
     /// <summary>A digest is on disk. The first one for a slot counts, because it is the one that clients have seen.</summary>
-    public void Written(RecordedDigest? written)
+    public void Written(RecordedDigest? written, long sequenceNr)
     {
-        if (written is var (slot, digest) && !Digests.ContainsKey(slot)) Digests = Digests.Add(slot, digest);
+        if (written is var (slot, digest) && _sequenceNrs.TryAdd(slot, sequenceNr)) Digests = Digests.Add(slot, digest);
     }
 
+    /// <summary>The first journal entry with a digest that is still needed, or <paramref name="latest"/> if that is earlier.</summary>
+    public long FirstNeeded(long latest) => _sequenceNrs.Values.Append(latest).Min();
+
     /// <summary>Forgets all digests.</summary>
-    public void ForgetDigests() => Digests = Digests.Clear();
+    public void ForgetDigests()
+    {
+        Digests = Digests.Clear();
+        _sequenceNrs.Clear();
+    }
 
     /// <summary>Forgets what concerns only the slots below this one.</summary>
     public void Truncate(long belowSlot)
     {
         _runs.Truncate(belowSlot);
-        Digests = Digests.RemoveRange(Digests.Keys.TakeWhile(slot => slot <= belowSlot));
+        var covered = Digests.Keys.TakeWhile(slot => slot <= belowSlot).ToList();
+        Digests = Digests.RemoveRange(covered);
+        foreach (var slot in covered) _sequenceNrs.Remove(slot);
     }
 }
