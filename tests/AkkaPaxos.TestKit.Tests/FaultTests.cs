@@ -151,7 +151,7 @@ public sealed class FaultTests
     {
         protected override void OnRecover(object message)
         {
-            if (message is AcceptorPromised) throw new InvalidOperationException("cannot remember");
+            if (message is AcceptorPromised or AcceptorTruncated) throw new InvalidOperationException("cannot remember");
             base.OnRecover(message);
         }
     }
