@@ -164,7 +164,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         var (prefix, clients, seed) = (group.Prefix, group.Clients, group.Seed(_seed));
         var replicas = group.Nodes.Select(id => node.Peer($"n{id}", $"{prefix}replica")).ToArray();
         yield return new($"{prefix}user", Props.Create(typeof(UserClient), replicas, clients, SeededChance.Seed(seed, "client")));
-        yield return new($"{prefix}operator", Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
+        yield return new($"{prefix}operator",
+            Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
         yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
         if (_settings.StateMachine is not null) yield break;
         var settings = ClientSettings(group);
