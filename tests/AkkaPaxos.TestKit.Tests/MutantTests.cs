@@ -35,7 +35,7 @@ public abstract class MutantTests(ITestOutputHelper output)
 
         // An acceptor that answers too early is to be caught at that, and not at what comes of it.
         bool IsCaught(Violation? violation) =>
-            mutant is { Rule: "S1", IsOfLog: false } ? violation?.Invariant == "S1" : mutant.IsCaughtBy(violation);
+            mutant is { Rule: "S1" or "U1" or "U2", IsOfLog: false } ? violation?.Invariant == mutant.Rule : mutant.IsCaughtBy(violation);
     }
 }
 

@@ -86,6 +86,9 @@ internal sealed class TruncatesAtExecuted(RoleContext context) : Snapshotter(con
 internal static class FirstPart
 {
     /// <summary>The captured state with its first part changed, which is the State of snapshot.proto.</summary>
-    public static CapturedState WithFirstPart(this CapturedState captured, Func<byte[], byte[]> change) =>
-        captured with { Encode = () => captured.Encode().Select((part, i) => i == 0 ? change(part.ToArray()) : part) };
+    public static CapturedState WithFirstPart(this CapturedState captured, Func<byte[], byte[]> change) => captured with
+    {
+        Encode = () => captured.Encode().Select((part, i) => i == 0 ? change(part.ToArray()) : part),
+        EncodeChecked = null, // the snapshotter would prefer it
+    };
 }

@@ -89,6 +89,9 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     /// <summary>See <see cref="SimulationSettings.Skips"/>.</summary>
     public Func<object, SkippedSlots?>? Skips { get; init; }
 
+    /// <summary>Whether a node runs a release that executes past operations differently.</summary>
+    public required Func<string, bool> RunsChangedRelease { get; init; }
+
     /// <summary>The number of times that each invariant was checked, which shows an idle run.</summary>
     public IReadOnlyDictionary<string, long> Checks => _checks;
 
@@ -381,13 +384,14 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
 
     private void Progressed(string node, Progress progress)
     {
+        var invariant = RunsChangedRelease(node) ? "U1" : "R3";
         if (!_checksums.TryAdd(progress.SlotOut, (progress.Checksum, progress.From)))
         {
             var (checksum, other) = _checksums[progress.SlotOut];
-            Check("R3", checksum == progress.Checksum,
+            Check(invariant, checksum == progress.Checksum,
                 () => $"at slot {progress.SlotOut} nodes {progress.From} and {other} have different states");
         }
-        CheckDigest("R3", node, progress.SlotOut, progress.Digest);
+        CheckDigest(invariant, node, progress.SlotOut, progress.Digest);
         var from = _decidedUpTo.GetValueOrDefault(node, 1);
         for (var slot = from; slot < progress.SlotOut; slot++)
         {

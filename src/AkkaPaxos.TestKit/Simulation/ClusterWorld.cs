@@ -58,6 +58,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             {
                 Exempt = _settings.Exempt,
                 Skips = _settings.Skips,
+                RunsChangedRelease = node => ApplicationOf(_groups[number - 1], node).Running is ApplicationFaults.Changed,
                 Beside = number == 1 ? null : (SimulatedGroup.NameOf(number), Observer),
             });
     }
