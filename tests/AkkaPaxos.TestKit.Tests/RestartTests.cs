@@ -1,4 +1,5 @@
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Tests;
@@ -38,5 +39,21 @@ public sealed class RestartTests
         Assert.Empty(cluster.Violations);
 
         ReplicaStatus Status(string of) => cluster.Ask(of, "replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().Single();
+    }
+
+    [Fact]
+    public void Truncation_keeps_the_digests_of_later_slots_on_a_node_without_pvalues()
+    {
+        var cluster = SimulatedCluster.Start(1, 3, new SimulationSettings { Clients = 0, Exempt = new HashSet<string> { "A3" } });
+        cluster.Partition("n1");
+        cluster.Tell("n1", "acceptor", new Decided([]) { Digest = new RecordedDigest(50, new ExecutionDigest(1, 2, 1)) });
+        cluster.Tell("n1", "acceptor", new RecordExecuted());
+        cluster.Tell("n1", "acceptor", new Truncate(10));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Crash("n1");
+        cluster.Restart("n1");
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var recalled = Assert.IsType<Recalled>(Assert.Single(cluster.Ask("n1", "acceptor", new Recall(10))));
+        Assert.Equal([50], recalled.Digests.Keys);
     }
 }
