@@ -15,7 +15,10 @@ internal static class Service
     /// <summary>What a line with a sum begins with, among those of the log.</summary>
     public const string Sum = "sum ";
 
-    private static async Task Main(string[] arguments)
+    private static Task Main(string[] arguments) =>
+        arguments is [LedgerService.Command, var settings] ? LedgerService.RunAsync(settings) : RunAsync(arguments);
+
+    private static async Task RunAsync(string[] arguments)
     {
         var options = new PaxosOptions { NodeId = int.Parse(arguments[0]), StateMachine = typeof(Counter) };
         for (var id = 1; id < arguments.Length; id++) options.Members[id] = arguments[id];

@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using Xunit;
 
-namespace AkkaPaxos.Cluster.Tests;
+namespace AkkaPaxos.Testing;
 
 /// <summary>File systems in memory of a size of one's own, mounted at folders of this machine; gone with this object.</summary>
-internal sealed class SmallDisks : IDisposable
+public sealed class SmallDisks : IDisposable
 {
     private readonly List<string> _mounted = [];
 
@@ -61,9 +62,10 @@ internal sealed class SmallDisks : IDisposable
 }
 
 /// <summary>A test that needs <see cref="SmallDisks"/>.</summary>
-internal sealed class FactWhereMountingIsPermittedAttribute : FactAttribute
+public sealed class FactWhereMountingIsPermittedAttribute : FactAttribute
 {
     private static readonly Lazy<string?> WhyNot = new(SmallDisks.WhyNotPermitted);
 
+    /// <summary>Skips the test if file systems cannot be mounted.</summary>
     public FactWhereMountingIsPermittedAttribute() => Skip = WhyNot.Value;
 }
