@@ -57,6 +57,12 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
             StopAllWhileIdleAndChangeSetting, DeployAdditionsNodeByNode, LoseDataInRestore, ThrowInApplyAndDeployFix, WipeNode);
     }
 
+    // Under writes the replicas stop at different slots, and those behind must not execute the rest with the new setting.
+    [Fact]
+    [Trait("Circle", "outer")]
+    public Task Acknowledged_writes_survive_a_clean_stop_under_load_with_a_changed_setting() =>
+        RunAsync(StopInTurnAndChangeSetting, StopAllAndChangeSetting);
+
     private async Task RunAsync(params Func<Task>[] faults)
     {
         var elapsed = Stopwatch.StartNew();
@@ -179,6 +185,17 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
         await OnAll(node => node.StatusAsync(groups => groups.All(g => g.Leader > 0 || g.Failure is not null)));
         await OnAll(_workload.VerifyIfAnsweredAsync);
         await OnAll(async node => Assert.StartsWith(_release.Prefix, await _workload.WriteAsync(node, "orders")));
+    }
+
+    // Node 1 acknowledges writes for as long as node 2 votes, and it is the last to come back.
+    private async Task StopInTurnAndChangeSetting()
+    {
+        for (var i = 2; i >= 0; i--) await _nodes[i].StopAsync();
+        _release = _release with { Prefix = $"next-{_release.Prefix}" };
+        foreach (var node in _nodes[1..]) node.Start(_release);
+        await _workload.WaitForWritesAsync(_nodes[1..], _workload.Targets);
+        await Task.WhenAll(_nodes[1..].Select(_workload.VerifyIfAnsweredAsync));
+        _nodes[0].Start(_release);
     }
 
     private async Task DeployAdditionsNodeByNode()
