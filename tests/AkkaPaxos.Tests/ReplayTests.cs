@@ -24,6 +24,27 @@ public sealed class ReplayTests : FaultTestBase
     }
 
     [Fact]
+    public async Task A_clean_stop_under_load_keeps_every_acknowledged_write_from_the_next_release()
+    {
+        var nodes = await StartThree<Tally>();
+        var acknowledged = 0L;
+        var writing = Record.ExceptionAsync(async () =>
+        {
+            while (true) Volatile.Write(ref acknowledged, long.Parse(await Submit(nodes[0], "1")));
+        });
+        await Eventually.Holds(() => Volatile.Read(ref acknowledged) > 10);
+        await Stop(3);
+        await Stop(2);
+        await Stop(1);
+        await writing;
+
+        var second = await Start<Tally.Doubling>("", 2, 3);
+        await Start<Tally.Doubling>("", 3, 3);
+        // One more write was in flight; if it is decided now, the new release doubles it.
+        Assert.InRange(long.Parse(await Query(second)), acknowledged, acknowledged + 2);
+    }
+
+    [Fact]
     public async Task A_requested_snapshot_spares_the_replay_after_a_crash()
     {
         var paxos = await Start<Tally>(Unclean);

@@ -130,6 +130,12 @@ internal sealed record Decided(IReadOnlyList<DecidedRun> Runs) : INodeMessage
 /// <param name="ForgetsDigests">Whether all digests so far are void: a majority contradicts them, or the operator overrides them.</param>
 internal sealed record RecordExecuted(bool ForgetsDigests = false) : INodeMessage;
 
+/// <summary>To the local acceptor at a clean stop: accept no more pvalues. It answers with <see cref="StoppedAccepting"/>.</summary>
+internal sealed record StopAccepting : INodeMessage;
+
+/// <summary>The acceptor has voted for no slot above this one, and will not.</summary>
+internal sealed record StoppedAccepting(long HighestSlot) : INodeMessage;
+
 /// <summary>
 /// At a clean stop. The local replica executes no more slots, and passes <see cref="RecordExecuted"/> to the acceptor. The snapshotter
 /// truncates no more, so that the stopped node's journal can be inspected.

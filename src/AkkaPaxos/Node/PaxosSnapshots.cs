@@ -14,6 +14,8 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
 {
     private const string ShutdownPhase = CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    // An accepted slot stays undecided if the other nodes are stopping too.
+    private static readonly TimeSpan DecisionTimeout = TimeSpan.FromSeconds(1);
 
     private IActorRef Replica => peers.Replica(settings.NodeId);
 
@@ -29,7 +31,7 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
     /// <summary>See <see cref="Paxos.SaveSnapshotAsync"/>.</summary>
     public async Task<long> Save(CancellationToken cancellation)
     {
-        var replica = await Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, cancellation).ConfigureAwait(false);
+        var replica = await Status(cancellation).ConfigureAwait(false);
         var answer = await Ask<object>(() => Snapshotter, new SaveSnapshotNow(replica.SlotOut), cancellation).ConfigureAwait(false);
         return answer is SnapshotSaved saved ? saved.SlotOut : throw (SnapshotFailedException)answer;
     }
@@ -48,8 +50,8 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
             try
             {
                 if (Replica.IsNobody()) return Done.Instance;
-                var replica = await Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, deadline.Token).ConfigureAwait(false);
-                if (replica.Doubt is not null) return Done.Instance;
+                if ((await Status(deadline.Token).ConfigureAwait(false)).Doubt is not null) return Done.Instance;
+                await ExecuteAccepted(deadline.Token).ConfigureAwait(false);
                 Snapshotter.Tell(new StopExecuting(), ActorRefs.NoSender);
                 var recorded = Ask<RecordExecuted>(() => Replica, new StopExecuting(), deadline.Token);
                 await Task.WhenAll(recorded, skipsSnapshot() ? Task.CompletedTask : Save(deadline.Token)).ConfigureAwait(false);
@@ -63,6 +65,22 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
             return Done.Instance;
         });
     }
+
+    // Other nodes acknowledge writes on the strength of this node's votes. If its snapshot holds every slot that it voted for, each
+    // acknowledged write is in a majority's snapshots, and nodes that execute it again with other code cannot outvote them (U1).
+    private async Task ExecuteAccepted(CancellationToken cancellation)
+    {
+        var stopped = await Paxos.Ask<StoppedAccepting>(peers.Acceptor(settings.NodeId), new StopAccepting(), cancellation)
+            .ConfigureAwait(false);
+        for (var waited = TimeSpan.Zero; stopped is not null && waited < DecisionTimeout; waited += Pause)
+        {
+            if ((await Status(cancellation).ConfigureAwait(false)).SlotOut > stopped.HighestSlot) return;
+            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private Task<ReplicaStatus> Status(CancellationToken cancellation) =>
+        Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, cancellation);
 
     // A role may take long to answer, so the question is repeated only if the role has restarted.
     private async Task<T> Ask<T>(Func<IActorRef> role, object question, CancellationToken cancellation)

@@ -5,6 +5,7 @@ internal sealed class ReplicaHealth
 {
     private volatile bool _isFailing;
     private volatile bool _isRebuilding;
+    private volatile bool _isBehindSnapshot;
     private volatile bool _acceptorKeepsDigests;
     private volatile string? _snapshotProblem;
     private long _lostSlot;
@@ -17,6 +18,12 @@ internal sealed class ReplicaHealth
 
     /// <summary>Whether the local acceptor journals digests, so that the replica waits for them. A custom acceptor may not.</summary>
     public bool AcceptorKeepsDigests { get => _acceptorKeepsDigests; set => _acceptorKeepsDigests = value; }
+
+    /// <summary>
+    /// Whether the replica has just started and a peer's snapshot is ahead of it. The local leader then does not campaign: it would have
+    /// the missing slots decided again, and the replica would execute them with code that may have changed instead of fetching them.
+    /// </summary>
+    public bool IsBehindSnapshot { get => _isBehindSnapshot; set => _isBehindSnapshot = value; }
 
     /// <summary>Whether damaged state files were moved aside, and the replica has not regained what they held.</summary>
     public bool IsRebuilding => _isRebuilding;

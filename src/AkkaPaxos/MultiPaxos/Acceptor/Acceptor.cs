@@ -53,6 +53,7 @@ public class Acceptor : JournaledRole
     private TimeSpan _noLeaseBefore;
     private long _bytesSinceSign; // of values, since the leader beside it was told who sends them
     private readonly ExecutionRecords _executed = new();
+    private bool _isStopping;
 
     /// <summary>The acceptor of the node that <paramref name="context"/> describes.</summary>
     public Acceptor(RoleContext context) : base(context, "acceptor")
@@ -70,11 +71,13 @@ public class Acceptor : JournaledRole
         switch (message)
         {
             case Prepare m: OnPrepare(m); break;
+            case Accept when _isStopping: break;
             case Accept m: OnAccept(m); break;
             case Confirm m: OnConfirm(m); break;
             case Truncate m: OnTruncate(m); break;
             case Decided m: _executed.Add(m); break;
             case RecordExecuted m: OnRecordExecuted(m); break;
+            case StopAccepting m: OnStopAccepting(m); break;
             case Recall m: OnRecall(m); break;
             case TryJournal: PersistTruncation(); break; // mostly one that is on disk: it shows whether the journal can be written
             default: Unhandled(message); break;
@@ -268,6 +271,13 @@ public class Acceptor : JournaledRole
         }
         var waiting = Sender;
         if (!waiting.Equals(Context.System.DeadLetters)) DeferAsync(request, done => waiting.Tell(done, Self));
+    }
+
+    private void OnStopAccepting(StopAccepting request)
+    {
+        _isStopping = true;
+        var waiting = Sender;
+        DeferAsync(request, _ => waiting.Tell(new StoppedAccepting(HighestSlot), Self));
     }
 
     private void OnRecall(Recall recall) => Sender.Tell(

@@ -120,6 +120,7 @@ public class Leader : JournaledRole, IWithTimers
     {
         if (!Journal.MayWrite || !MayLead || _context.Health.IsFailing || _context.Settings.LeaderPriority == 0
             || !_context.Membership.Latest.Counts(_context.Self, _context.Disk)) return false;
+        if (_context.Health.IsBehindSnapshot && !insists) return false;
         if (IsDiskNew && !_acceptorsAnswered)
         {
             _reads.Ask(null, 0, _election.Known);

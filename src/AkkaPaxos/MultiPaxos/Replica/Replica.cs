@@ -20,6 +20,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     // Ages are counted in ticks, one each resend interval. A message of this age has had at least one whole interval for its answer.
     private const long Patience = 2;
     private const long TicksPerScrub = 7; // about a second; an idle group's ticks are rarer than that
+    private static readonly TimeSpan StartupPeriod = TimeSpan.FromSeconds(5);
 
     private sealed class Flush
     {
@@ -47,6 +48,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private bool _flushing;                  // a Flush is in the mailbox
     private bool _isHolding;                 // calls are stashed until the state is beyond doubt
     private bool _isStopping;                // the node is saving its last snapshot
+    private long _peerSnapshot;              // the highest slot of a snapshot that a peer has reported
     private long _tick = 1;
     private long _workedAt;                  // the last tick at which there was work, where the group may rest
 
@@ -262,7 +264,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == SlotOut;
         if (!isRoutine || !_loading.IsOver || !_leadership.IsLed || _leadership.IsRelayed
-            || _requests.Queued > 0 || _proposals.Count > 0 || _log.Highest >= SlotOut || _recollection.IsUnderWay)
+            || _requests.Queued > 0 || _proposals.Count > 0 || _log.Highest >= SlotOut || _recollection.IsUnderWay
+            || _context.Health.IsBehindSnapshot)
         {
             _workedAt = _tick;
             _context.Rest.End();
@@ -372,6 +375,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _reads.Tick(Patience);
         _relay.Tick(Patience);
         _recollection.Tick(SlotOut);
+        CompareWithPeerSnapshots();
         AnswerLogReaders();
         TellLeaderExecuted(); // for a leader that was started again
         FillGaps();
@@ -405,9 +409,15 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             throw;
         }
         _reconfigurations.Heard(other);
+        _peerSnapshot = Math.Max(_peerSnapshot, other.SnapshotSlot);
+        CompareWithPeerSnapshots();
         Fetcher.Tell(other, Self);
         Snapshotter.Tell(other, Self);
     }
+
+    // Only at the start, because the peer with that snapshot may be gone and this node may be the only one left that can lead.
+    private void CompareWithPeerSnapshots() =>
+        _context.Health.IsBehindSnapshot = SlotOut < _peerSnapshot && _tick * _settings.ResendInterval < StartupPeriod;
 
     private void OnDecisions(Decisions decisions)
     {
