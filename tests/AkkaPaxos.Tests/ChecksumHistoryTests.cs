@@ -83,14 +83,12 @@ public sealed class ChecksumHistoryTests
     }
 
     [Fact]
-    public void Where_the_third_is_silent_it_waits_for_a_while_and_then_none_is_right()
+    public void While_the_third_is_silent_it_stays_in_doubt_and_continues_once_that_one_agrees()
     {
-        Says(Two, 2050, 7);
-        var why = Assert.Throws<InvariantViolationException>(() =>
-        {
-            for (var i = 0; i < 1000; i++) Says(Two, 2050, 7);
-        });
-        Assert.Equal("R3", why.Invariant);
+        for (var i = 0; i < 1000; i++) Says(Two, 2050, 7);
+        Assert.NotNull(_one.Doubt);
+        Says(Three, 2050, 2050);
+        Assert.Null(_one.Doubt);
     }
 
     [Fact]

@@ -103,8 +103,8 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
         else Directory.Delete(StateOf(1), recursive: true);
         using var again = Alone("akkapaxos.recover = manual");
         var status = await Paxos.Get(again).Until(s => s.Problem?.StartsWith("replica: ", StringComparison.Ordinal) == true);
-        Assert.Matches($"^replica: {problem}; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the "
-            + "other nodes$", status.Problem);
+        Assert.Matches($"^replica: {problem}; there is no other node to rebuild them from, so restore the data directory$",
+            status.Problem);
         await again.Terminate();
     }
 

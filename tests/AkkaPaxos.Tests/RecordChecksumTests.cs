@@ -47,7 +47,7 @@ public class RecordChecksumTests : RoleTestBase
         new(new Synod.ProposerRound(7), "SynodRound", "0807", "0A1C65DB"),
         new(new Synod.AcceptorPromised(B(4, 2)), "SynodPromised", "0A0408041002", "75FB2A7E"),
         new(new Synod.AcceptorAccepted(new Synod.Proposal(B(4, 2), "X")), "SynodProposal", "0A090A0408041002120158", "F0D36E0B"),
-        new(new SlotsExecuted([], new RecordedDigest(3, new(7, 9, 1)), ForgetsDigests: false), "SlotsExecuted",
+        new(new SlotsExecuted([], new(3, new(7, 9, 1)), ForgetsDigests: false), "SlotsExecuted",
             "121409070000000000000011090000000000000018011803", "431C9BA1"),
     ];
 

@@ -72,6 +72,16 @@ public sealed class ReplayTests : FaultTestBase
     }
 
     [Fact]
+    public async Task A_crash_right_after_writes_leaves_all_but_the_last_one_verifiable()
+    {
+        var paxos = await Start<Tally>(Unclean);
+        await Submit(paxos, "0");
+        await Submit(paxos, "5");
+        await Submit(paxos, "0");
+        await Assert.ThrowsAsync<NodeFailedException>(async () => await Query(await Start<Tally.Doubling>()));
+    }
+
+    [Fact]
     public async Task Other_answers_are_noticed_without_a_checksum()
     {
         await AddFiveAndLeaveLog<Tally.WithoutChecksum>();

@@ -54,31 +54,34 @@ public sealed class StorageFaultTests : FaultTestBase
     }
 
     [Fact]
-    public async Task Damaged_files_are_rebuilt_from_peers_but_only_while_a_majority_of_them_is_serving()
+    public async Task Damaged_or_missing_files_are_rebuilt_once_one_peer_is_serving()
     {
         const string Settings = "akkapaxos.snapshot { slots = 5, keep-slots = 1 }";
         var nodes = await StartThree<SqliteMachine>(Settings);
         for (var key = 0; key < 20; key++) await Put(nodes[0], key);
-        foreach (var node in nodes) await node.Until(s => s.SnapshotSlot > 15);
+        foreach (var node in nodes) await Get(node, 19);
         var (disk, files) = ((await nodes[0].Status(Soon)).Disk, StateOf(1));
-        await Stop(1);
-        await Stop(3);
+        foreach (var node in (int[])[1, 2, 3]) await Stop(node);
         var path = Path.Combine(files, "state.db");
         var content = File.ReadAllBytes(path);
         content[content.AsSpan().LastIndexOf("value 17"u8)] ^= 1;
         File.WriteAllBytes(path, content);
+        Directory.Delete(StateOf(2), recursive: true);
 
-        var damaged = await Start<SqliteMachine>(Settings, 1, 3);
-        await Assert.ThrowsAsync<QueryFailedException>(() => Get(damaged, 17));
-        await damaged.Until(s => s.Problem?.EndsWith("once a majority of the other nodes is serving", StringComparison.Ordinal) == true);
+        Paxos[] broken = [await Start<SqliteMachine>(Settings, 1, 3), await Start<SqliteMachine>(Settings, 2, 3)];
+        await Assert.ThrowsAsync<QueryFailedException>(() => broken[0].Query(SqliteMachine.Put(17, []), serializable: true, Soon));
+        foreach (var node in broken) await node.Until(s => s.Problem?.EndsWith("once another node is serving") == true);
         Assert.False(Directory.Exists($"{files}.damaged"));
 
         await Start<SqliteMachine>(Settings, 3, 3);
-        var status = await damaged.Until(s => s.Problem is null);
-        Assert.Equal("value 17", await Get(damaged, 17));
-        Assert.Equal(disk, status.Disk);
+        foreach (var node in broken)
+        {
+            await node.Until(s => s.Problem is null);
+            Assert.Equal("value 17", await Get(node, 17));
+            Assert.False(node.DiskLost.IsCompleted || node.Failed.IsCompleted);
+        }
+        Assert.Equal(disk, (await broken[0].Status(Soon)).Disk);
         Assert.True(Directory.Exists($"{files}.damaged"));
-        Assert.False(damaged.DiskLost.IsCompleted || damaged.Failed.IsCompleted);
     }
 
     [Fact]

@@ -27,6 +27,7 @@ public sealed class UserCodeFaultTests : FaultTestBase
         [
             () => Submit(paxos, "1"), () => Query(paxos), () => paxos.Snapshot(Soon), () => paxos.SaveSnapshotAsync(Soon),
             () => paxos.MoveLeader(new(1), Soon), () => paxos.Reconfigure([], cancellation: Soon),
+            () => paxos.Log.ReadAsync(1, Soon).GetAsyncEnumerator().MoveNextAsync().AsTask(),
         ];
         foreach (var call in calls) Assert.Contains(cause, (await Assert.ThrowsAsync<NodeFailedException>(call)).Message);
         Assert.Equal("1", await Submit(Paxos.Get(SystemOf(1), "other"), "1"));

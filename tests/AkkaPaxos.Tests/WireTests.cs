@@ -82,7 +82,7 @@ public class WireTests : RoleTestBase
         new AcceptorAccepted(P(B(4, 2), 9, "x")),
         new AcceptorAccepted(new PValue(B(4, 2), 9, Value.NoOp)),
         new AcceptorTruncated(100, B(4, 2)),
-        new SlotsExecuted([new DecidedRun(1, 3, B(4, 2))], new RecordedDigest(3, new(ulong.MaxValue, 2, 1)), ForgetsDigests: false),
+        new SlotsExecuted([new DecidedRun(1, 3, B(4, 2))], new(3, new(ulong.MaxValue, 2, 1)), ForgetsDigests: false),
         new SlotsExecuted([], null, ForgetsDigests: true),
         new AcceptorTruncated(100, B(4, 2), TimeSpan.FromMilliseconds(200)),
         new LeaderRound(7),

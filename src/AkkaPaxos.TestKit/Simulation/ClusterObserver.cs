@@ -127,7 +127,8 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             // The log of an older copy reports again the writes that were under way when its node crashed, and they were seen then. Only
             // what the copy says of itself is news.
             case AcceptorPromised or AcceptorAccepted or AcceptorTruncated or SlotsExecuted or SavedSnapshot
-                when _rolledBack.Contains(node): break;
+                when _rolledBack.Contains(node):
+                break;
             case AcceptorPromised e:
                 Adopted(node, e.Ballot);
                 if (!_adopted.TryGetValue(e.Ballot, out var by)) _adopted.Add(e.Ballot, by = []);

@@ -18,11 +18,6 @@ public sealed record AcceptorAccepted(PValue PValue) : IPaxosRecord
     internal RecordedDigest? Digest { get; init; }
 }
 
-/// <summary>The digest of the local replica's execution, as the acceptor journals it.</summary>
-/// <param name="SlotOut">Every slot below was executed.</param>
-/// <param name="Digest">What that produced.</param>
-internal sealed record RecordedDigest(long SlotOut, ExecutionDigest Digest);
-
 /// <summary>In an acceptor's journal: what <see cref="AcceptorAccepted"/> would have carried, had another pvalue come.</summary>
 /// <param name="Decided">See <see cref="AcceptorAccepted.Decided"/>.</param>
 /// <param name="Digest">See <see cref="AcceptorAccepted.Digest"/>.</param>

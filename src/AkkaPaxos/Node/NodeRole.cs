@@ -26,7 +26,7 @@ internal enum AfterEnd
     /// </summary>
     NeedsEmptyDisk,
 
-    /// <summary>The replica's state files are damaged. It restarts without them once a majority of the other nodes is serving.</summary>
+    /// <summary>The replica's state files are damaged. It restarts without them once another node is serving.</summary>
     NeedsRebuild,
 }
 

@@ -77,7 +77,7 @@ public sealed class Paxos : IExtension
     {
         (_system, Settings, Durability) = (system, settings, shared.Stores.Durability);
         _peers = new PeerDirectory(system, Settings, shared.Direct, shared.LinkFinder);
-        _log = new(() => new PaxosLog(() => _peers.Replica(Settings.NodeId), Task.WhenAny(Failed, system.WhenTerminated)));
+        _log = new(() => new PaxosLog(() => _peers.Replica(Settings.NodeId), Failed, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
         var owner = new NodeOwner(Fail, why => _diskLost.TrySetResult(why), FailCalls, HandOver);

@@ -36,17 +36,19 @@ public sealed class PaxosLog
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private readonly Func<IActorRef> _replica;
     private readonly CancellationTokenSource _ended = new();
+    private readonly Task<NodeFailedException> _failed;
 
-    internal PaxosLog(Func<IActorRef> replica, Task ended)
+    internal PaxosLog(Func<IActorRef> replica, Task<NodeFailedException> failed, Task terminated)
     {
-        _replica = replica;
-        _ = ended.ContinueWith(_ => _ended.Cancel(), TaskScheduler.Default);
+        (_replica, _failed) = (replica, failed);
+        _ = Task.WhenAny(failed, terminated).ContinueWith(_ => _ended.Cancel(), TaskScheduler.Default);
     }
 
     /// <summary>The operations from a slot on: those that are executed, and then each new one. They end when the node does.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
     /// <param name="cancellation">Stops the reading.</param>
     /// <exception cref="LogTruncatedException">The next slot is no longer kept. Nothing is ever left out.</exception>
+    /// <exception cref="NodeFailedException">The group's replica has stopped.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The slot is not positive.</exception>
     public async IAsyncEnumerable<LoggedOperation> ReadAsync(long fromSlot,
         [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -84,7 +86,7 @@ public sealed class PaxosLog
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return null;
+            return _failed is { IsCompleted: true, Result: { ReplicaFailure: not null } stopped } ? throw stopped : null;
         }
     }
 }

@@ -83,6 +83,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private readonly Rest _rest = new();
     private readonly ReplicaHealth _health = new();
     private int _servedLooks; // consecutive looks since a role last stopped at which a majority of the other nodes was serving
+    private int _fetchableLooks; // likewise, at which at least one of them was
     private NodeState _state;
     private string? _whyStopped;
 
@@ -296,7 +297,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         if (role == Replica) ReplicaEnded(role);
         if (role.IsOver)
         {
-            _servedLooks = 0;
+            (_servedLooks, _fetchableLooks) = (0, 0);
             // Akka.NET logs no stack trace for a child that its supervisor stops.
             _log.Error(role.Cause is StateMachineException ? role.Cause : null, "role {0} of node {1} stopped{2}: {3}", role.Name,
                 _settings.NodeId, role.AfterEnd == AfterEnd.NeedsRebuild ? "" : " permanently", role.Problem);
@@ -336,12 +337,12 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         if (replica.AfterEnd != AfterEnd.NeedsRebuild) LeadNoMore(replica);
     }
 
-    // The journal is not touched, so the acceptor keeps its promises and its vote.
+    // Nothing is discarded, so one serving peer is enough: the files are kept, and the acceptor keeps its journal and its vote.
     private void Rebuild(NodeRole replica)
     {
         try
         {
-            StateFolder.MoveAside();
+            StateFolder.MoveAside(keepsEarlierCopy: _health.IsRebuilding);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -399,19 +400,18 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
         _serving.Report(_settings.Group, _gate.Admissibility.OthersSuffice);
         _servedLooks = _gate.Admissibility.OthersSuffice ? _servedLooks + 1 : 0;
+        _fetchableLooks = _gate.Admissibility.AnotherServes ? _fetchableLooks + 1 : 0;
         var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
         IntroductionOfOwn.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
         LookWhoTakesPart();
         if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null) _owner.DiskLost(why);
-        else if (_settings.Recovers && AreOthersServing && _state != NodeState.Stopped
+        else if (_settings.Recovers && _fetchableLooks >= LooksUntilConfirmed && _state != NodeState.Stopped
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
     }
 
-    private bool AreOthersServing => _servedLooks >= LooksUntilConfirmed;
-
     // Null unless the disk is useless to this node and every group can do without it.
     private string? WhyDiskMayGo() =>
-        !_serving.InAllGroups ? null : _gate.Admissibility.Unfit ?? (AreOthersServing ? WhyDiskIsLost() : null);
+        !_serving.InAllGroups ? null : _gate.Admissibility.Unfit ?? (_servedLooks >= LooksUntilConfirmed ? WhyDiskIsLost() : null);
 
     private void LookWhoTakesPart()
     {
@@ -445,12 +445,14 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private string? DiskProblem() => WhyDiskMayGo() is { } why
         ? $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
+            + (Replica?.Cause is StateDivergedException ? "; if it runs another release or configuration, roll it back instead" : "")
         : WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null;
 
     private string? ReplicaProblem() => Replica switch
     {
-        { Actor: null, AfterEnd: AfterEnd.NeedsRebuild } damaged => ProblemOf(damaged) + (_settings.Recovers
-            ? "; it will rebuild them once a majority of the other nodes is serving"
+        { Actor: null, AfterEnd: AfterEnd.NeedsRebuild } damaged => ProblemOf(damaged) + (
+            _settings.Membership.Members.Count == 1 ? "; there is no other node to rebuild them from, so restore the data directory"
+            : _settings.Recovers ? "; it will rebuild them once another node is serving"
             : "; restore the latest files, or set akkapaxos.recover = automatic to rebuild them from the other nodes"),
         { Actor: null, IsOver: true } stopped => ProblemOf(stopped),
         { Cause: StateFilesException { IsDamage: false } } failed when _health.IsFailing =>

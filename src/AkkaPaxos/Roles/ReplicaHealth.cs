@@ -1,3 +1,5 @@
+using AkkaPaxos.StateMachine;
+
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>The condition of a node's replica, shared by the node and its roles. It outlives restarts of the replica.</summary>
@@ -9,6 +11,7 @@ internal sealed class ReplicaHealth
     private volatile bool _acceptorKeepsDigests;
     private volatile string? _snapshotProblem;
     private long _lostSlot;
+    private RecordedDigest? _digest;
 
     /// <summary>
     /// Whether the replica has stopped, or failed a moment ago and may fail again. The local leader then lets another node lead, and the
@@ -30,6 +33,12 @@ internal sealed class ReplicaHealth
 
     /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
     public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
+
+    /// <summary>Offers the replica's latest digest to the acceptor's next write, which costs less than a message per slot.</summary>
+    public void OfferDigest(RecordedDigest? digest) => Volatile.Write(ref _digest, digest);
+
+    /// <summary>Takes the digest that was offered last; null if there is no new one.</summary>
+    public RecordedDigest? TakeDigest() => Interlocked.Exchange(ref _digest, null);
 
     /// <summary>The node has moved the state files aside.</summary>
     public void BeginRebuild() => _isRebuilding = true;

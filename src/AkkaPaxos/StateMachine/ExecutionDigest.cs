@@ -22,6 +22,11 @@ internal readonly record struct ExecutionDigest(ulong State, ulong Answers, long
     public bool Matches(ExecutionDigest other) => State == other.State && (AnswersFrom != other.AnswersFrom || Answers == other.Answers);
 }
 
+/// <summary>The digest of the local replica's execution, as the acceptor journals it.</summary>
+/// <param name="SlotOut">Every slot below was executed.</param>
+/// <param name="Digest">What that produced.</param>
+internal sealed record RecordedDigest(long SlotOut, ExecutionDigest Digest);
+
 /// <summary>A state machine to which a later release may add parts that start empty.</summary>
 internal interface IExtensibleState
 {

@@ -199,7 +199,8 @@ public class Acceptor : JournaledRole
                 Apply(e);
                 Learn(e.PValue, commander);
             };
-            PersistThen(_executed.TakeWith(pvalue), pvalue.Value.IsTraced ? Timed(accepted) : accepted);
+            PersistThen(_executed.TakeWith(pvalue, _context.Health.TakeDigest()),
+                pvalue.Value.IsTraced ? Timed(accepted) : accepted);
         }
     }
 

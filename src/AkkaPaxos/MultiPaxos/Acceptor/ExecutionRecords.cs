@@ -26,7 +26,13 @@ internal sealed class ExecutionRecords
     }
 
     /// <summary>Takes what is waiting, as part of a pvalue's journal entry.</summary>
-    public AcceptorAccepted TakeWith(PValue pvalue) => new(pvalue) { Decided = _runs.Take(), Digest = TakeDigest() };
+    /// <param name="pvalue">The pvalue.</param>
+    /// <param name="latest">A digest that the replica has not reported yet, or null.</param>
+    public AcceptorAccepted TakeWith(PValue pvalue, RecordedDigest? latest)
+    {
+        var reported = TakeDigest();
+        return new(pvalue) { Decided = _runs.Take(), Digest = latest ?? reported };
+    }
 
     /// <summary>Takes what is waiting, as its own journal entry; null if there is nothing to write.</summary>
     public SlotsExecuted? Take(bool forgetsDigests)

@@ -15,13 +15,10 @@ internal sealed class ChecksumHistory(NodeId self)
     private const int Kept = 4096;
     private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
     private const int SlotsCompared = 64;
-    // So many reports come in a few seconds. A replica that has not reported by then will not do so soon.
-    private const int Patience = 100;
 
     private readonly StateChecksum[] _latest = new StateChecksum[Kept];
     private readonly SortedDictionary<long, SortedDictionary<NodeId, StateChecksum>> _others = [];
     private long _rightUpTo; // a majority has this replica's checksum at this slot, so reports of earlier slots do not matter
-    private int _doubts;
 
     /// <summary>The checksum at the latest agreed slot; of slot 0 before the first one.</summary>
     public StateChecksum AtAgreedSlot { get; private set; }
@@ -39,7 +36,7 @@ internal sealed class ChecksumHistory(NodeId self)
     public void StartFrom(StateChecksum state)
     {
         Array.Clear(_latest);
-        (AtAgreedSlot, Doubt, _doubts, _rightUpTo) = (default, null, 0, 0);
+        (AtAgreedSlot, Doubt, _rightUpTo) = (default, null, 0);
         Add(state);
     }
 
@@ -55,7 +52,7 @@ internal sealed class ChecksumHistory(NodeId self)
     /// <param name="voters">The nodes whose majority is right.</param>
     /// <exception cref="StateDivergedException">A majority has another state than this replica.</exception>
     /// <exception cref="InvariantViolationException">
-    /// R3: this replica and another one differ, and no majority says which one is right.
+    /// R3: all voters have reported, and no majority agrees.
     /// </exception>
     public void Compare(Progress other, IReadOnlyCollection<NodeId> voters)
     {
@@ -69,7 +66,7 @@ internal sealed class ChecksumHistory(NodeId self)
             .ToList();
         if (differ.Count == 0)
         {
-            (Doubt, _doubts) = (null, 0);
+            Doubt = null;
             return;
         }
         foreach (var (slot, reports) in differ)
@@ -77,7 +74,7 @@ internal sealed class ChecksumHistory(NodeId self)
                 throw new StateDivergedException($"{Difference(slot, reports)}, as a majority has");
         var (last, of) = differ[^1];
         Doubt = Difference(last, of);
-        if (++_doubts < Patience && !voters.All(v => v == self || of.ContainsKey(v))) return;
+        if (!voters.All(v => v == self || of.ContainsKey(v))) return;
         throw new InvariantViolationException("R3", $"{Doubt}, and no majority has the same");
     }
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -77,16 +78,29 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     }
 
     /// <summary>Voids the journal's digests, so that they keep no other release from starting.</summary>
-    public void ForgetDigests() => Acceptor.Tell(new RecordExecuted(ForgetsDigests: true), ActorRefs.NoSender);
+    public void ForgetDigests()
+    {
+        context.Health.OfferDigest(null);
+        Acceptor.Tell(new RecordExecuted(ForgetsDigests: true), ActorRefs.NoSender);
+    }
 
-    // Returns whether there was anything to report. No digest is added before all those in the journal have been verified.
+    /// <summary>The replica has executed slots; the acceptor's next write carries their digest.</summary>
+    public void OfferDigest()
+    {
+        if (NewDigest() is { } digest) context.Health.OfferDigest(digest);
+    }
+
+    // No digest is added before all those in the journal have been verified.
+    private RecordedDigest? NewDigest() => _executedBelow == log.SlotOut && _executedBelow > _digestSlot && !IsUnderWay && !log.IsReplaying
+        ? new RecordedDigest(log.SlotOut, log.Checksum.Digest) : null;
+
+    // Returns whether there was anything to report.
     private bool Report()
     {
-        var runs = _untold.Take();
-        var hasDigest = _executedBelow == log.SlotOut && _executedBelow > _digestSlot && !IsUnderWay && !log.IsReplaying;
-        if (runs.Length == 0 && !hasDigest) return false;
-        if (hasDigest) (_digestSlot, _isUnwritten) = (log.SlotOut, true);
-        Acceptor.Tell(new Decided(runs) { Digest = hasDigest ? new(log.SlotOut, log.Checksum.Digest) : null }, replica);
+        var (runs, digest) = (_untold.Take(), NewDigest());
+        if (runs.Length == 0 && digest is null) return false;
+        if (digest is not null) (_digestSlot, _isUnwritten) = (digest.SlotOut, true);
+        Acceptor.Tell(new Decided(runs) { Digest = digest }, replica);
         return true;
     }
 }

@@ -201,6 +201,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void AfterExecuting()
     {
         _slotIn = Math.Max(_slotIn, SlotOut);
+        _recollection.OfferDigest();
         _clients.Send(SlotOut - 1);
         _reconfigurations.Executed();
         TellLeaderExecuted();

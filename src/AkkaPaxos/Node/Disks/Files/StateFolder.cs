@@ -10,12 +10,13 @@ internal readonly record struct StateFolder(string Path)
     public string Damaged => $"{Path}.damaged";
 
     /// <summary>Moves the files to <see cref="Damaged"/>, replacing an earlier copy there.</summary>
+    /// <param name="keepsEarlierCopy">Whether these files are an unfinished rebuild, and so hold less than that copy.</param>
     /// <exception cref="IOException">They cannot be moved.</exception>
-    public void MoveAside()
+    public void MoveAside(bool keepsEarlierCopy)
     {
         if (!Directory.Exists(Path)) return;
-        if (Directory.Exists(Damaged)) Directory.Delete(Damaged, recursive: true);
-        Directory.Move(Path, Damaged);
+        if (Directory.Exists(Damaged)) Directory.Delete(keepsEarlierCopy ? Path : Damaged, recursive: true);
+        if (Directory.Exists(Path)) Directory.Move(Path, Damaged);
         DiskSync.SyncParent(Path);
     }
 

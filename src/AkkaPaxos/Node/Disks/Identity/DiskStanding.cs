@@ -21,6 +21,9 @@ internal sealed record Admissibility(
 {
     /// <summary>Whether the roles must not run whatever happens.</summary>
     public bool IsOver => Unfit is not null;
+
+    /// <summary>Whether at least one other member of this cluster is serving, so that a replica could fetch its state.</summary>
+    public bool AnotherServes { get; init; }
 }
 
 /// <summary>
@@ -185,7 +188,11 @@ internal sealed class DiskStanding
         var before = Now;
         Now = (Now.IsOver || Memory is null
             ? Now : Of(Memory, heard, problems, hasWaited)) with
-        { OthersSuffice = OthersSuffice(heard), OthersKnow = OthersKnow() };
+        {
+            OthersSuffice = OthersSuffice(heard),
+            OthersKnow = OthersKnow(),
+            AnotherServes = Members(heard).Any(c => !IsOfAnotherCluster(c.Value) && Latest.Find(c.Key) is not null),
+        };
         return Now != before;
     }
 
