@@ -251,14 +251,15 @@ public sealed class DiskTests : RealProcesses
         foreach (var node in cluster.Nodes)
         {
             Execute(node, "journal.db", "DELETE FROM journal WHERE persistence_id LIKE '%-disk'");
-            Execute(node, "snapshots.db", "DELETE FROM snapshot WHERE persistence_id LIKE '%-disk-mark'");
+            Execute(node, "snapshots.db", "DELETE FROM snapshot"); // the disk's mark, and the final snapshot, which names the disks too
         }
         cluster.Start(two);
         cluster.Start(three); // no founding: two are enough
         await Until("nodes 2 and 3 do not serve", async () => await Read(three, "k", serializable: false) == HttpStatusCode.OK);
         Assert.Equal("1", await Kv.Get(two.Http, "k"));
         cluster.Start(one);
-        await cluster.WaitForAgreement(Patience);
+        // The disks are recorded one after the other, and the replicas also agree between two of those changes.
+        foreach (var node in cluster.Nodes) await Votes(node, by: one);
 
         LocalCluster.Stop(two, Patience);
         Directory.Delete(Data(two), recursive: true);

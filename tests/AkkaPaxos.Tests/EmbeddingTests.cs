@@ -22,7 +22,7 @@ public sealed class EmbeddingTests : IDisposable
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
         {
-            _sum += BinaryPrimitives.ReadInt64BigEndian(operation.Span);
+            if (BinaryPrimitives.TryReadInt64BigEndian(operation.Span, out var added)) _sum += added; // Apply must not throw
             return Number(_sum);
         }
 

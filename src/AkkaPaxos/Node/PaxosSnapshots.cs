@@ -79,8 +79,17 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
         }
     }
 
-    private Task<ReplicaStatus> Status(CancellationToken cancellation) =>
-        Ask<ReplicaStatus>(() => Replica, GetReplicaStatus.Instance, cancellation);
+    // A replica that is loading its state may drop the question.
+    private async Task<ReplicaStatus> Status(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            throwIfStopped();
+            if (await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellation).ConfigureAwait(false) is { } status)
+                return status;
+            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+        }
+    }
 
     // A role may take long to answer, so the question is repeated only if the role has restarted.
     private async Task<T> Ask<T>(Func<IActorRef> role, object question, CancellationToken cancellation)

@@ -246,7 +246,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         if (message is Request or QueryRequest or GetSnapshot && _log.Doubt is not null)
         {
             _isHolding = true;
-            if (Stash.Count < StateLoading.MaxStashed) Stash.Stash();
+            StateLoading.Hold(message, Stash);
             return;
         }
         var wasUnverified = _log.IsUnverified;

@@ -105,7 +105,10 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             case GetState: OnGetState(); break;
             case ReplicaStatus m: OnReplicaStatus(m); break;
             case CapturedState m: OnCaptured(m); break;
-            case NotCaptured: _isTaking = false; break;
+            case NotCaptured:
+                _isTaking = false;
+                _waiting.Clear(); // they ask another node
+                break;
             case StopExecuting: _truncatedBelow = long.MaxValue; break;
             case SaveSnapshotNow m: OnRequest(m); break;
             case CheckpointLost: (_snapshot, _lastAt) = (_snapshot with { SlotOut = 1 }, 1); break;

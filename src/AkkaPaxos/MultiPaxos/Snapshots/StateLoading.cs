@@ -17,8 +17,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <param name="log">Where the state goes.</param>
 internal sealed class StateLoading(IActorContext replica, RoleContext context, RoleLink link, DecisionLog log)
 {
-    /// <summary>The number of messages that wait for the state. Further ones are dropped, and their senders repeat them.</summary>
-    public const int MaxStashed = 100;
+    private const int MaxStashed = 100;
 
     private readonly RoleJournal _store = new(replica, context);
     private SnapshotTransfer? _transfer;
@@ -91,9 +90,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
                 case SnapshotChunk: break; // repeated
                 case SnapshotUnread m: Fail(m.Cause); break;
                 case LeaderChanged m: Leader = m; break;
-                default:
-                    if (others.Count < MaxStashed) others.Stash();
-                    break;
+                default: Hold(message, others); break;
             }
         }
         catch (Exception e) when (e is FormatException or StateFilesException)
@@ -101,6 +98,12 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
             Fail(e);
         }
         return IsOver;
+    }
+
+    /// <summary>Stashes the current message. If too many wait already, drops it unless its sender would not repeat it.</summary>
+    public static void Hold(object message, IStash stash)
+    {
+        if (stash.Count < MaxStashed || message is GetSnapshot) stash.Stash();
     }
 
     private void Fetch(SnapshotOffer offer)
