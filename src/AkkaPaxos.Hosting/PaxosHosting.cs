@@ -11,25 +11,23 @@ using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting;
 
-/// <summary>Runs AkkaPaxos in a .NET host: the methods to call within and beside Akka.Hosting's <c>AddAkka</c>.</summary>
+/// <summary>Runs AkkaPaxos in a .NET host: the methods to use with Akka.Hosting's <c>AddAkka</c>.</summary>
 public static class PaxosHosting
 {
     /// <summary>The name of a node's meter, for OpenTelemetry's <c>AddMeter</c>.</summary>
     public const string MeterName = "AkkaPaxos";
 
     /// <summary>
-    /// Runs a Paxos node in the host's actor system, which listens at the node's own address among the members unless remoting is set
-    /// otherwise. The health check <c>akkapaxos</c> says whether the node can serve, in each of its groups. When it can no longer take part
-    /// in any of them the host stops, with exit code 1; with 0 if the node was removed from the members. At SIGTERM the node runs until the
-    /// host has finished its requests.
+    /// Runs a Paxos node in the host's actor system, which listens on the node's member address unless you configure remoting yourself. The
+    /// health check <c>akkapaxos</c> reports whether the node can serve all its groups. When it can no longer participate in any, the host
+    /// stops with exit code 1, or 0 if the node was removed. On SIGTERM the node runs until the host has finished its requests.
     /// </summary>
     /// <param name="akka">
-    /// What <c>AddAkka</c> gives. Settings of the section <c>akkapaxos</c> are to be in it already: what is appended later stands behind
-    /// their defaults, and has no effect.
+    /// The builder from <c>AddAkka</c>. Add your <c>akkapaxos</c> settings first: the defaults take precedence over any appended later.
     /// </param>
-    /// <param name="options">They override the configuration; null: all settings come from there.</param>
+    /// <param name="options">Overrides the configuration; null to take all settings from there.</param>
     /// <exception cref="ConfigurationException">
-    /// A setting is missing or wrong; one line that names the key. The exception comes when the host starts.
+    /// Thrown when the host starts, if a setting is missing or invalid. The message names the key.
     /// </exception>
     public static AkkaConfigurationBuilder WithPaxos(this AkkaConfigurationBuilder akka, PaxosOptions? options = null)
     {
@@ -37,11 +35,11 @@ public static class PaxosHosting
         akka.AddHocon(PaxosSettings.DefaultConfig(), HoconAddMode.Append);
         // Akka's own hook would stop the actor system at SIGTERM, while the host still has requests in flight. The host stops it later.
         akka.AddHocon("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off", HoconAddMode.Append);
-        var settings = PaxosSettings.OfGroups(akka.Configuration.Value)[0];
-        if (Address.Parse(settings.Address) is { Host: { } host, Port: { } port })
+        var settings = new NodeSettings(PaxosSettings.OfGroups(akka.Configuration.Value));
+        if (Address.Parse(settings.Shared.Address) is { Host: { } host, Port: { } port })
         {
             akka.AddHocon(Remoting(host, port), HoconAddMode.Append);
-            var hosts = RemotingAddress.Hosts(settings.Address, settings.Membership.Members.Select(member => member.Address));
+            var hosts = settings.Hosts;
             var isIPv6Only = RemotingAddress.IsIPv6Only(hosts) ?? RemotingAddress.IsMachineIPv6Only();
             akka.AddHocon(RemotingAddress.Overrides(akka.Configuration.Value, host, isIPv6Only), HoconAddMode.Prepend);
         }
@@ -56,12 +54,12 @@ public static class PaxosHosting
     }
 
     /// <summary>
-    /// Makes the leases of a <see cref="PaxosLeaseOption"/> known to the actor system: Akka.Hosting's options that take one only name it.
+    /// Adds the settings of a <see cref="PaxosLeaseOption"/> to the actor system. Akka.Hosting's options that take one only refer to it.
     /// </summary>
     /// <param name="akka">
-    /// What <c>AddAkka</c> gives; as for <see cref="WithPaxos"/>, settings of <c>akkapaxos</c> are to be in it already.
+    /// The builder from <c>AddAkka</c>. As for <see cref="WithPaxos"/>, add your <c>akkapaxos</c> settings first.
     /// </param>
-    /// <param name="lease">The option that these options have as <c>LeaseImplementation</c>.</param>
+    /// <param name="lease">The option that you also set as <c>LeaseImplementation</c>.</param>
     public static AkkaConfigurationBuilder WithPaxosLease(this AkkaConfigurationBuilder akka, PaxosLeaseOption lease)
     {
         lease.Apply(akka);
@@ -69,15 +67,14 @@ public static class PaxosHosting
     }
 
     /// <summary>
-    /// Lets constructors take the <see cref="Paxos"/> of the host's actor system, and with <c>[FromKeyedServices("orders")]</c> that of a
-    /// group.
+    /// Registers <see cref="Paxos"/> for dependency injection: the default group, or a named one with <c>[FromKeyedServices("orders")]</c>.
     /// </summary>
     /// <param name="services">The host's services, with <c>AddAkka</c> and <see cref="WithPaxos"/> among them.</param>
     public static IServiceCollection AddPaxos(this IServiceCollection services) => services
         .AddSingleton(provider => Paxos.Get(provider.GetRequiredService<ActorSystem>()))
         .AddKeyedSingleton(KeyedService.AnyKey, (provider, group) => Paxos.Get(provider.GetRequiredService<ActorSystem>(), $"{group}"));
 
-    // By default Akka avoids a peer that was not there for 5 s, and has no room for a node's largest message.
+    // By default Akka avoids an unreachable peer for 5 s, and its frames are too small for a node's largest message.
     private static string Remoting(string host, int port) => $$"""
         akka {
           actor.provider = remote
@@ -109,11 +106,11 @@ public static class PaxosHosting
             if (running.Count > 0 && !why.StartAgain)
             {
                 log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Error,
-                    "node {Node} can no longer take part in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
+                    "node {Node} can no longer participate in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
                 continue;
             }
             log.Log(hasFailed ? LogLevel.Critical : LogLevel.Information,
-                "the host stops, as node {Node} can no longer take part{Where}: {Reason}", settings.NodeId,
+                "the host is stopping, because node {Node} can no longer participate{Where}: {Reason}", settings.NodeId,
                 groups.Count == 1 ? "" : $" in group {settings.Group}", why.Message);
             if (hasFailed) Environment.ExitCode = 1; // so that a service manager starts it again
             host.StopApplication();

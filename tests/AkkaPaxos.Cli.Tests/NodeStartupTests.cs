@@ -33,7 +33,7 @@ public sealed class NodeStartupTests : NodeTestBase
             akkapaxos { node-id = 1, members = [{ id = 1, address = "akka.tcp://akkapaxos@{{Absent}}:4053" }] }
             """).WithFallback(NodeConfig.Defaults);
         var e = await Assert.ThrowsAsync<CliException>(() =>
-            new NetworkWait(_ => { }, TimeSpan.Zero).RunAsync(config, new PaxosSettings(config), "127.0.0.1", CancellationToken.None));
+            new NetworkWait(_ => { }, TimeSpan.Zero).RunAsync(config, new([new PaxosSettings(config)]), "127.0.0.1", default));
         Assert.Equal(1, e.ExitCode);
         Assert.Contains($"cannot listen on {Absent} (akkapaxos.members)", e.Message);
     }

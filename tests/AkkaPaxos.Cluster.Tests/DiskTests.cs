@@ -118,7 +118,7 @@ public sealed class DiskTests : RealProcesses
         Assert.Equal("1", await Kv.Get(node.Http, "k"));
         var aside = Assert.Single(Directory.GetDirectories(Data(node), "set-aside-*"));
         Assert.Contains(why, await File.ReadAllTextAsync(Path.Combine(aside, "why.txt")));
-        Assert.Contains(LinesWith(node, "starts again with an empty disk"), line => line.Contains(why, StringComparison.Ordinal));
+        Assert.Contains(LinesWith(node, "is rejoining with an empty disk"), line => line.Contains(why, StringComparison.Ordinal));
     }
 
     [Theory]

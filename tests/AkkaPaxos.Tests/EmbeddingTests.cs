@@ -132,9 +132,9 @@ public sealed class EmbeddingTests : IDisposable
         _ = Paxos.Get(system);
         using var other = ActorSystem.Create("my-app",
             ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.port = 0").WithFallback(system.Settings.Config));
-        Assert.Matches("^akkapaxos.data-directory .*data is in use: process [0-9]+ works on it; each node needs a folder of its own$",
+        Assert.Matches("^akkapaxos.data-directory .*data is in use by process [0-9]+; each node needs its own data directory$",
             Assert.ThrowsAny<ConfigurationException>(() =>
-            HostedStores.Open((ExtendedActorSystem)other, new PaxosSettings(system.Settings.Config))).Message);
+            NodeStorage.Of((ExtendedActorSystem)other, new([new PaxosSettings(system.Settings.Config)]))).Message);
         await Task.WhenAll(system.Terminate(), other.Terminate());
     }
 

@@ -26,7 +26,7 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => new PeerDirectory(Sys, _settings, null, ActorRefs.Nobody).Find(id, "introduction"), null));
+                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null));
         ExpectMsg<GetDisk>(InTime);
     }
 

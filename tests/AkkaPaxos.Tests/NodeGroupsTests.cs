@@ -27,7 +27,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
             """);
         Assert.Equal(["default", "bills", "orders", "stock"], groups.Select(g => g.Group));
         Assert.Equal([32L, 32, 16, 32], groups.Select(g => (long)g.Protocol.Window));
-        Assert.Equal([true, false, false, false], groups.Select(g => g.JoinCluster));
+        Assert.All(groups, g => Assert.True(g.JoinCluster));
         // The second and fourth place are this node's.
         Assert.Equal([1, 2, 1, 0], groups.Select(g => g.Protocol.LeaderPriority));
     }

@@ -102,9 +102,10 @@ public sealed class ReplayTests : FaultTestBase
     [Fact]
     public async Task A_node_that_diverged_under_a_new_release_can_be_rolled_back()
     {
-        Paxos[] nodes = [await Start<Tally>("", 1, 3), await Start<Tally>("", 2, 3), await Start<Tally.Doubling>("", 3, 3)];
+        const string Manual = "akkapaxos.recover = manual";
+        Paxos[] nodes = [await Start<Tally>("", 1, 3), await Start<Tally>("", 2, 3), await Start<Tally.Doubling>(Manual, 3, 3)];
         Assert.Equal("5", await Submit(nodes[0], "5"));
-        await nodes[2].DiskLost.WaitAsync(Soon);
+        await nodes[2].Until(s => s.Problem?.Contains("roll it back") == true);
         Assert.Equal("5", await Query(await Start<Tally>("", 3, 3)));
     }
 

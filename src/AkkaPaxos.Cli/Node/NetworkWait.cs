@@ -23,7 +23,7 @@ internal sealed class NetworkWait(Action<string> report, TimeSpan timeout)
     /// <summary>Waits for the addresses of the peer ports and of the client port.</summary>
     /// <returns>The configuration for the actor system.</returns>
     /// <exception cref="CliException">The timeout has passed. The exit code is 1, after which a supervisor restarts the node.</exception>
-    public async Task<Config> RunAsync(Config config, PaxosSettings settings, string gatewayHost, CancellationToken cancellationToken)
+    public async Task<Config> RunAsync(Config config, NodeSettings settings, string gatewayHost, CancellationToken cancellationToken)
     {
         var (clock, reported, reportedAt) = (Stopwatch.StartNew(), "", TimeSpan.Zero);
         while (true)
@@ -43,9 +43,9 @@ internal sealed class NetworkWait(Action<string> report, TimeSpan timeout)
         }
     }
 
-    private static (Config? Ready, string Problem) Check(Config config, PaxosSettings settings, string gatewayHost)
+    private static (Config? Ready, string Problem) Check(Config config, NodeSettings settings, string gatewayHost)
     {
-        var hosts = RemotingAddress.Hosts(settings.Address, settings.Membership.Members.Select(member => member.Address));
+        var hosts = settings.Hosts;
         var bindHost = RemotingAddress.BindHost(config, hosts[0]);
         var bindKey = bindHost == hosts[0] ? "akkapaxos.members" : "akka.remote.dot-netty.tcp.bind-hostname or hostname";
         var problem = WhyNotLocal(bindHost, bindKey) ?? WhyNotLocal(gatewayHost, "akkapaxos.gateway.host");

@@ -15,12 +15,12 @@ using Microsoft.AspNetCore.Connections;
 namespace AkkaPaxos.Cli;
 
 /// <summary>
-/// <c>akkapaxos node</c>: runs one node of a cluster until SIGINT or SIGTERM. A node whose disk counts for nothing any more puts its data
-/// aside, and starts again in the same process with an empty disk.
+/// <c>akkapaxos node</c>: hosts one node and its client port until SIGINT or SIGTERM. If the node asks for a new actor system, the process
+/// starts one.
 /// </summary>
 internal static class NodeCommand
 {
-    /// <summary>The exit code where a configuration, port or folder keeps a node from starting.</summary>
+    /// <summary>The exit code if a setting, port or directory keeps a node from starting.</summary>
     internal const int CannotStart = 2;
 
     private const string LogFormat = "akkapaxos.log.format";
@@ -28,7 +28,7 @@ internal static class NodeCommand
     private static readonly TimeSpan ReadyCheck = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReadyCheckLater = TimeSpan.FromSeconds(1);
-    // A client that sends one request after the other sends the next within this time, and learns then that it is to go elsewhere.
+    // A sequential client sends its next request within this time, and then learns that it must use another node.
     private static readonly TimeSpan ClientsLeaveWithin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ClientsLeaveAtMost = TimeSpan.FromSeconds(5);
 
@@ -36,19 +36,19 @@ internal static class NodeCommand
     {
         var file = new Option<string?>("--config")
         {
-            Description = "The node's configuration file, in HOCON. docs/configuration.md lists every key. Without: a cluster of one node.",
+            Description = "The node's HOCON configuration file; docs/configuration.md lists every key. Default: a single-node cluster.",
             HelpName = "FILE",
         };
         var set = new Option<string[]>("--set")
         {
-            Description = "Change a setting of the file: akkapaxos.window=128. May be repeated.",
+            Description = "Override a setting, such as akkapaxos.window=128. May be repeated.",
             HelpName = "key=value",
         };
         var command = new Command("node", """
             Runs one node of a cluster until Ctrl-C or SIGTERM.
 
-            Clients reach the node over etcd's API, at the address of akkapaxos.gateway.
-            Each key is also an environment variable: AKKAPAXOS__LEADER__READ_LEASE for
+            Clients use the etcd API at the address in akkapaxos.gateway. Every key can also be
+            set by an environment variable: AKKAPAXOS__LEADER__READ_LEASE sets
             akkapaxos.leader.read-lease.
             """) { file, set };
         command.SetAction((parsed, cancel) => Run(parsed.GetValue(file), parsed.GetValue(set) ?? [], terminal, cancel));
@@ -79,65 +79,61 @@ internal static class NodeCommand
     private static async Task<int> RunNode(HoconFile user, NodeLogSetup log, CancellationToken cancel)
     {
         Config config;
-        PaxosSettings settings;
+        PaxosSettings store;
+        NodeSettings node;
         GatewaySettings gatewaySettings;
         try
         {
+            // Every setting is checked before anything starts: the data directory must not record a group that cannot run.
             config = NodeConfig.Of(user);
-            settings = new PaxosSettings(config);
-            _ = PaxosSettings.OfGroups(config); // the data folder must not record a group that cannot start
+            store = new PaxosSettings(config);
+            node = new NodeSettings(PaxosSettings.OfGroups(config));
             gatewaySettings = new GatewaySettings(config);
-            _ = new UpkeepSettings(config); // an error in them is to be told before anything starts
+            _ = new UpkeepSettings(config);
             NodeTls.Read(config.WithFallback(PaxosSettings.DefaultConfig()));
         }
         catch (ConfigurationException e)
         {
             throw new CliException(user.Describe(e), CannotStart);
         }
-        using var spans = SpanExport.Begin(settings);
-        foreach (var ignored in user.Warnings) Say(log, ignored);
-        var data = settings.DataDirectory;
+        using var spans = SpanExport.Begin(store);
+        foreach (var ignored in user.Warnings) Warn(ignored);
+        using var storage = Stores.Create(config, node, Warn);
+        storage.Lock();
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
-        var stores = StoresIn(data, config, isLog);
-        using var folder = stores.Any(isThere => isThere) ? DataFolder.Take(data, settings) : null;
-        if (folder?.Warning is { } warning) Say(log, warning);
-        var mayEmpty = stores.All(isThere => isThere);
-        if (mayEmpty && isLog && settings.Links.IsDirect) AnswerWhereItComes();
+        if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
         while (true)
         {
-            if (Directory.Exists(data)) RequireJournal(new JournalFiles(data), isLog);
+            if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
             ActorSystemSetup setup;
             Config bound;
             try
             {
-                bound = await new NetworkWait(ReportWait, NetworkWait.DefaultTimeout)
-                    .RunAsync(config, settings, gatewaySettings.Host, cancel);
-                setup = await Stores.Open(config, settings, ReportWait, cancel, folder?.Aside > 0);
+                bound = await new NetworkWait(ReportWait, NetworkWait.DefaultTimeout).RunAsync(config, node, gatewaySettings.Host, cancel);
+                setup = await Stores.Open(storage, config, store.IsDurabilityRelaxed, ReportWait, cancel);
             }
             catch (OperationCanceledException) when (cancel.IsCancellationRequested)
             {
                 return 0;
             }
-            var next = await RunOnce(bound, settings, gatewaySettings, user, setup, mayEmpty ? folder : null, log, cancel);
-            if (next.Is == Next.End) return 0;
-            if (next.Is == Next.StartAgain) continue;
-            var aside = folder!.SetAside(next.Why);
-            Say(log, $"node {settings.NodeId} starts again with an empty disk; what was on the other one is in {aside}: {next.Why}");
+            if (await RunOnce(bound, store, gatewaySettings, user, setup, log, cancel) == Next.Exit) return 0;
         }
+
+        void Warn(string line) => log.Write(DateTime.UtcNow, LogLevel.WarningLevel, line);
 
         void ReportWait(string reason)
         {
-            Say(log, $"node {settings.NodeId} {reason}");
-            ServiceManager.ReportStatus($"node {settings.NodeId} {reason}");
+            Warn($"node {node.NodeId} {reason}");
+            ServiceManager.ReportStatus($"node {node.NodeId} {reason}");
         }
     }
 
     /// <summary>
-    /// Lets the thread that sees data arrive on a connection handle them, which saves each message the wait for another thread. .NET takes
-    /// this setting only from the environment, before the first connection. It must not be used beside a database's client, which may wait
-    /// on such a thread for data that only that thread would see.
+    /// Lets the thread that sees data arrive on a socket handle it, which saves each message a thread switch. .NET reads this setting only
+    /// from the environment, before the first connection. It must not be used with a database client, which may block such a thread while
+    /// it waits for data that only that thread would see.
     /// </summary>
-    private static void AnswerWhereItComes()
+    private static void CompleteSocketReadsInline()
     {
         const string inline = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
         if (Environment.GetEnvironmentVariable(inline) is null) Environment.SetEnvironmentVariable(inline, "1");
@@ -145,45 +141,41 @@ internal static class NodeCommand
 
     private enum Next
     {
-        End,
-        StartAgain,
-        StartOnEmptyDisk,
+        Exit,
+        Restart,
     }
 
     /// <summary>Runs the node in one actor system.</summary>
-    /// <returns>The next step of the process, and the reason for it.</returns>
-    private static async Task<(Next Is, string Why)> RunOnce(
-        Config config, PaxosSettings settings, GatewaySettings gatewaySettings, HoconFile user, ActorSystemSetup stores,
-        DataFolder? emptied, NodeLogSetup output, CancellationToken cancel)
+    private static async Task<Next> RunOnce(Config config, PaxosSettings settings, GatewaySettings gatewaySettings, HoconFile user,
+        ActorSystemSetup stores, NodeLogSetup output, CancellationToken cancel)
     {
-        OrEnd(() => HttpGateway.RequireFree(gatewaySettings));
+        BindOrExit(() => HttpGateway.RequireFree(gatewaySettings));
         using var system = StartSystem(config, settings, stores, output);
         var log = Logging.GetLogger(system, typeof(NodeCommand));
-        string? leaveFrom = null;
+        string? shutdownFrom = null;
         try
         {
-            log.Info(Who(settings));
+            log.Info(Banner(settings));
             if (NodeConfig.IsAlone(user))
-                log.Info("without --config it is a cluster of one, with its data in {0}", settings.DataDirectory);
+                log.Info("no --config was given: this is a single-node cluster, with its data in {0}", settings.DataDirectory);
             if (KeepsSqlite(config, user.Config))
-                log.Info("its journal stays in SQLite, as it began; writes are faster after `akkapaxos journal convert --to log`");
+                log.Info("keeping the existing SQLite journal; writes are faster after `akkapaxos journal convert --to log`");
             var paxos = GetPaxos(system, user);
-            // Paxos itself logs a warning of any weaker durability.
+            // The library logs a warning about any weaker durability.
             if (paxos.Durability.Level == DurabilityLevel.Full) log.Info("durability is {0}", paxos.Durability);
             await using var backend = new PaxosBackend(paxos);
             HttpGateway gateway = null!;
-            OrEnd(() => gateway = HttpGateway.Bind(backend, gatewaySettings, (e, path) => log.Error(e, "HTTP {0} failed", path), log));
+            BindOrExit(() => gateway = HttpGateway.Bind(backend, gatewaySettings, (e, path) => log.Error(e, "HTTP {0} failed", path), log));
             await using (gateway)
             {
                 gateway.ServeIn(system, settings.Group);
                 log.Info("listening at {0} for nodes", settings.Address);
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);
-                List<Task> ends =
-                    [serving, paxos.RestartNeeded, paxos.DiskLost, paxos.Failed, system.WhenTerminated, WhenCancelled(cancel)];
+                List<Task> ends = [serving, paxos.RestartNeeded, paxos.Failed, system.WhenTerminated, WhenCancelled(cancel)];
                 var first = await Task.WhenAny(ends);
-                while (first == serving || (first == paxos.DiskLost && !MayPutAside(emptied, settings, log))
-                    || (first == paxos.Failed && (await paxos.Failed).ReplicaFailure is not null)) // the acceptor keeps voting
+                // If only the replica has stopped, the acceptor keeps voting.
+                while (first == serving || (first == paxos.Failed && (await paxos.Failed).ReplicaFailure is not null))
                 {
                     await first; // it may have failed
                     ends.Remove(first);
@@ -191,41 +183,35 @@ internal static class NodeCommand
                 }
                 await ended.CancelAsync();
                 await serving;
-                if (first == paxos.DiskLost)
-                {
-                    leaveFrom = CoordinatedShutdown.PhaseActorSystemTerminate;
-                    return (Next.StartOnEmptyDisk, await paxos.DiskLost);
-                }
                 if (first == paxos.Failed || first == paxos.RestartNeeded)
                 {
                     var failed = await (Task<NodeFailedException>)first;
-                    if (failed.IsRemoved) return (Next.End, "");
+                    if (failed.IsRemoved) return Next.Exit;
                     if (!failed.StartAgain) throw new CliException(failed.Message, CannotStart);
-                    // No node of the Akka cluster that this one leaves could answer.
-                    leaveFrom = CoordinatedShutdown.PhaseActorSystemTerminate;
-                    // Not the exit code of a wrong configuration, which supervisors do not restart.
-                    return failed.NeedsNewProcess ? throw new CliException(failed.Message) : (Next.StartAgain, "");
+                    // The Akka cluster may be unreachable, so leaving it could only time out.
+                    shutdownFrom = CoordinatedShutdown.PhaseActorSystemTerminate;
+                    // Not the exit code of an invalid configuration, which supervisors do not restart.
+                    return failed.NeedsNewProcess ? throw new CliException(failed.Message) : Next.Restart;
                 }
                 if (first == system.WhenTerminated && !cancel.IsCancellationRequested)
-                    throw new CliException("the actor system ended by itself; the log says why");
+                    throw new CliException("the actor system terminated unexpectedly; see the log");
                 ServiceManager.ReportStopping();
-                log.Info("node {0} stops as it was told to", settings.NodeId);
+                log.Info("node {0} is shutting down", settings.NodeId);
                 await gateway.Drain(ClientsLeaveWithin, ClientsLeaveAtMost);
             }
-            return (Next.End, "");
+            return Next.Exit;
         }
         finally
         {
-            await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance, leaveFrom);
+            await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance, shutdownFrom);
         }
     }
 
-    /// <summary>Takes an address, or ends the program with the reason why it cannot be taken.</summary>
-    private static void OrEnd(Action take)
+    private static void BindOrExit(Action bind)
     {
         try
         {
-            take();
+            bind();
         }
         catch (IOException e)
         {
@@ -237,17 +223,7 @@ internal static class NodeCommand
     private static int ExitCodeFor(SocketException? e) =>
         e?.SocketErrorCode is null or SocketError.AddressAlreadyInUse or SocketError.AccessDenied ? CannotStart : 1;
 
-    private static bool MayPutAside(DataFolder? emptied, PaxosSettings settings, ILoggingAdapter log)
-    {
-        if (emptied is { HasRoomAside: true }) return true;
-        log.Error("node {0} cannot join anew by itself: {1}", settings.NodeId, emptied is null
-            ? "its journal or its snapshots are not in its data-directory; remove what they hold of this node, and start it again"
-            : "what was on its earlier disks is in its data-directory already, several times: see whether the disk is sound, and remove "
-                + "what is not needed");
-        return false;
-    }
-
-    private static string Who(PaxosSettings settings)
+    private static string Banner(PaxosSettings settings)
     {
         var others = settings.Membership.Members.Where(m => m.Id != settings.NodeId).Select(m => $"{m.Id} at {m.Address}").ToList();
         return $"AkkaPaxos {Paxos.Version}, node {settings.NodeId} of group {settings.Group}, "
@@ -258,12 +234,6 @@ internal static class NodeCommand
         Durability.PluginOf(config, "journal") == "akka.persistence.journal.sql" && !user.HasPath("akka.persistence.journal.sql")
             && user.GetString("akkapaxos.journal") is null or "auto";
 
-    /// <summary>Whether the journal is in the folder, and whether the snapshots are. Each may be in a database instead.</summary>
-    private static bool[] StoresIn(string folder, Config config, bool isLog) =>
-        [.. ((string[])[isLog ? $"{LogJournal.PluginId}.directory" : "akka.persistence.journal.sql.connection-string",
-            "akka.persistence.snapshot-store.sql.connection-string"])
-            .Select(place => config.GetString(place)?.Contains(Path.Combine(folder, "x")[..^1], StringComparison.Ordinal) == true)];
-
     private static void RequireJournal(JournalFiles files, bool isLog)
     {
         try
@@ -272,14 +242,14 @@ internal static class NodeCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CliException($"a conversion of the journal in {files.Folder} cannot be ended: {e.Message}", CannotStart);
+            throw new CliException($"cannot finish converting the journal in {files.Folder}: {e.Message}", CannotStart);
         }
         files.RequireNoOther(isLog);
     }
 
     /// <summary>
-    /// Lets clients in as soon as the node can serve them, and logs that it is ready once <c>/readyz</c> says so. Where either takes long,
-    /// it logs the reason.
+    /// Opens the client port as soon as the node can serve, and logs that it is ready once <c>/readyz</c> passes. If either takes long, it
+    /// logs the reason.
     /// </summary>
     private static async Task Serve(Paxos paxos, HttpGateway gateway, ILoggingAdapter log, CancellationToken ended)
     {
@@ -315,11 +285,9 @@ internal static class NodeCommand
             await gateway.ListenOnceServing(ended);
             var isClosed = new Uri(gateway.Address).IsLoopback && !new Uri(paxos.Settings.Address).IsLoopback;
             log.Info("listening at {0} for clients{1}", gateway.Address, isClosed
-                ? " of this machine alone, as akkapaxos.gateway.host says" : "");
+                ? " on this machine only (akkapaxos.gateway.host)" : "");
         }
     }
-
-    private static void Say(NodeLogSetup log, string line) => log.Write(DateTime.UtcNow, LogLevel.WarningLevel, line);
 
     private static ActorSystem StartSystem(Config config, PaxosSettings settings, ActorSystemSetup stores, NodeLogSetup output)
     {
@@ -356,9 +324,7 @@ internal static class NodeCommand
         }
     }
 
-    /// <summary>
-    /// The exception which says that the node's address cannot be listened at; null where the start failed for another reason.
-    /// </summary>
+    /// <summary>The exception from binding the node's address; null if startup failed for another reason.</summary>
     private static Exception? Cause(Exception? e) => e switch
     {
         null => null,

@@ -107,10 +107,6 @@ internal static class NodeConfig
             user = Load(file, set);
             return read(Of(user).WithFallback(PaxosSettings.DefaultConfig()), IsAlone(user));
         }
-        catch (HoconFileException e)
-        {
-            throw new CliException(e.Message, NodeCommand.CannotStart);
-        }
         catch (ConfigurationException e)
         {
             throw new CliException(user!.Describe(e), NodeCommand.CannotStart);

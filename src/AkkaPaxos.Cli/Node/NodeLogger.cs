@@ -73,7 +73,7 @@ internal sealed partial class NodeLogger : UntypedActor, IRequiresMessageQueue<I
         ? set.Value : new NodeLogSetup(Console.Out);
     private readonly LogFilterEvaluator _filter = Context.System.Settings.LogFilter;
     private readonly bool _all = Logging.LogLevelFor(Context.System.Settings.LogLevel) == LogLevel.DebugLevel;
-    private readonly string _firstGroup = Context.System.Settings.Config.GetString("akkapaxos.group", "default");
+    private readonly string _defaultGroup = Context.System.Settings.Config.GetString("akkapaxos.group", "default");
     private readonly Dictionary<string, (DateTime At, int Hidden)> _kinds = [];
 
     protected override void OnReceive(object message)
@@ -120,7 +120,7 @@ internal sealed partial class NodeLogger : UntypedActor, IRequiresMessageQueue<I
         }
         // AkkaPaxos' entries name their subject, but for the group; to others the class is added.
         if (!IsOurs(e)) text = $"{e.LogClass.Name}: {text}";
-        else if (Group().Match(e.LogSource) is { Success: true } group && group.Value != _firstGroup) text = $"group {group.Value}: {text}";
+        else if (Group().Match(e.LogSource) is { Success: true } group && group.Value != _defaultGroup) text = $"group {group.Value}: {text}";
         if (e.Cause is not { } cause) return text;
         var innermost = cause.GetBaseException();
         if (!text.Contains(innermost.Message, StringComparison.Ordinal)) text += $": {innermost.Message}";
@@ -140,7 +140,7 @@ internal sealed partial class NodeLogger : UntypedActor, IRequiresMessageQueue<I
     private static partial Regex Decimal();
 
     // The source of an entry by a role, or by the node itself, has its path.
-    [GeneratedRegex("(?<=/user/paxos/)[^/#\\]]+")]
+    [GeneratedRegex("(?<=/user/paxos/)[^$/#\\]][^/#\\]]*")]
     private static partial Regex Group();
 
     /// <summary>Whether an exception tells of a fault in the program, and not of one around it.</summary>

@@ -1,4 +1,4 @@
-using System.Data.Common;
+using System.Diagnostics;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Persistence.Sql.Config;
@@ -6,176 +6,72 @@ using AkkaPaxos.Journal;
 using AkkaPaxos.Node;
 using AkkaPaxos.Storage;
 using LinqToDB;
-using LinqToDB.Interceptors;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 
 namespace AkkaPaxos.Cli;
 
 /// <summary>
-/// Opens a node's journal and snapshot store before Akka does, as Akka.Persistence.Sql does not care for durability. SQLite files are
-/// brought to write-ahead logging. A connection like the plugin's own verifies that a write is on the disk when the database says so.
+/// Opens a node's <see cref="NodeStorage"/> before its actor system exists. Unlike an embedded node, the program can wait for a store, and
+/// can set up the connections of Akka.Persistence.Sql.
 /// </summary>
-internal sealed class Stores
+internal static class Stores
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan SayAgain = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
-    private readonly bool _relaxed;
-    private readonly Action<string> _say;
-    private readonly CancellationToken _cancel;
-    private readonly bool _recovers;
-    private readonly MultiDataOptionsSetup _options = new();
-    private string? _unreadable;
+    /// <summary>The storage that a node's configuration describes, not yet locked or opened.</summary>
+    public static NodeStorage Create(Config config, NodeSettings settings, Action<string> warn) =>
+        new(config.WithFallback(PaxosSettings.DefaultConfig()), settings, warn, new PostgresServer());
 
-    private Stores(PaxosSettings settings, Action<string> say, CancellationToken cancel) =>
-        // A node that is alone has no cluster that it could join anew.
-        (_relaxed, _recovers, _say, _cancel) =
-            (settings.IsDurabilityRelaxed, settings.Recovers && settings.Membership.Members.Count > 1, say, cancel);
+    /// <summary>Opens the stores for a command that works on one group, and does its own locking.</summary>
+    public static Task<ActorSystemSetup> Open(Config config, PaxosSettings settings, Action<string> report, CancellationToken cancel) =>
+        Open(Create(config, new NodeSettings([settings]), report), config, settings.IsDurabilityRelaxed, report, cancel);
 
-    /// <summary>Opens both stores of a configuration, and closes them again.</summary>
+    /// <param name="storage">The storage to open.</param>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="settings">The settings in it.</param>
-    /// <param name="say">
-    /// Gets a line, at once and then each minute, while a store is waited for: a file that another process has locked, or a server that
-    /// does not answer yet.
-    /// </param>
-    /// <param name="cancel">Ends the waiting.</param>
-    /// <param name="hasPredecessor">Whether the node has put earlier stores aside.</param>
-    /// <returns>
-    /// The setup for the node's actor system: the durability that was verified and, where it is relaxed, connections that do not sync. A
-    /// damaged store keeps a node from starting only if it may not recover by itself: it first has to ask the others whether they can do
-    /// without it.
-    /// </returns>
-    /// <exception cref="CliException">A store cannot be used, or is not durable though it must be; the message says what to do.</exception>
-    public static async Task<ActorSystemSetup> Open(Config config, PaxosSettings settings, Action<string> say,
-        CancellationToken cancel, bool hasPredecessor = false)
+    /// <param name="isRelaxed">Whether writes need not be synced.</param>
+    /// <param name="report">Receives the reason for waiting, once a minute: a locked file, or a server that is not up yet.</param>
+    /// <param name="cancel">Stops waiting.</param>
+    /// <returns>The setup for the actor system.</returns>
+    /// <exception cref="ConfigurationException">A store cannot be used, or is not durable.</exception>
+    public static async Task<ActorSystemSetup> Open(NodeStorage storage, Config config, bool isRelaxed, Action<string> report,
+        CancellationToken cancel)
     {
-        var stores = new Stores(settings, say, cancel);
-        var journal = await stores.Open(config, "journal");
-        var snapshots = await stores.Open(config, "snapshot-store");
-        return ActorSystemSetup.Create(new StoresSetup(Durability.OfBoth(journal, snapshots), IsCorrupt,
-            hasPredecessor, stores._unreadable), stores._options);
-    }
-
-    private async Task<Durability> Open(Config config, string store)
-    {
-        var plugin = Durability.PluginOf(config, store);
-        if (plugin == LogJournal.PluginId) return await WhenThere(store, () => Task.FromResult(OpenLog(config)));
-        var connectionString = config.GetString($"{plugin}.connection-string");
-        var provider = config.GetString($"{plugin}.provider-name") ?? "";
-        var implementation = config.GetString($"{plugin}.class") ?? "";
-        var isSql = implementation.StartsWith("Akka.Persistence.Sql.", StringComparison.Ordinal);
-        if (!(isSql || implementation == SqliteSnapshotStore.Name) || string.IsNullOrEmpty(connectionString))
-            return Durability.UnopenedStore(config, store);
-        try
-        {
-            // linq2db's names of providers may end in a version of the server.
-            if (provider is "SQLite" or "SQLite.MS")
-            {
-                var pragmas = _relaxed ? StoreFiles.WithoutSync : OperatingSystem.IsMacOS() ? DiskSync.SqlitePragmas : null;
-                if (isSql && pragmas is not null) _options.AddDataOptions(plugin, WithPragmas(provider, connectionString, pragmas));
-                return await WhenThere(store, () => Task.FromResult(StoreFiles.OpenSqlite(store, connectionString, _relaxed)));
-            }
-            if (provider.StartsWith("PostgreSQL", StringComparison.Ordinal))
-            {
-                if (_relaxed)
-                {
-                    connectionString = WithoutSync(connectionString);
-                    _options.AddDataOptions(plugin, new DataOptions().UseConnectionString(provider, connectionString));
-                }
-                return await WhenThere(store, () => OpenPostgres(store, connectionString));
-            }
-        }
-        catch (Exception e) when (_recovers && (e is InvalidDataException || IsCorrupt(e)))
-        {
-            return Unreadable(store, $"its {Durability.Words(store)} cannot be read: {Program.OneLine(e.Message)}");
-        }
-        catch (Exception e) when (e is DbException or ArgumentException or InvalidDataException)
-        {
-            throw new CliException(
-                $"{plugin}.connection-string: the {Durability.Words(store)} cannot be opened: {Program.OneLine(e.Message)}", 2);
-        }
-        return new Durability(DurabilityLevel.Unverified, $"{Durability.Words(store)} in {provider}, whose durability is not known here");
-    }
-
-    // PostgreSQL's errors data_corrupted and index_corrupted.
-    private static bool IsCorrupt(Exception failure) =>
-        StoreFiles.IsCorrupt(failure) || failure is PostgresException { SqlState: "XX001" or "XX002" };
-
-    private Durability Unreadable(string store, string why)
-    {
-        _unreadable ??= why;
-        return new Durability(DurabilityLevel.Unverified, $"{Durability.Words(store)} that cannot be read");
-    }
-
-    private async Task<Durability> WhenThere(string store, Func<Task<Durability>> open)
-    {
-        var saidAt = TimeSpan.MinValue;
-        while (true)
+        for (Stopwatch? sinceReport = null; ; await Task.Delay(RetryInterval, cancel))
         {
             try
             {
-                return await open();
+                // Connecting to a server blocks for many seconds if the server drops packets.
+                await Task.Run(storage.Open, cancel).WaitAsync(cancel);
+                return ActorSystemSetup.Create(storage, SqlConnections(config, isRelaxed));
             }
-            // These are SQLITE_BUSY and SQLITE_LOCKED, or a PostgreSQL server that is starting or not there yet.
-            catch (Exception e) when (e is SqliteException { SqliteErrorCode: 5 or 6 }
+            // SQLite's codes are SQLITE_BUSY and SQLITE_LOCKED.
+            catch (ConfigurationException e) when (e.InnerException is SqliteException { SqliteErrorCode: 5 or 6 }
                 or NpgsqlException { IsTransient: true } or LogInUseException)
             {
-                var now = TimeSpan.FromMilliseconds(Environment.TickCount64);
-                if (saidAt == TimeSpan.MinValue || now - saidAt > SayAgain)
-                {
-                    saidAt = now;
-                    _say($"waits for its {Durability.Words(store)}: {Program.OneLine(e.Message)}");
-                }
-                await Task.Delay(Pause, _cancel);
+                if (sinceReport?.Elapsed < ReportInterval) continue;
+                sinceReport = Stopwatch.StartNew();
+                report($"is waiting for its storage: {e.Message}");
             }
         }
     }
 
-    private Durability OpenLog(Config config)
+    // Whether a commit is synced is a setting of each connection, so the plugins' connections must be like the one that was verified.
+    private static MultiDataOptionsSetup SqlConnections(Config config, bool isRelaxed)
     {
-        try
+        var setup = new MultiDataOptionsSetup();
+        var pragmas = isRelaxed ? StoreFiles.WithoutSync : OperatingSystem.IsMacOS() ? DiskSync.SqlitePragmas : null;
+        foreach (var plugin in (string[])[Durability.PluginOf(config, "journal"), Durability.PluginOf(config, "snapshot-store")])
         {
-            return StoreFiles.OpenLog(config.WithFallback(PaxosSettings.DefaultConfig()), _relaxed);
+            if (pragmas is null || StoreCheck.SqlProvider(config, plugin) is not { } provider) continue;
+            var database = config.GetString(StoreCheck.LocationKey(plugin));
+            if (StoreCheck.SqliteDatabase(config, plugin) is not null)
+                setup.AddDataOptions(plugin, new DataOptions().UseConnectionString(provider, database)
+                    .UseAfterConnectionOpened(connection => StoreFiles.Ask(connection, pragmas)));
+            else if (isRelaxed && PostgresServer.IsProvider(provider))
+                setup.AddDataOptions(plugin, new DataOptions().UseConnectionString(provider, PostgresServer.WithoutSync(database)));
         }
-        catch (LogCorruptException e) when (_recovers && !e.IsNewer)
-        {
-            return Unreadable("journal", e.Message);
-        }
-        catch (LogCorruptException e)
-        {
-            throw new CliException(e.Message, NodeCommand.CannotStart);
-        }
-    }
-
-    private static DataOptions WithPragmas(string provider, string connectionString, string pragmas) => new DataOptions()
-        .UseConnectionString(provider, connectionString)
-        .UseAfterConnectionOpened(connection => StoreFiles.Ask(connection, pragmas));
-
-    // ---- PostgreSQL ----
-
-    private async Task<Durability> OpenPostgres(string store, string connectionString)
-    {
-        await using var connection = new NpgsqlConnection(connectionString);
-        await connection.OpenAsync(_cancel);
-        await using var command = connection.CreateCommand();
-        command.CommandText = "SELECT current_setting('synchronous_commit'), current_setting('fsync'), current_setting('full_page_writes')";
-        await using var row = await command.ExecuteReaderAsync(_cancel);
-        await row.ReadAsync(_cancel);
-        var (commit, fsync, pages) = (row.GetString(0), row.GetString(1), row.GetString(2));
-        return StoreFiles.Verified(
-            $"{Durability.Words(store)} in {connection.Database} at {connection.Host}:{connection.Port}: PostgreSQL "
-                + $"{connection.ServerVersion}, synchronous_commit = {commit}, fsync = {fsync}, full_page_writes = {pages}",
-            // With `local` a commit waits for this server's disk and not for its standbys, which is all that Paxos needs.
-            commit is "on" or "local" or "remote_write" or "remote_apply" && fsync == "on" && pages == "on",
-            "synchronous_commit must not be off, fsync and full_page_writes must be on", _relaxed);
-    }
-
-    private static string WithoutSync(string connectionString)
-    {
-        var builder = new NpgsqlConnectionStringBuilder(connectionString);
-        builder.Options = $"{builder.Options} -c synchronous_commit=off".Trim();
-        return builder.ConnectionString;
+        return setup;
     }
 }

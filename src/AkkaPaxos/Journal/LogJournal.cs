@@ -28,7 +28,8 @@ public sealed class LogJournal : AsyncWriteJournal
     // Akka's health check waits longer, so that it gets an answer with the reason.
     private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
 
-    private readonly LogWriter _writer;
+    private readonly Func<LogWriter> _open;
+    private volatile LogWriter _writer;
 
     /// <summary>Begins to open the log; what actors ask meanwhile waits.</summary>
     /// <param name="config">The plugin's section.</param>
@@ -37,9 +38,10 @@ public sealed class LogJournal : AsyncWriteJournal
         var (log, commits) = (Context.GetLogger(), JournalCommits.Of(_system));
         commits.Begin();
         var settings = new LogJournalSettings(config);
-        _writer = new LogWriter(
+        _open = () => new LogWriter(
             () => settings.Open(commits.Add),
             e => log.Error("segments are kept that could go, and this node will not start again: {0}", e.Message), settings.Patience);
+        _writer = _open();
     }
 
     /// <summary>Says whether the journal would take a write, as far as that can be known without one.</summary>
@@ -117,8 +119,16 @@ public sealed class LogJournal : AsyncWriteJournal
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message)
     {
-        if (message is not GetOpenLog) return base.ReceivePluginInternal(message);
-        Sender.Tell(new OpenLog(_writer));
+        switch (message)
+        {
+            case GetOpenLog:
+                Sender.Tell(new OpenLog(_writer));
+                return true;
+            case CloseFiles: _writer.Dispose(); break;
+            case ReopenFiles: _writer = _open(); break;
+            default: return base.ReceivePluginInternal(message);
+        }
+        Sender.Tell(Akka.Done.Instance);
         return true;
     }
 
@@ -151,8 +161,11 @@ public sealed class LogJournal : AsyncWriteJournal
         _writer.Replay(persistenceId, fromSequenceNr, toSequenceNr, max, e => recoveryCallback(ReplayedEntry.Of(e, _system)));
 
     /// <inheritdoc/>
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _writer.Highest(persistenceId);
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        JournalUsers.Of(_system).Recovering?.Invoke(persistenceId);
+        return _writer.Highest(persistenceId);
+    }
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>

@@ -38,6 +38,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     private readonly bool _isSynced;
     // Akka's base class runs each statement within a turn of this actor, so one connection serves all.
     private SqliteConnection? _connection;
+    private bool _isClosed;
 
     /// <summary>Takes the settings; the file is opened when an actor asks for the first time.</summary>
     /// <param name="config">The plugin's section.</param>
@@ -49,6 +50,16 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     {
         _connection?.Dispose();
         base.PostStop();
+    }
+
+    /// <inheritdoc/>
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is not (CloseFiles or ReopenFiles)) return base.ReceivePluginInternal(message);
+        _connection?.Dispose();
+        (_connection, _isClosed) = (null, message is CloseFiles);
+        Sender.Tell(Akka.Done.Instance);
+        return true;
     }
 
     /// <inheritdoc/>
@@ -113,7 +124,8 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         }
     }
 
-    private SqliteConnection Opened() => _connection ??= Open(_database, _isSynced);
+    private SqliteConnection Opened() =>
+        _connection ??= _isClosed ? throw new IOException("the snapshot store is closed") : Open(_database, _isSynced);
 
     /// <summary>Opens a file as the store does, and makes its table where there is none.</summary>
     /// <param name="database">The connection string.</param>

@@ -55,7 +55,7 @@ internal sealed class NodeRole(string name)
     public IActorRef? Actor { get; private set; }
 
     /// <summary>Whether the role has run before.</summary>
-    public bool HasStarted => _starts > 0;
+    public bool HasStarted { get; private set; }
 
     /// <summary>What the role waits for, or why it last failed.</summary>
     public string? Problem { get; set; }
@@ -70,7 +70,7 @@ internal sealed class NodeRole(string name)
     public bool IsOver => AfterEnd is AfterEnd.StaysStopped or AfterEnd.NeedsEmptyDisk or AfterEnd.NeedsRebuild;
 
     /// <summary>What the role says of its journal and snapshots.</summary>
-    public StoreWatch Journal { get; } = new();
+    public StoreWatch Journal { get; private set; } = new();
 
     /// <summary>How long after its next start the role is to leave its journal alone.</summary>
     public TimeSpan WritesAfter { get; set; }
@@ -88,7 +88,11 @@ internal sealed class NodeRole(string name)
     /// <param name="now">The time.</param>
     /// <param name="create">Creates the role's actor by this name.</param>
     public void Run(DateTimeOffset now, Func<string, IActorRef> create) =>
-        (Actor, _startedAt) = (create($"{Name}-{++_starts}"), now);
+        (Actor, _startedAt, HasStarted) = (create($"{Name}-{++_starts}"), now, true);
+
+    /// <summary>Forgets the failures of a stopped role, which were about a disk that has been replaced.</summary>
+    public void Reset() => (Problem, Cause, AfterEnd, Journal, WritesAfter, _backoff, _journalBadSince, HasStarted) =
+        (null, null, AfterEnd.StartsAgain, new StoreWatch(), TimeSpan.Zero, MinBackoff, null, false);
 
     /// <summary>The role has ended.</summary>
     public void End() => Actor = null;

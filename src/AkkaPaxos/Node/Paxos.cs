@@ -14,86 +14,72 @@ using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>Makes <see cref="Paxos"/> an extension of an actor system.</summary>
+/// <summary>Registers <see cref="Paxos"/> as an extension of an actor system.</summary>
 public sealed class PaxosProvider : ExtensionIdProvider<Paxos>
 {
-    /// <summary>Starts the node that the system's configuration describes.</summary>
-    /// <exception cref="ConfigurationException">The configuration describes none; one line that names the key.</exception>
-    public override Paxos CreateExtension(ExtendedActorSystem system) => NodeGroups.Of(system).First;
+    /// <summary>Starts the node that the system's configuration describes, and returns its default group.</summary>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
+    public override Paxos CreateExtension(ExtendedActorSystem system) => LocalNode.Of(system).DefaultGroup;
 }
 
 /// <summary>
-/// A state machine that needs somebody with a clock beside it, to end what has an end, or to forget what is old. The state machine itself
-/// is deterministic, so such changes are commands in the log. Its node begins the upkeep, wherever it runs, and ends it with the actor
-/// system.
+/// A state machine that needs background maintenance with a clock, such as expiring entries. The state machine itself is deterministic, so
+/// the maintenance submits commands. Every node starts it, and stops it with the actor system.
 /// </summary>
 public interface IWithUpkeep
 {
-    /// <summary>Begins the upkeep. The node calls it once, on a state machine that executes nothing.</summary>
-    /// <param name="paxos">The node. What is submitted before the node serves waits.</param>
-    /// <param name="config">The configuration of its actor system.</param>
-    /// <param name="failed">Is to be told of what fails; the node logs it.</param>
-    /// <returns>Ends the upkeep.</returns>
-    /// <exception cref="ConfigurationException">A setting is wrong; one line that names the key.</exception>
+    /// <summary>Starts the maintenance. The node calls this once, on an instance that executes no operations.</summary>
+    /// <param name="paxos">The group. Operations wait until the node serves.</param>
+    /// <param name="config">The configuration of the actor system.</param>
+    /// <param name="failed">Logs a failure.</param>
+    /// <returns>Stops the maintenance when disposed.</returns>
+    /// <exception cref="ConfigurationException">A setting is invalid. The message names the key.</exception>
     IAsyncDisposable KeepUp(Paxos paxos, Config config, Action<Exception> failed);
 }
 
-/// <summary>A node's whole state as it was at one moment, to be kept elsewhere.</summary>
-/// <param name="SlotOut">Every slot below is executed in the state.</param>
+/// <summary>A group's whole state at one moment.</summary>
+/// <param name="SlotOut">The state includes every slot below this one.</param>
 /// <param name="Chunks">
-/// The state's bytes (StateStream.cs), to be read once. Each chunk is encoded when it is asked for; until the last one has been, what is
-/// overwritten meanwhile stays in memory.
+/// The state's bytes; enumerate them once. Each chunk is encoded on demand, so overwritten values stay in memory until the last one is read.
 /// </param>
 public sealed record StateSnapshot(long SlotOut, IEnumerable<ReadOnlyMemory<byte>> Chunks)
 {
-    // The garbage collector frees chunks of this size soon, as it does no large object.
+    // Small enough to stay off the large object heap.
     internal const int ChunkBytes = 64 << 10;
 }
 
 /// <summary>
-/// One Paxos node in your actor system. <c>Paxos.Get(system)</c> starts it from the section <c>akkapaxos</c> of the system's configuration,
-/// which needs <see cref="PaxosSettings.DefaultConfig"/> behind it. Then you submit operations of your state machine here.
+/// One group of the Paxos node in your actor system: submit operations and queries here. <c>Paxos.Get(system)</c> starts the node from the
+/// <c>akkapaxos</c> section of the system's configuration, which needs <see cref="PaxosSettings.DefaultConfig"/> as a fallback.
 /// </summary>
 public sealed class Paxos : IExtension
 {
-    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan HandOverPatience = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MoveLook = TimeSpan.FromMilliseconds(20);
-    private const int LooksUntilToldAgain = 25;
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MovePollInterval = TimeSpan.FromMilliseconds(20);
+    private const int PollsUntilResend = 25;
     private readonly ExtendedActorSystem _system;
-    private readonly PeerDirectory _peers;
+    private readonly LocalNode _node;
     private readonly PaxosSession _session;
     private readonly PaxosSnapshots _snapshots;
     private readonly Lazy<PaxosLog> _log;
-    private readonly MasterLease _masterLease = new();
-    private readonly Subscriptions _subscriptions = new();
     private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<NodeFailedException> _restartNeeded;
-    private readonly TaskCompletionSource<string> _diskLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Starts the node in one group.</summary>
-    /// <param name="system">The actor system.</param>
-    /// <param name="settings">The group's settings.</param>
-    /// <param name="shared">What the groups have in common.</param>
-    internal Paxos(ExtendedActorSystem system, PaxosSettings settings, NodeGroups shared)
+    /// <summary>Prepares a group. Its roles start with <see cref="Supervisor"/>.</summary>
+    internal Paxos(ExtendedActorSystem system, PaxosSettings settings, LocalNode node)
     {
-        (_system, Settings, Durability) = (system, settings, shared.Stores.Durability);
-        _restartNeeded = shared.RestartNeeded;
-        _peers = new PeerDirectory(system, Settings, shared.Direct, shared.LinkFinder);
-        _log = new(() => new PaxosLog(() => _peers.Replica(Settings.NodeId), Failed, system.WhenTerminated));
+        (_system, Settings, _node) = (system, settings, node);
+        Peers = new PeerDirectory(system, Settings, node.Direct);
+        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), Failed, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
-        _session = PaxosSession.Open(system, () => _peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
+        _session = PaxosSession.Open(system, () => Peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
-        var owner = new NodeOwner(Fail, why => _diskLost.TrySetResult(why), FailCalls, HandOver);
-        var node = Props.Create(typeof(PaxosNode), Settings, _peers, shared.Stores, shared.ServingPeers, owner, _masterLease,
-            _subscriptions);
-        shared.Top.Tell(new StartGroup(Settings, node, Fail));
-        _snapshots = new PaxosSnapshots(Settings, _peers, ThrowIfStopped);
+        _snapshots = new PaxosSnapshots(Settings, Peers, ThrowIfStopped);
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
         if (Settings.NewStateMachine() is IWithUpkeep kept)
         {
-            var log = Logging.GetLogger(system, typeof(Paxos));
-            var upkeep = Upkeep = kept.KeepUp(this, system.Settings.Config, e => log.Error(e, "the upkeep of the state machine failed"));
+            var upkeep = Upkeep = kept.KeepUp(this, system.Settings.Config,
+                e => Logger.Error(e, "background maintenance of the state machine failed"));
             system.RegisterOnTermination(() => _ = upkeep.DisposeAsync());
         }
         CoordinatedShutdown.Get(system)
@@ -102,18 +88,29 @@ public sealed class Paxos : IExtension
             await HandOver().ConfigureAwait(false);
             return Done.Instance;
         });
-        // A snapshot would cut off the log behind a reader that is a few slots late.
+        // A snapshot would truncate the log under a reader that is a few slots behind.
         if (Durability.Level != DurabilityLevel.InMemory) _snapshots.SaveAtShutdown(system, skipsSnapshot: () => _log.IsValueCreated);
     }
 
-    private void Fail(NodeFailedException why)
+    /// <summary>The actor that runs the group's roles.</summary>
+    internal Props Supervisor => Props.Create(typeof(GroupSupervisor), this, _node);
+
+    internal PeerDirectory Peers { get; }
+
+    internal MasterLease MasterLease { get; } = new();
+
+    internal Subscriptions Subscriptions { get; } = new();
+
+    /// <summary>Reports that the node can no longer participate in this group.</summary>
+    internal void Fail(NodeFailedException why)
     {
-        if (why.StartAgain) _restartNeeded.TrySetResult(why);
+        if (why.StartAgain) _node.RestartNeeded.TrySetResult(why);
         FailCalls(why);
         _failed.TrySetResult(why);
     }
 
-    private void FailCalls(NodeFailedException? why) => _session.Failure = why is null ? null
+    /// <summary>Makes pending and later calls fail, because the replica has stopped; null once it runs again.</summary>
+    internal void FailCalls(NodeFailedException? why) => _session.Failure = why is null ? null
         : () => new NodeFailedException(why.Message, why.StartAgain, why.IsRemoved) { ReplicaFailure = why.ReplicaFailure };
 
     /// <summary>Throws if the replica has stopped, so that no call waits for it.</summary>
@@ -123,47 +120,43 @@ public sealed class Paxos : IExtension
         if (_system.WhenTerminated.IsCompleted) throw new OperationCanceledException("the node's actor system has terminated");
     }
 
-    /// <summary>The node of an actor system; started, with all its groups, where it is not.</summary>
-    /// <exception cref="ConfigurationException">The system's configuration describes no node; one line that names the key.</exception>
+    /// <summary>The default group of an actor system's node. The first call starts the node, with all its groups.</summary>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
     public static Paxos Get(ActorSystem system) => system.WithExtension<Paxos, PaxosProvider>();
 
-    /// <summary>The node of an actor system in one of its groups (<c>akkapaxos.groups</c>).</summary>
-    /// <exception cref="ConfigurationException">
-    /// There is no such group, or the system's configuration describes no node; one line.
-    /// </exception>
-    public static Paxos Get(ActorSystem system, string group) => NodeGroups.Of(system)[group];
+    /// <summary>A group of an actor system's node, by name (<c>akkapaxos.groups</c>).</summary>
+    /// <exception cref="ConfigurationException">There is no such group, or a setting is missing or invalid.</exception>
+    public static Paxos Get(ActorSystem system, string group) => LocalNode.Of(system)[group];
 
-    /// <summary>The node of an actor system in each of its groups.</summary>
-    /// <exception cref="ConfigurationException">The system's configuration describes no node; one line that names the key.</exception>
-    public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => NodeGroups.Of(system).All;
+    /// <summary>All groups of an actor system's node.</summary>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
+    public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => LocalNode.Of(system).Groups;
 
-    /// <summary>The release of this library, as its package has it: <c>1.1.0</c>, or <c>1.1.0-alpha.0.7</c> between two.</summary>
+    /// <summary>The package version of this library: <c>1.1.0</c>, or <c>1.1.0-alpha.0.7</c> between releases.</summary>
     public static string Version { get; } =
         typeof(Paxos).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
 
-    /// <summary>What the node was started with.</summary>
+    /// <summary>The group's settings.</summary>
     public PaxosSettings Settings { get; }
 
-    /// <summary>
-    /// The one node that may act for all. This node can be the master from the first use of this property on, so each is to use it.
-    /// </summary>
-    /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off; one line.</exception>
-    public PaxosMaster Master => field ??= new PaxosMaster(this, _masterLease, _system);
+    /// <summary>The one node that may act for all. A node can be the master only after it has read this property, so every node must.</summary>
+    /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off.</exception>
+    public PaxosMaster Master => field ??= new PaxosMaster(this, MasterLease, _system);
 
-    /// <summary>The operations that the state machine has executed, for whoever follows them.</summary>
+    /// <summary>The operations that the state machine has executed.</summary>
     public PaxosLog Log => _log.Value;
 
     /// <summary>What an acknowledged write survives on this node.</summary>
-    public Durability Durability { get; }
+    public Durability Durability => _node.Storage.Stores.Durability;
 
     /// <summary>
-    /// Completes when the node can no longer take part in this group, with the reason. Shut it down then, unless only the group's replica
+    /// Completes, with the reason, when the node can no longer participate in this group. Shut it down then, unless only the group's replica
     /// has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason.
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
     /// <summary>Completes when any group of this node has stopped in a way that a restart heals, even after its replica has.</summary>
-    internal Task<NodeFailedException> RestartNeeded => _restartNeeded.Task;
+    internal Task<NodeFailedException> RestartNeeded => _node.RestartNeeded.Task;
 
     /// <summary>Why this node is of no use until it is restarted; null if it works, or if a restart would not help.</summary>
     internal string? WhyRestartIsNeeded => RestartNeeded.IsCompletedSuccessfully ? RestartNeeded.Result.Message
@@ -174,101 +167,87 @@ public sealed class Paxos : IExtension
     internal ILoggingAdapter Logger => Logging.GetLogger(_system, typeof(Paxos));
 
     /// <summary>
-    /// Ends, with the reason, when what is on the node's disk counts for nothing any more and is not needed: it is older than what the
-    /// others have seen of it, half, another one's, not what was written, or has led to another state than a majority has; and a majority
-    /// of the others is serving every group. Then the host should shut the actor system down, move journal and snapshots aside, and start
-    /// another one on empty stores: the node rejoins, and votes again when it has caught up. Until then it stays up and answers nothing.
-    /// Never with <c>akkapaxos.recover = manual</c>.
+    /// Completes, with the reason, when the node's disk is lost (corrupt, stale, foreign or diverged), a majority of the other nodes is
+    /// serving every group, and the node cannot replace the disk itself, for example because your own plugins store its data. Stop the actor
+    /// system then, move the journal and snapshots aside, and start again: the node rejoins, and votes once it has caught up.
+    /// It never completes with <c>akkapaxos.recover = manual</c>.
     /// </summary>
-    public Task<string> DiskLost => _diskLost.Task;
+    public Task<string> DiskLost => _node.DiskLost.Task;
 
     /// <summary>Executes an operation of the state machine, once, on every node.</summary>
-    /// <param name="operation">The operation; it must not be changed before the task ends.</param>
-    /// <param name="cancellation">Stops the waiting. The operation may still be executed later.</param>
-    /// <returns>
-    /// The state machine's answer. Tries until there is one: without a majority only <paramref name="cancellation"/> ends it.
-    /// </returns>
-    /// <exception cref="OutcomeUnknownException">It may have been executed or not, and it cannot be found out any more.</exception>
-    /// <exception cref="SessionsForgottenException">
-    /// It was not executed: more clients are at work than the cluster remembers sessions.
-    /// </exception>
+    /// <param name="operation">The operation. Do not modify it before the task completes.</param>
+    /// <param name="cancellation">Stops waiting. The operation may still be executed later.</param>
+    /// <returns>The state machine's answer. The call retries until it has one: without a majority, only cancellation ends it.</returns>
+    /// <exception cref="OutcomeUnknownException">The operation may or may not have been executed.</exception>
+    /// <exception cref="SessionsForgottenException">It was not executed: there are more active clients than sessions.</exception>
     /// <exception cref="NodeFailedException">It was not sent: the group has stopped on this node.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         _session.Submit(operation, cancellation);
 
-    /// <summary>
-    /// Executes an operation of the state machine, once, on every node, and only while an epoch lasts: until another leader begins.
-    /// </summary>
+    /// <summary>Executes an operation once on every node, but only in an epoch: until another leader takes over.</summary>
     /// <inheritdoc cref="PaxosSession.Submit(ReadOnlyMemory{byte}, long, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancellation = default) =>
         _session.Submit(operation, epoch, cancellation);
 
-    /// <summary>Executes an operation of the state machine, once, on every node, and says where in the log it stands.</summary>
+    /// <summary>Executes an operation of the state machine, once, on every node, and also returns its slot.</summary>
     /// <inheritdoc cref="Submit(ReadOnlyMemory{byte}, CancellationToken)"/>
     public Task<Submitted> SubmitWithSlot(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         _session.SubmitWithSlot(operation, cancellation);
 
-    /// <summary>Asks the state machine without changing it.</summary>
-    /// <param name="query">The question; it must not be changed before the task ends.</param>
-    /// <param name="serializable">True: this node's present state, which may be old. False: linearizable, reflects every write acknowledged
-    /// before.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
+    /// <summary>Queries the state machine without changing it.</summary>
+    /// <param name="query">The query. Do not modify it before the task completes.</param>
+    /// <param name="serializable">True: this node's state, which may be stale. False: linearizable, with every acknowledged write.</param>
+    /// <param name="cancellation">Stops waiting.</param>
     /// <exception cref="QueryFailedException">The state machine threw.</exception>
     /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default) =>
         _session.Query(query, serializable, cancellation);
 
-    /// <summary>Asks the state machine without changing it, and says which epoch it is.</summary>
+    /// <summary>Queries the state machine without changing it, and also returns the current epoch.</summary>
     /// <inheritdoc cref="PaxosSession.QueryWithEpoch"/>
     public Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable = false, CancellationToken cancellation = default) =>
         _session.QueryWithEpoch(query, serializable, cancellation);
 
-    /// <summary>
-    /// Asks the state machine of this node what it answers once there is something to tell; see <see cref="PaxosSession.HeldQuery"/>.
-    /// </summary>
-    /// <param name="query">The question; it must not be changed before the task ends.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
+    /// <summary>A long poll of this node's state machine; see <see cref="PaxosSession.HeldQuery"/>.</summary>
+    /// <param name="query">The query. Do not modify it before the task completes.</param>
+    /// <param name="cancellation">Stops waiting.</param>
     public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancellation = default) =>
         _session.HeldQuery(query, cancellation);
 
     /// <inheritdoc cref="Subscriptions.Add"/>
     internal IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, CancellationToken cancel) =>
-        _subscriptions.Add(query, () => _peers.Replica(Settings.NodeId), cancel);
+        Subscriptions.Add(query, () => Peers.Replica(Settings.NodeId), cancel);
 
-    /// <summary>
-    /// Makes a node lead: it overtakes the one that does, whose ballot is given up, and goes on with what that one had under way.
-    /// </summary>
-    /// <param name="node">The node.</param>
-    /// <param name="cancellation">Stops the waiting; it may come to lead all the same.</param>
-    /// <returns>Ends when this node knows that the other one leads. Without a majority, or where that node is not there, only
-    /// <paramref name="cancellation"/> ends it.</returns>
-    /// <exception cref="ArgumentException">It is none of the members, or a learner, or has the priority 0.</exception>
+    /// <summary>Transfers leadership to a node, which takes over the proposals in flight.</summary>
+    /// <param name="node">The new leader.</param>
+    /// <param name="cancellation">Stops waiting. The node may still become the leader.</param>
+    /// <returns>Completes when this node sees it lead. Without a majority, or if that node is down, only cancellation ends it.</returns>
+    /// <exception cref="ArgumentException">The node is not a member, is a learner, or has priority 0.</exception>
     public async Task MoveLeader(NodeId node, CancellationToken cancellation = default)
     {
         var members = Settings.Membership.Latest;
         if (members.Find(node) is not { } member)
-            throw new ArgumentException($"node {node} is none of the members {string.Join(", ", members.Ids)}");
+            throw new ArgumentException($"node {node} is not a member; the members are {string.Join(", ", members.Ids)}");
         if (!member.Votes)
             throw new ArgumentException(
-                $"node {node} is a learner, and only a voter leads; the voters are {string.Join(", ", members.Voters)}");
+                $"node {node} is a learner, and only a voter can lead; the voters are {string.Join(", ", members.Voters)}");
         if (Settings.Membership.PriorityOf(node) == 0)
             throw new ArgumentException($"node {node} never leads: its akkapaxos.leader.priority is 0");
-        for (var look = 0; ; look++)
+        for (var poll = 0; ; poll++)
         {
             ThrowIfStopped();
-            var replica = await Ask<ReplicaStatus>(_peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation)
+            var replica = await Ask<ReplicaStatus>(Peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation)
                 .ConfigureAwait(false);
             if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
-            if (look % LooksUntilToldAgain == 0 && replica is not null)
-                _peers.Leader(node).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
-            await Task.Delay(MoveLook, cancellation).ConfigureAwait(false);
+            if (poll % PollsUntilResend == 0 && replica is not null) Peers.Leader(node).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
+            await Task.Delay(MovePollInterval, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Where this node leads, has the one lead that has executed most of those that are there.</summary>
-    /// <returns>False where this node leads and there is no such one.</returns>
+    /// <summary>If this node leads, transfers leadership to the reachable node that has executed most.</summary>
+    /// <returns>False if this node leads and has no successor.</returns>
     internal async Task<bool> MakeWay(CancellationToken cancellation)
     {
         var status = await Status(cancellation).ConfigureAwait(false);
@@ -278,65 +257,65 @@ public sealed class Paxos : IExtension
         return successor != NodeId.None;
     }
 
-    // The successor goes on with what is under way, so nobody waits until the others miss this node.
-    private async Task HandOver()
+    /// <summary>Transfers leadership before the roles stop, so that clients need not wait for an election. Gives up after a second.</summary>
+    internal async Task HandOver()
     {
-        using var patience = new CancellationTokenSource(HandOverPatience);
+        using var timeout = new CancellationTokenSource(HandOverTimeout);
         try
         {
-            await MakeWay(patience.Token).ConfigureAwait(false);
+            await MakeWay(timeout.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or NodeFailedException)
+        catch (Exception e) when (e is OperationCanceledException or NodeFailedException or ArgumentException)
         {
-            _system.Log.Warning("node {0} stops, and no other one has taken over from it: they will miss it", Settings.NodeId);
+            _system.Log.Warning("leadership transfer in group {0} did not finish; node {1} is stopping, so an election may follow",
+                Settings.Group, Settings.NodeId);
         }
     }
 
     /// <summary>
-    /// Changes who takes part: all of the changes as one step, which the log decides like a command (PMMC 4.4). Where the node that leads
-    /// is to vote no more another one leads first, so that clients see no gap. Tries until there is an answer; a change that is found to be
-    /// made when its answer was lost counts as made.
+    /// Changes the members, with all changes in one step that the log decides like a command (PMMC 4.4). If the leader is to lose its vote,
+    /// leadership is transferred first. The call retries until it has an answer, and also succeeds if an earlier attempt did.
     /// </summary>
-    /// <param name="changes">
-    /// What to change, in this order. A node is added as a learner, which executes what is decided, and promoted once it has caught up.
-    /// </param>
+    /// <param name="changes">The changes, in order. Add a node as a learner, and promote it once it has caught up.</param>
     /// <param name="force">
-    /// Also where no majority of those who are to vote is heard of, or who is promoted is behind: for disaster recovery.
+    /// For disaster recovery: also if no majority of the new voters is reachable, or a promoted node is behind.
     /// </param>
-    /// <param name="cancellation">Stops the waiting. The change may still be made later. Without a majority, or while a quorum does not
-    /// have on disk what was decided before votes changed last, only this ends it.</param>
-    /// <returns>The configuration in which they are made. It governs slots a window later, which the cluster fills by itself.</returns>
-    /// <exception cref="ReconfigurationRefusedException">It was refused, and nothing was changed; one line that says why.</exception>
-    /// <exception cref="ArgumentException">An address is not one that a node of this cluster can have; nothing was changed.</exception>
+    /// <param name="cancellation">
+    /// Stops waiting; the change may still be made. Only this ends the call without a majority, or while a quorum has not stored everything
+    /// from before the last change of voters.
+    /// </param>
+    /// <returns>The new configuration. It takes effect one window later, and the cluster fills those slots itself.</returns>
+    /// <exception cref="ReconfigurationRefusedException">The change was refused. The message has the reason.</exception>
+    /// <exception cref="ArgumentException">An address is not valid for this cluster; nothing was changed.</exception>
     public Task<Configuration> Reconfigure(IReadOnlyList<MemberChange> changes, bool force = false,
         CancellationToken cancellation = default) =>
-        new MemberChanges(this, () => _peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
+        new MemberChanges(this, () => Peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
 
     /// <summary>The highest round of a ballot that is known to have led; see <see cref="PaxosSession.Round"/>.</summary>
     public long Round => _session.Round;
 
-    /// <summary>Where clients find this node, for the other nodes to know and tell; null where that is not known.</summary>
+    /// <summary>The URL at which clients reach this node, which it advertises to the other nodes; null if it has none.</summary>
     public string? ClientUrl
     {
-        get => _peers.ClientUrl.Length > 0 ? _peers.ClientUrl : null;
+        get => Peers.ClientUrl.Length > 0 ? Peers.ClientUrl : null;
         set
         {
-            _peers.ClientUrl = value ?? "";
-            _peers.Find(Settings.NodeId, "introduction").Tell(new AnnounceClientUrl(_peers.ClientUrl), ActorRefs.NoSender);
+            Peers.ClientUrl = value ?? "";
+            Peers.Find(Settings.NodeId, "introduction").Tell(new AnnounceClientUrl(Peers.ClientUrl), ActorRefs.NoSender);
         }
     }
 
-    /// <summary>The node in each of its groups, this one among them.</summary>
-    internal IReadOnlyList<Paxos> Groups => GetAll(_system);
+    /// <summary>All groups of the node, including this one.</summary>
+    internal IReadOnlyList<Paxos> Groups => _node.Groups;
 
-    /// <summary>What the state machine needs beside its log; null where it needs nothing.</summary>
+    /// <summary>The state machine's background maintenance; null if it has none.</summary>
     internal IAsyncDisposable? Upkeep { get; }
 
-    /// <summary>What the node has sent by direct links; null where it has none.</summary>
-    internal LinkTraffic? Traffic => _peers.Direct?.Traffic;
+    /// <summary>What the node has sent over direct links; null if it has none.</summary>
+    internal LinkTraffic? Traffic => Peers.Direct?.Traffic;
 
-    /// <summary>How many bytes wait to go to a member by its direct link.</summary>
-    internal long Waiting(PeerStatus member) => _peers.Direct?.Node(member.Address).WaitingBytes ?? 0;
+    /// <summary>How many bytes are queued on the direct link to a member.</summary>
+    internal long Waiting(PeerStatus member) => Peers.Direct?.Node(member.Address).WaitingBytes ?? 0;
 
     /// <summary>
     /// Whether this node's replica knows an active leader; null if it does not answer within a second. A leader that no quorum answers
@@ -344,7 +323,7 @@ public sealed class Paxos : IExtension
     /// </summary>
     internal async Task<bool?> HasLeader()
     {
-        var replica = _peers.Replica(Settings.NodeId);
+        var replica = Peers.Replica(Settings.NodeId);
         if (replica is Nobody || _session.Failure is not null) return false;
         return (await Ask<ReplicaStatus>(replica, GetReplicaStatus.Instance, CancellationToken.None).ConfigureAwait(false))?.IsLed;
     }
@@ -354,9 +333,9 @@ public sealed class Paxos : IExtension
     internal async Task<string?> ProbeRead(CancellationToken cancellation)
     {
         var probe = new QueryRequest([new Query(1, Serializable: false, default) { IsProbe = true }]);
-        return (await Ask<QueryResponse>(_peers.Replica(Settings.NodeId), probe, cancellation).ConfigureAwait(false))?.Results[0] switch
+        return (await Ask<QueryResponse>(Peers.Replica(Settings.NodeId), probe, cancellation).ConfigureAwait(false))?.Results[0] switch
         {
-            null => "a linearizable read was not answered within 1 s: this node is catching up, or no majority answers",
+            null => "a linearizable read was not answered within 1 s: this node is catching up, or no majority is reachable",
             { Status: QueryStatus.Ok } => null,
             var refused => $"a linearizable read was refused: {System.Text.Encoding.UTF8.GetString(refused.Result.Span)}",
         };
@@ -365,16 +344,16 @@ public sealed class Paxos : IExtension
     /// <summary>The commits of the node's journal.</summary>
     internal JournalCommits JournalCommits => JournalCommits.Of(_system);
 
-    /// <summary>What the node says of itself. Parts that do not answer within a second are reported as a problem, not waited for.</summary>
+    /// <summary>The node's status in this group. A part that does not answer within a second is reported as a problem.</summary>
     public async Task<NodeStatus> Status(CancellationToken cancellation = default)
     {
-        // Asked side by side, so that one part which does not answer costs no more than its own second.
+        // Asked concurrently, so that the timeouts do not add up.
         var rolesAsked = Ask<RolesStatus>(_system.Provider.ResolveActorRef(PathOf("")), new GetRoles(), cancellation);
-        var replicaAsked = Ask<ReplicaStatus>(_peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation);
-        var othersAsked = Ask<OthersProgress>(_peers.Fetcher(Settings.NodeId), GetOthersProgress.Instance, cancellation);
-        // Akka's gossip does not say who is reachable: it keeps members that are gone until a majority agrees on that, and hides members
+        var replicaAsked = Ask<ReplicaStatus>(Peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation);
+        var othersAsked = Ask<OthersProgress>(Peers.Fetcher(Settings.NodeId), GetOthersProgress.Instance, cancellation);
+        // Akka's gossip does not show reachability: it keeps members that are gone until a majority agrees, and hides members
         // that this node talks to and another cannot reach.
-        var seen = await Ask<Seen>(_peers.Find(Settings.NodeId, "introduction"), new GetSeen(), cancellation).ConfigureAwait(false);
+        var seen = await Ask<Seen>(Peers.Find(Settings.NodeId, "introduction"), new GetSeen(), cancellation).ConfigureAwait(false);
         HashSet<NodeId> reachable = [.. seen?.Nodes ?? []];
         var inCluster = InCluster();
         var configurations = Settings.Membership.History;
@@ -404,7 +383,7 @@ public sealed class Paxos : IExtension
                 inCluster.Contains(m.Id),
                 (m.Id == Settings.NodeId ? replica?.SlotOut : others?.Peers.FirstOrDefault(p => p.From == m.Id)?.SlotOut) ?? 0,
                 seen?.Problems.GetValueOrDefault(m.Id),
-                m.Id != Settings.NodeId && _peers.Direct?.Node(m.Address).IsConnected == true,
+                m.Id != Settings.NodeId && Peers.Direct?.Node(m.Address).IsConnected == true,
                 m.Votes,
                 m.Disk,
                 m.Id == Settings.NodeId ? ClientUrl : seen?.ClientUrls.GetValueOrDefault(m.Id)))],
@@ -417,17 +396,16 @@ public sealed class Paxos : IExtension
             Dropped = roles?.Dropped ?? [],
             Warning = NodeStatus.JoinWarnings(roles?.Warning, NodeTls.Of(_system)?.Files.ExpiryWarning(DateTime.UtcNow)),
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
-            // A replica answers nobody while it loads its state.
+            // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }
                 || (replica is null && roles?.Roles.Any(r => r is { Name: "replica", IsRunning: true }) == true),
         };
     }
 
     /// <summary>
-    /// This node's whole state as it is now. What other nodes were told of later is not in it: after a linearizable <c>Query</c>, all that
-    /// was before.
+    /// Captures this node's current state, which may be stale. To include every acknowledged write, make a linearizable <c>Query</c> first.
     /// </summary>
-    /// <param name="cancellation">Gives up.</param>
+    /// <param name="cancellation">Stops waiting.</param>
     /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
     public Task<StateSnapshot> Snapshot(CancellationToken cancellation = default) => _snapshots.Capture(cancellation);
 
@@ -435,17 +413,17 @@ public sealed class Paxos : IExtension
     /// Saves a snapshot of everything that this node has executed to its data directory, so that a restart does not execute it again. A
     /// clean stop does this automatically.
     /// </summary>
-    /// <param name="cancellationToken">Stops the waiting. The snapshot may still be saved.</param>
+    /// <param name="cancellationToken">Stops waiting. The snapshot may still be saved.</param>
     /// <returns>The first slot that is not in the snapshot.</returns>
     /// <exception cref="SnapshotFailedException">The disk refused the snapshot, or it does not restore.</exception>
     /// <exception cref="NodeFailedException">The group has stopped on this node.</exception>
     public Task<long> SaveSnapshotAsync(CancellationToken cancellationToken = default) => _snapshots.Save(cancellationToken);
 
-    /// <summary>What this node's roles sent for some slots, in order, as far as <c>akkapaxos.trace-slots</c> keeps it.</summary>
+    /// <summary>The messages that this node's roles sent for some slots, in order, within <c>akkapaxos.trace-slots</c>.</summary>
     /// <param name="from">The first slot.</param>
     /// <param name="to">The last slot.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
-    /// <returns>Nothing where tracing is off.</returns>
+    /// <param name="cancellation">Stops waiting.</param>
+    /// <returns>An empty list if tracing is off.</returns>
     public async Task<IReadOnlyList<MessageSent>> Trace(long from, long to, CancellationToken cancellation = default)
     {
         if (Settings.TraceSlots == 0) return [];
@@ -454,16 +432,16 @@ public sealed class Paxos : IExtension
         return trace?.Messages ?? [];
     }
 
-    // A leader takes itself for one while nobody contradicts it, so the node also looks whether a quorum is there to agree or contradict. A
-    // node without a replica votes all the same, and needs to know neither slots nor the leader.
+    // A leader believes that it leads until it is preempted, so the node also checks that a quorum is reachable. A node without a replica
+    // still votes, and needs to know neither slots nor the leader.
     private string? WhyUnled(ReplicaStatus? replica, HashSet<NodeId> heard)
     {
-        if (replica is { IsLed: true } && replica.Via != NodeId.None) return null; // the others are heard of by way of that one
+        if (replica is { IsLed: true } && replica.Via != NodeId.None) return null; // the others are reached through that relay
         var governing = replica is null ? Settings.Membership.Latest : Settings.Membership.At(replica.SlotIn);
         var silent = governing.Voters.Where(v => !heard.Contains(v)).ToList();
         var hasQuorum = governing.Phase2.IsMetBy(heard) && (replica is null or { IsLed: true } || governing.Phase1.IsMetBy(heard));
         return !hasQuorum
-            ? $"no {governing.Quorums.One} answers: nothing is heard of node{(silent.Count > 1 ? "s" : "")} {string.Join(", ", silent)}"
+            ? $"no {governing.Quorums.One} is reachable: no response from node{(silent.Count > 1 ? "s" : "")} {string.Join(", ", silent)}"
             : replica is { IsLed: false } && governing.Voters.All(v => Settings.Membership.PriorityOf(v) == 0)
             ? "no leader is known: akkapaxos.leader.priority is 0 on every node that votes"
             : replica is { IsLed: false } ? "no leader is known"
@@ -482,12 +460,12 @@ public sealed class Paxos : IExtension
         return [.. Settings.Membership.Members.Where(m => up.Contains(m.Address)).Select(m => m.Id)];
     }
 
-    /// <summary>Asks an actor of this node; null where there is none, or it does not answer within a second.</summary>
+    /// <summary>Asks an actor of this node; null if there is none, or it does not answer within a second.</summary>
     internal static async Task<T?> Ask<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class
     {
         try
         {
-            return actor is Nobody ? null : await actor.Ask<T>(question, StatusPatience, cancellation).ConfigureAwait(false);
+            return actor is Nobody ? null : await actor.Ask<T>(question, StatusTimeout, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -37,7 +37,7 @@ public sealed class PaxosEntities
     /// <param name="system">The actor system.</param>
     /// <param name="name">The name of the groups in <c>akkapaxos.groups</c>.</param>
     /// <exception cref="ConfigurationException">There are no such groups, or they have no <c>count</c>; one line.</exception>
-    public static PaxosEntities Get(ActorSystem system, string name) => NodeGroups.Of(system).Entities.GetValueOrDefault(name)
+    public static PaxosEntities Get(ActorSystem system, string name) => LocalNode.Of(system).Entities.GetValueOrDefault(name)
         ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: say over how many groups the entities are spread");
 
     private static string CountKey(string name) => $"akkapaxos.groups.{HoconText.Key(name)}.count";

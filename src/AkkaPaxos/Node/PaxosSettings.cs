@@ -10,12 +10,12 @@ using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>A node's settings: the section <c>akkapaxos</c> of its configuration, with reference.conf behind it.</summary>
+/// <summary>A group's settings: the <c>akkapaxos</c> section of its configuration, with reference.conf as fallback.</summary>
 public sealed class PaxosSettings
 {
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
     private const long AroundAMessage = 64 << 10;
-    private const int MostParts = 1024; // a name in akkapaxos.groups stands for so many groups at most
+    private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private static readonly Lazy<KnownKeys> Known = new(() => new KnownKeys(DefaultConfig(), "akkapaxos"));
     // The groups of a node share what these settings describe.
@@ -28,18 +28,19 @@ public sealed class PaxosSettings
     private readonly string _path = "akkapaxos";
     private readonly Config _config;
     private readonly Type _stateMachine;
+    private readonly Configuration _configuredMembers;
 
     /// <summary>Reads the settings.</summary>
-    /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> behind it.</param>
-    /// <exception cref="ConfigurationException">Something is missing or wrong; one line that names the key.</exception>
+    /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
     public PaxosSettings(Config config) : this(config.WithFallback(DefaultConfig()), null, 0, 0)
     {
     }
 
     /// <param name="config">A whole configuration.</param>
-    /// <param name="group">The name in <c>akkapaxos.groups</c>; null for the group of <c>akkapaxos.state-machine</c>.</param>
-    /// <param name="part">The number of the group where that name stands for several; 0 where it stands for one.</param>
-    /// <param name="place">How many groups of the node stand before this one.</param>
+    /// <param name="group">The name in <c>akkapaxos.groups</c>; null for the default group.</param>
+    /// <param name="part">The number of the group if that name stands for several; otherwise 0.</param>
+    /// <param name="place">The group's index in the node, which spreads the leaders.</param>
     private PaxosSettings(Config config, string? group, int part, int place)
     {
         _config = config;
@@ -50,38 +51,38 @@ public sealed class PaxosSettings
             if (part > 0) PartOf = group;
             var own = Section.Of(config, _path);
             if (OfTheNode.FirstOrDefault(own.Config.HasPath) is { } shared)
-                throw Wrong(shared, $": the groups of a node share this; set akkapaxos.{shared}");
+                throw Wrong(shared, $": this setting is shared by all groups of a node; set akkapaxos.{shared}");
             section = new Section(own.Config.WithFallback(section.Config), _path);
         }
         var id = section.Whole("node-id", min: 0);
-        if (id == 0) throw Wrong("node-id", " is not set; give this node its number among akkapaxos.members");
+        if (id == 0) throw Wrong("node-id", " is not set; set it to the id that this node has in akkapaxos.members");
         NodeId = new NodeId(id);
         Group = NameOf(section, group, part);
         if (!ActorPath.IsValidPathElement(Group))
             throw group is null ? section.Wrong("group", "a name of letters, digits, - and _")
-                : new SettingException(_path, $"{_path}: a group's name has letters, digits, - and _");
+                : new SettingException(_path, $"{_path}: a group name must consist of letters, digits, - and _");
         Membership = ReadMembers(section, section.Long("window"), ReadQuorums(section));
+        _configuredMembers = Membership.Latest;
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
-                $" = {id}: not among akkapaxos.members, which are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
+                $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
         Protocol = new ProtocolSettings(section.Config) { MayRest = place > 0 };
         // Each group prefers another node, so that their leaders spread by themselves.
         if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)
             Protocol = Protocol with { LeaderPriority = 2 };
         Roles = section.Texts("roles");
-        if (Roles.Count != Roles.Distinct().Count()) throw Wrong("roles", $" = [{string.Join(", ", Roles)}]: a role stands there twice");
+        if (Roles.Count != Roles.Distinct().Count()) throw Wrong("roles", $" = [{string.Join(", ", Roles)}]: a role is listed twice");
         Roles = RetiredKeys.RolesInTodays(Roles);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
         foreach (var (role, type) in Registry.Classes)
             if (type.Assembly.IsDefined(typeof(FaultyRolesAttribute), false))
-                throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose, for simulations, "
-                    + "and no node runs it; leave this key out, or name another class");
+                throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "
+                    + "in simulations; remove this key, or name another class");
         _stateMachine = RoleRegistry.Load(section.Text("state-machine"), section.KeyOf("state-machine"), typeof(IStateMachine));
         if (_stateMachine.GetConstructor(Type.EmptyTypes) is null)
-            throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public constructor without parameters");
-        StateMachineName = group is null ? "" : _stateMachine.Name;
-        JoinCluster = place == 0 && section.Switch("join-cluster"); // one group keeps the address book for all
+            throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public parameterless constructor");
+        JoinCluster = section.Switch("join-cluster");
         Recovers = section.Text("recover") switch
         {
             "automatic" => true,
@@ -101,7 +102,7 @@ public sealed class PaxosSettings
         };
         var directory = IsInMemory ? section.Text("data-directory") : section.DirectoryPath("data-directory");
         DataDirectory = directory.Length > 0 ? directory : Path.Combine("data", $"node-{NodeId}");
-        // What a group takes over from the node is said of the node.
+        // Inherited settings are reported once, not for each group.
         if (group is not null && !config.HasPath($"{_path}.members")) return;
         var count = Membership.Members.Count;
         var even = count % 2 == 0 && Membership.Latest.Quorums.Equals(QuorumSystem.Majority)
@@ -132,11 +133,11 @@ public sealed class PaxosSettings
     }
 
     /// <summary>
-    /// Reads the settings of each group that a node has: the one with <c>akkapaxos.state-machine</c>, where that is set, and those in
+    /// Reads the settings of each group of a node: the default group, if <c>akkapaxos.state-machine</c> is set, and those in
     /// <c>akkapaxos.groups</c>, by name.
     /// </summary>
-    /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> behind it.</param>
-    /// <exception cref="ConfigurationException">Something is missing or wrong; one line that names the key.</exception>
+    /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
     public static IReadOnlyList<PaxosSettings> OfGroups(Config config)
     {
         MisplacedKeys.Refuse(config, Known.Value);
@@ -144,7 +145,7 @@ public sealed class PaxosSettings
         PaxosSettings[] all = [.. Declared(whole).Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place))];
         return all.GroupBy(g => g.Group).FirstOrDefault(same => same.Count() > 1) is not { } twice ? all
             : throw new SettingException("akkapaxos.groups",
-                $"akkapaxos.groups: two groups are called {twice.Key}, as those with a count are numbered; give one of them another name");
+                $"akkapaxos.groups: two groups are named {twice.Key}, because groups with a count are numbered; rename one of them");
     }
 
     // The group of akkapaxos.state-machine has no name here, and comes first.
@@ -154,7 +155,7 @@ public sealed class PaxosSettings
         var groups = whole.HasPath("akkapaxos.groups") ? section.Inner("groups").Names() : [];
         if (groups.Contains(section.Text("group")))
             throw new SettingException("akkapaxos.groups",
-                $"akkapaxos.groups: akkapaxos.group has the name {section.Text("group")} already; give one of them another name");
+                $"akkapaxos.groups: akkapaxos.group already uses the name {section.Text("group")}; rename one of them");
         List<(string? Name, int Part)> declared = groups.Count == 0 || section.Text("state-machine").Length > 0 ? [(null, 0)] : [];
         foreach (var name in groups)
             foreach (var part in PartsOf(section.Inner($"groups.{HoconText.Key(name)}"))) declared.Add((name, part));
@@ -165,15 +166,15 @@ public sealed class PaxosSettings
         group is null ? section.Text("group") : part == 0 ? group : $"{group}-{part}";
 
     private static IEnumerable<int> PartsOf(Section group) =>
-        group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: MostParts)) : [0];
+        group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: MaxCount)) : [0];
 
     /// <summary>reference.conf: every key of <c>akkapaxos</c> with its default, and the serializer's bindings.</summary>
     public static Config DefaultConfig() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);
 
-    /// <summary>This node's number.</summary>
+    /// <summary>This node's id.</summary>
     public NodeId NodeId { get; }
 
-    /// <summary>The log's name.</summary>
+    /// <summary>The group's name.</summary>
     public string Group { get; }
 
     /// <summary>Whether the group is one of <c>akkapaxos.groups</c>, rather than that of <c>akkapaxos.state-machine</c>.</summary>
@@ -184,69 +185,67 @@ public sealed class PaxosSettings
     internal IReadOnlyList<string> GroupsOfNode() =>
         [.. Declared(_config).Select(g => NameOf(Section.Of(_config, "akkapaxos"), g.Name, g.Part)).Union([Group])];
 
-    /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null where it has its own.</summary>
+    /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
 
-    /// <summary>
-    /// The name of the state machine's class, on which the members of a group must agree. It is empty for
-    /// <c>akkapaxos.state-machine</c>, whose class released programs may change node by node.
-    /// </summary>
-    internal string StateMachineName { get; }
+    /// <summary>The name of the state machine's class, which the members of a group compare.</summary>
+    internal string StateMachineName => _stateMachine.Name;
 
-    /// <summary>Who takes part.</summary>
-    public Membership Membership { get; }
+    /// <summary>The group's members. This is a new instance after the node has replaced a lost disk.</summary>
+    public Membership Membership { get; private set; }
 
-    /// <summary>This node's address, as the members' list has it.</summary>
+    /// <summary>Returns to the configured members. Those that a lost disk listed may belong to another cluster.</summary>
+    internal void ResetMembership() => Membership = new Membership(_configuredMembers);
+
+    /// <summary>This node's address, from the member list.</summary>
     public string Address { get; }
 
-    /// <summary>What roles read.</summary>
+    /// <summary>The settings of the roles.</summary>
     public ProtocolSettings Protocol { get; }
 
     /// <summary>The roles that this node runs, by name.</summary>
     public IReadOnlyList<string> Roles { get; }
 
-    /// <summary>Which classes fill them.</summary>
+    /// <summary>The class of each role.</summary>
     public RoleRegistry Registry { get; }
 
-    /// <summary>Whether a node with an empty disk joins a cluster that is there, and is admitted with it, without an operator.</summary>
+    /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
     public bool Recovers { get; }
 
-    /// <summary>
-    /// What becomes of a node whose disk counts for nothing any more, or what is to be done about it: the end of a line that says why.
-    /// </summary>
+    /// <summary>What to do about a lost disk, as the end of a message.</summary>
     internal string RemedyOfLostDisk => Recovers
         ? "keep its data until a majority of the other nodes is serving; it can then rejoin with an empty disk"
         : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy";
 
-    /// <summary>Whether the node joins its fellow members in an Akka cluster, where nothing else does.</summary>
+    /// <summary>Whether the node forms an Akka cluster with the other members.</summary>
     public bool JoinCluster { get; }
 
     /// <summary>How messages travel between nodes.</summary>
     internal LinkSettings Links { get; }
 
-    /// <summary>The latest slots whose messages are kept for a trace; 0: none.</summary>
+    /// <summary>For how many recent slots messages are kept for tracing; 0: none.</summary>
     public int TraceSlots { get; }
 
-    /// <summary>Where the seed of random numbers comes from; 0: from the system.</summary>
+    /// <summary>The seed of random numbers; 0: a random seed.</summary>
     public int RandomSeed { get; }
 
     /// <summary>Whether <c>akkapaxos.durability</c> allows stores that may lose acknowledged writes when the machine fails.</summary>
     public bool IsDurabilityRelaxed { get; }
 
-    /// <summary>Whether <c>akkapaxos.durability</c> asks for a node that forgets all with its process.</summary>
+    /// <summary>Whether <c>akkapaxos.durability</c> is <c>memory</c>, so that nothing outlives the process.</summary>
     public bool IsInMemory { get; }
 
-    /// <summary>The folder of the node's journal and snapshots, where no other stores are set: <c>akkapaxos.data-directory</c>.</summary>
+    /// <summary>The directory of the journal and snapshots, unless other stores are set: <c>akkapaxos.data-directory</c>.</summary>
     public string DataDirectory { get; }
 
-    /// <summary>What works, but is unwise; null where nothing is.</summary>
+    /// <summary>A warning about settings that work but are unwise; otherwise null.</summary>
     public string? Warning { get; }
 
-    /// <summary>Makes an empty application.</summary>
+    /// <summary>Creates an empty state machine.</summary>
     public IStateMachine NewStateMachine() => (IStateMachine)Activator.CreateInstance(_stateMachine,
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.DoNotWrapExceptions, null, null, null)!;
 
-    /// <summary>The seed of a role's random numbers: differs by node and role, and repeats where <see cref="RandomSeed"/> is set.</summary>
+    /// <summary>The seed of a role's random numbers: differs by node and role, and repeats if <see cref="RandomSeed"/> is set.</summary>
     internal int Seed(string role)
     {
         var seed = RandomSeed != 0 ? RandomSeed : Random.Shared.Next(1, int.MaxValue);
@@ -255,9 +254,9 @@ public sealed class PaxosSettings
     }
 
     /// <summary>
-    /// Why the largest messages between nodes will not arrive; null where they will, or where the configuration is not one of remoting.
+    /// Why the largest messages between nodes will not arrive; null if they will, or if remoting is not configured.
     /// </summary>
-    /// <param name="config">A whole configuration, Akka's defaults in it or not.</param>
+    /// <param name="config">A whole configuration, with or without Akka's defaults.</param>
     public string? FrameProblem(Config config)
     {
         if (!config.HasPath(FrameKey) || HoconText.Size(config.GetString(FrameKey)) is not { } frame) return null;
@@ -266,11 +265,11 @@ public sealed class PaxosSettings
         var largest = sizes.MaxBy(s => s.Bytes);
         return frame >= largest.Bytes + AroundAMessage
             ? null
-            : $"{FrameKey} = {config.GetString(FrameKey)}: no room for messages of akkapaxos.{largest.Key} = {largest.Bytes} bytes; "
+            : $"{FrameKey} = {config.GetString(FrameKey)}: too small for messages of akkapaxos.{largest.Key} = {largest.Bytes} bytes; "
                 + $"set it to {largest.Bytes + AroundAMessage} or more";
     }
 
-    /// <summary>An error about one of the group's keys; <paramref name="what"/> stands behind the key's name.</summary>
+    /// <summary>An error about one of the group's keys; <paramref name="what"/> follows the key's name.</summary>
     internal SettingException Wrong(string key, string what, Exception? cause = null) =>
         new($"{_path}.{key}", $"{_path}.{key}{what}", cause);
 
@@ -293,7 +292,7 @@ public sealed class PaxosSettings
         {
             var (id, address) = (Section.TextOf(fields.GetValueOrDefault("id")), Section.TextOf(fields.GetValueOrDefault("address")));
             if (id is null || address is null || fields.Count > 2)
-                throw Wrong("members", $": each is like {MemberExample}, not {{ {string.Join(", ", fields.Keys)} }}");
+                throw Wrong("members", $": expected {MemberExample}, found {{ {string.Join(", ", fields.Keys)} }}");
             if (!Akka.Actor.Address.TryParse(address, out var parsed))
                 throw Wrong("members", $": \"{address}\" is not an address like akka.tcp://akkapaxos@10.0.0.1:4053");
             if (!int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)

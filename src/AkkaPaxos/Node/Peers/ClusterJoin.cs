@@ -19,14 +19,13 @@ public sealed record ClusterView(NodeId From, int Incarnation, IReadOnlyList<int
 internal sealed record StartAgain(string Reason) : INodeMessage;
 
 /// <summary>
-/// Brings the members into one Akka cluster, in whatever order they start, and keeps them there. The Akka cluster is an address book only:
-/// roles find each other by the members' addresses.
+/// Brings the members of all groups into one Akka cluster, in whatever order they start, and keeps them there. The Akka cluster is only an
+/// address book: roles find each other by the members' addresses.
 /// </summary>
 /// <remarks>
-/// A node joins a member that is in an Akka cluster. Where it hears of none, it favours one of the nodes that it hears, and the node that a
-/// majority favours founds the cluster. So a node alone founds nothing, and no two nodes found one each. A partition may still divide the
-/// members: a majority starts again while an old member is cut off. Akka never merges clusters, so a node that hears of another one with a
-/// larger side starts its actor system again.
+/// A node joins a member that is in an Akka cluster. If it reaches none, it votes for one of the reachable nodes, and the node with a
+/// majority bootstraps the cluster. A partition may still divide the members, if a majority restarts while an old member is cut off. Akka
+/// never merges clusters, so a node that finds a larger one restarts its actor system.
 /// </remarks>
 internal sealed class ClusterJoin : UntypedActor, IWithTimers
 {
@@ -41,8 +40,8 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
     // Gossip gets around in less time; two views that still differ are of two clusters.
     private const int ApartTicks = 20;
 
-    private readonly PaxosSettings _settings;
-    private readonly PeerDirectory _peers;
+    private readonly NodeSettings _settings;
+    private readonly Func<NodeId, IActorRef> _find;
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly SortedDictionary<NodeId, (ClusterView View, long At)> _views = [];
@@ -53,7 +52,9 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
     private int _apart;
     private string _said = "";
 
-    public ClusterJoin(PaxosSettings settings, PeerDirectory peers) => (_settings, _peers) = (settings, peers);
+    /// <param name="settings">The node's settings.</param>
+    /// <param name="find">Finds this actor's counterpart on another node.</param>
+    public ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef> find) => (_settings, _find) = (settings, find);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -69,7 +70,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
                 Look();
                 break;
             case ClusterView view:
-                if (view.From != _settings.NodeId && _settings.Membership.Members.Any(m => m.Id == view.From))
+                if (view.From != _settings.NodeId && _settings.Members.Any(m => m.Id == view.From))
                     _views[view.From] = (view, _tick);
                 break;
             default: Unhandled(message); break;
@@ -83,8 +84,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
         var others = _views.Values.Where(v => _tick - v.At <= FreshTicks).Select(v => v.View).ToList();
         var own = Own();
         if (own.Sees.Count == 0) own = own with { Favours = Vote([_settings.NodeId, .. others.Select(o => o.From)]) };
-        foreach (var member in _settings.Membership.Members.Where(m => m.Id != _settings.NodeId))
-            _peers.Find(member.Id, Name).Tell(own, Self);
+        foreach (var member in _settings.Members.Where(m => m.Id != _settings.NodeId)) _find(member.Id).Tell(own, Self);
         if (own.Sees.Count == 0) Join(others);
         else
         {
@@ -92,7 +92,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
             if (!others.Exists(o => AreApart(own, o))) _apart = 0;
             else if (++_apart >= ApartTicks && Larger(own, others) is { } side)
                 Context.Parent.Tell(
-                    new StartAgain($"this node was in an Akka cluster of its own; it joins that of node{(side.Count > 1 ? "s" : "")} "
+                    new StartAgain($"this node was in a separate Akka cluster, and will join that of node{(side.Count > 1 ? "s" : "")} "
                         + $"{string.Join(", ", side)}"), Self);
         }
     }
@@ -103,7 +103,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
             .ToList();
         var self = _cluster.SelfUniqueAddress;
         if (!members.Exists(m => m.UniqueAddress == self)) return new ClusterView(_settings.NodeId, self.Uid, [], NodeId.None);
-        var addresses = _settings.Membership.Members.Select(m => m.Address).ToHashSet();
+        var addresses = _settings.Members.Select(m => m.Address).ToHashSet();
         return new ClusterView(_settings.NodeId, self.Uid,
             [.. members.Where(m => addresses.Contains($"{m.Address}")).Select(m => m.UniqueAddress.Uid)], NodeId.None);
     }
@@ -133,10 +133,10 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
             Join(_favours);
     }
 
-    // Two majorities have a node in common, so no two Akka clusters are founded.
-    private bool IsMajority(HashSet<NodeId> nodes) => _settings.Membership.Latest.IsKeptBy(nodes);
+    // Two majorities of a group have a node in common, so nodes that share a group never bootstrap two Akka clusters.
+    private bool IsMajority(HashSet<NodeId> nodes) => _settings.Groups.All(group => group.Membership.Latest.IsKeptBy(nodes));
 
-    private void Join(NodeId node) => _cluster.Join(Address.Parse(_settings.Membership.Members.Single(m => m.Id == node).Address));
+    private void Join(NodeId node) => _cluster.Join(Address.Parse(_settings.Members.Single(m => m.Id == node).Address));
 
     private void Say(ClusterView own, List<ClusterView> others)
     {

@@ -99,7 +99,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
     private readonly ClientUrls _clientUrls;
-    private readonly HashSet<string> _strangers = [];
+    private readonly HashSet<string> _reported = [];
     private readonly PeerLog _peerLog;
     private string? _said;
     private long _saidAt;
@@ -176,7 +176,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 {
                     // Whether a member has been removed is for the log to say, so this is no error.
                     if (_disk.Memory is { IsMember: true })
-                        _log.Info("node {0} takes this one for no member: {1}", refused.From, refused.Reason);
+                        _log.Info("node {0} does not consider this node a member: {1}", refused.From, refused.Reason);
                     else _log.Error("refused by node {0}: {1}", refused.From, refused.Reason);
                     if (_firstRefusal == 0) _firstRefusal = _tick;
                 }
@@ -239,21 +239,24 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         }
         var reason = known is null
             ? $"node id {hello.From} is not among the members that node {_settings.NodeId} "
-                + $"knows{(_disk.IsChanged ? $", which are those of configuration {_settings.Membership.Latest.Version}" : "")}; a node "
-                + "is added by `akkapaxos member add`"
+                + $"knows{(_disk.IsChanged ? $", which are those of configuration {_settings.Membership.Latest.Version}" : "")}; add it "
+                + "with `akkapaxos member add`"
             : known.Address != hello.Address
                 ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
             : !IsFounded(hello) && !hello.Members.Select(m => (m.Id, m.Address))
             .SequenceEqual(_settings.Membership.Members.Select(m => (m.Id, m.Address)))
             ? $"akkapaxos.members differs from that of node {_settings.NodeId}"
-            : OtherStateMachine(hello);
+            // Released programs may change the class of akkapaxos.state-machine node by node, so that only gets a warning.
+            : _settings.IsNamedGroup ? OtherStateMachine(hello)
+            : null;
         if (reason is not null)
         {
-            if (_strangers.Count < 100 && _strangers.Add($"{hello.From} {hello.Address}"))
-                _log.Warning("refused a node that calls itself {0} at {1}: {2}", hello.From, hello.Address, reason);
+            if (IsFirstReport($"{hello.From} {hello.Address}"))
+                _log.Warning("refused a node with id {0} at {1}: {2}", hello.From, hello.Address, reason);
             Sender.Tell(new Refused(_settings.NodeId, reason), Self);
             return;
         }
+        if (OtherStateMachine(hello) is { } mismatch && IsFirstReport(mismatch)) _log.Warning("{0}", mismatch);
         if (hello.Problem.Length == 0) _problems.Remove(hello.From);
         else _problems[hello.From] = hello.Problem;
         _clientUrls.Learn(hello);
@@ -266,6 +269,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         Decide();
     }
 
+    private bool IsFirstReport(string subject) => _reported.Count < 100 && _reported.Add(subject);
+
     // Repeated until the disk reports them, because a write may fail.
     private void RecordClientUrls()
     {
@@ -274,7 +279,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     }
 
     private string? OtherStateMachine(Hello hello) =>
-        hello.StateMachine.Length == 0 || _settings.StateMachineName.Length == 0 || hello.StateMachine == _settings.StateMachineName ? null
+        hello.StateMachine.Length == 0 || hello.StateMachine == _settings.StateMachineName ? null
         : $"group {_settings.Group} has the state machine {hello.StateMachine} on node {hello.From}, and {_settings.StateMachineName} on "
             + $"node {_settings.NodeId}; give it the same state-machine on every node";
 
@@ -291,8 +296,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private void OnClaim(NodeId from, DiskClaim claim)
     {
         var (reason, news) = _disk.Claimed(from, claim);
-        if (reason is not null && _strangers.Count < 100 && _strangers.Add($"{from} {claim.Start}"))
-            _log.Warning("node {0} is not to vote: {1}", from, reason);
+        if (reason is not null && IsFirstReport($"{from} {claim.Start}"))
+            _log.Warning("node {0} must not vote: {1}", from, reason);
         foreach (var start in news) Context.Parent.Tell(start, Self);
     }
 
@@ -377,8 +382,8 @@ internal sealed class PeerLog
             else continue;
             if (peer.IsReached == peer.IsSaidToBe || now - peer.SaidAt < Pause) continue;
             (peer.IsSaidToBe, peer.SaidAt) = (peer.IsReached, now);
-            if (peer.IsReached) _log.Info("node {0} at {1} answers", id, peer.Address);
-            else _log.Info("node {0} at {1} does not answer{2}", id, peer.Address, peer.Why is { } why ? $": {why}" : "");
+            if (peer.IsReached) _log.Info("node {0} at {1} is reachable", id, peer.Address);
+            else _log.Info("node {0} at {1} is unreachable{2}", id, peer.Address, peer.Why is { } why ? $": {why}" : "");
         }
     }
 }

@@ -27,19 +27,15 @@ internal sealed class PeerDirectory : IPeerDirectory
     /// <param name="system">The node's actor system.</param>
     /// <param name="settings">The node's settings.</param>
     /// <param name="direct">The direct links; null where messages go by Akka's remoting alone.</param>
-    /// <param name="linkFinder">Seeks the other ends of direct links.</param>
-    public PeerDirectory(ActorSystem system, PaxosSettings settings, LinkHub? direct, IActorRef linkFinder) =>
-        (_system, _settings, Links, Direct, LinkFinder) = (system, settings,
-            new PeerLinks(settings.Protocol.UnderWayBytes, settings.JoinCluster ? 0 : HostsLongestPause), direct, linkFinder);
+    public PeerDirectory(ActorSystem system, PaxosSettings settings, LinkHub? direct) =>
+        (_system, _settings, Links, Direct) = (system, settings,
+            new PeerLinks(settings.Protocol.UnderWayBytes, settings.JoinCluster ? 0 : HostsLongestPause), direct);
 
     /// <summary>The links by Akka's remoting, which bound what is on its way to other nodes.</summary>
     public PeerLinks Links { get; }
 
     /// <summary>The direct links; null where there are none.</summary>
     public LinkHub? Direct { get; }
-
-    /// <summary>Is told whom to seek for direct links.</summary>
-    public IActorRef LinkFinder { get; }
 
     /// <summary>Where this node serves clients, for the others to know; empty where it does not, or not yet.</summary>
     public string ClientUrl { get; set; } = "";
@@ -62,9 +58,7 @@ internal sealed class PeerDirectory : IPeerDirectory
         if (_remote.TryGetValue((node, role), out var known) && known.Address == address) return known.Link;
         var peer = ((ExtendedActorSystem)_system).Provider.ResolveActorRef(RoleContext.PathOf(address, _settings.Group, role));
         IActorRef link = Links.Add(node, role, peer);
-        // The first group's introductions go by Akka's remoting, by which direct links are found. The others take the cheaper way.
-        if (Direct is not null && (role != "introduction" || _settings.Protocol.MayRest))
-            link = Direct.Node(address).Actor(RoleContext.PathOf("", _settings.Group, role), link);
+        if (Direct is not null) link = Direct.Node(address).Actor(RoleContext.PathOf("", _settings.Group, role), link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 

@@ -34,13 +34,13 @@ internal sealed class Quarantine(PaxosSettings settings, ILoggingAdapter log, Fu
         _by[member.Id] = now();
         var cutOff = _by.Where(b => now() - b.Value < Lasts).Select(b => b.Key).ToList();
         if (settings.JoinCluster)
-            return $"{address} has quarantined this node, as one that was taken out of the cluster while it was cut off";
+            return $"{address} has quarantined this node, which was removed from the Akka cluster while it was unreachable";
         if (!members.IsKeptBy(members.Ids.Except(cutOff).ToHashSet()))
-            return $"{string.Join(" and ", cutOff.Select(id => $"node {id}"))} quarantined this actor system while it was silent, and "
+            return $"{string.Join(" and ", cutOff.Select(id => $"node {id}"))} quarantined this actor system while it was unreachable, and "
                 + $"without {(cutOff.Count > 1 ? "them" : "it")} there is no {members.Quorums.One}";
         if (!isKnown)
-            log.Warning("node {0} at {1} has quarantined this actor system, and hears nothing of it until one of the two is started "
-                + "again; this node goes on with the others", member.Id, address);
+            log.Warning("node {0} at {1} has quarantined this actor system and drops its messages until one of them restarts; "
+                + "this node continues with the others", member.Id, address);
         return null;
     }
 }

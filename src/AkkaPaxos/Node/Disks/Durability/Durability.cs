@@ -8,11 +8,11 @@ namespace AkkaPaxos.Node;
 /// <summary>What an acknowledged write survives, from most to least.</summary>
 public enum DurabilityLevel
 {
-    /// <summary>The node has verified at its start that a write is synced to the disks of a quorum before it is acknowledged.</summary>
+    /// <summary>The node has verified at startup that a write is synced to the disks of a quorum before it is acknowledged.</summary>
     Full,
 
     /// <summary>
-    /// A write survives the end of the process, but not of the machine, as <c>akkapaxos.durability = relaxed</c> asks for.
+    /// A write survives the end of the process, but not a power failure (<c>akkapaxos.durability = relaxed</c>).
     /// </summary>
     Relaxed,
 
@@ -31,7 +31,7 @@ public enum DurabilityLevel
 /// <param name="Detail">Which stores the node has, and what makes them durable, in one line.</param>
 public sealed record Durability(DurabilityLevel Level, string Detail)
 {
-    /// <summary>The level as a word for people: <c>full</c>, <c>relaxed</c>, <c>unverified</c> or <c>in memory</c>.</summary>
+    /// <summary>The level as text: <c>full</c>, <c>relaxed</c>, <c>unverified</c> or <c>in memory</c>.</summary>
     public string Word => Level switch
     {
         DurabilityLevel.Full => "full",
@@ -41,7 +41,7 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
     };
 
     /// <summary>The durability that a configuration's journal and snapshot store have by their settings alone.</summary>
-    /// <param name="config">A whole configuration, with Akka.Persistence's behind it or not.</param>
+    /// <param name="config">A whole configuration, with or without Akka.Persistence's defaults.</param>
     public static Durability Unopened(Config config) => OfBoth(UnopenedStore(config, "journal"), UnopenedStore(config, "snapshot-store"));
 
     /// <summary>The durability that one store has by its settings alone.</summary>
@@ -52,7 +52,7 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
         var plugin = PluginOf(config, store);
         return IsInMemory(plugin)
             ? new Durability(DurabilityLevel.InMemory, $"{Words(store)} in memory, lost with the process")
-            : new Durability(DurabilityLevel.Unverified, $"{Words(store)} in {plugin}, whose durability is not known here");
+            : new Durability(DurabilityLevel.Unverified, $"{Words(store)} in {plugin}, whose durability is unknown");
     }
 
     /// <summary>The durability of both stores together, which is that of the weaker one.</summary>
@@ -60,7 +60,7 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
         (DurabilityLevel)Math.Max((int)journal.Level, (int)snapshots.Level),
         $"{journal.Detail}; {snapshots.Detail}");
 
-    /// <summary>The path of the plugin that a configuration names; Akka.Persistence's default where it names none.</summary>
+    /// <summary>The path of the plugin that a configuration names; Akka.Persistence's default if it names none.</summary>
     /// <param name="config">A whole configuration.</param>
     /// <param name="store"><c>journal</c> or <c>snapshot-store</c>.</param>
     public static string PluginOf(Config config, string store) =>
@@ -85,8 +85,8 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
         if (forgetsJournal == (IsInMemory(snapshots) || Is<MemorySnapshotStore>(config, snapshots)) || IsAkkasDefault(config)) return;
         var (forgets, keeps) = forgetsJournal ? ("journal", "snapshot-store") : ("snapshot-store", "journal");
         throw new SettingException($"akka.persistence.{keeps}.plugin",
-            $"akka.persistence.{keeps}.plugin = {PluginOf(config, keeps)} outlives the process, and akka.persistence.{forgets}.plugin = "
-                + $"{PluginOf(config, forgets)} does not: set both or neither, or akkapaxos.durability = memory");
+            $"akka.persistence.{keeps}.plugin = {PluginOf(config, keeps)} outlives the process, but akka.persistence.{forgets}.plugin = "
+                + $"{PluginOf(config, forgets)} does not: set both or neither, or set akkapaxos.durability = memory");
     }
 
     // A user's own plugin may be made of Akka's.
@@ -95,7 +95,7 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
 
     private static bool IsInMemory(string plugin) => plugin.EndsWith(".inmem", StringComparison.Ordinal);
 
-    /// <summary>What people call a store.</summary>
+    /// <summary>The name of a store in messages.</summary>
     /// <param name="store"><c>journal</c> or <c>snapshot-store</c>.</param>
     public static string Words(string store) => store == "journal" ? "journal" : "snapshots";
 

@@ -5,35 +5,35 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Storage;
-using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// A node's folder of journal and snapshots, locked while the node runs. Two writers would ruin a journal; and a node on another one's
-/// records, or on none, would have forgotten its promises.
+/// A node's data directory, locked while the node runs. Two writers would corrupt the journal, and a node that started on another node's
+/// data would have forgotten its promises.
 /// </summary>
 /// <remarks>
-/// The lock file names the node, and the first group that it ran. It is written once, so that earlier releases can still read it. A second
-/// file lists every group that has data in the folder. A third has the id of the locking process, as others cannot read a locked file.
+/// The lock file names the node and one of its groups. It is written once, so that earlier releases can still read it. A second file lists
+/// every group that has data here. A third has the id of the locking process, because others cannot read a locked file.
 /// </remarks>
 internal sealed partial class DataFolder : IDisposable
 {
     private const string LockName = "node.lock";
     private const string HolderName = "node.pid";
     private const string GroupsName = "node.groups";
+    private const string SharedName = "log.shared";
     private const string AsideName = "set-aside-";
 
     /// <summary>The name of a file that exists while a restore writes the folder, and after one has failed.</summary>
     public const string RestoreMarkName = "restore.unfinished";
 
-    /// <summary>How the name of the folder begins for the files of a state machine that keeps its own.</summary>
+    /// <summary>The prefix of the directories in which state machines keep their own files.</summary>
     public const string StateName = "state-";
 
     // SQLite keeps files with longer names beside a database.
     private static readonly string[] Stores = ["journal.db", "log", "snapshots.db", StateName];
-    // A disk that has been lost so often is about to be lost again, and each loss takes the room of all that was on it.
-    private const int MostAside = 3;
+    // A disk that was lost this often will be lost again, and each copy takes as much space as the data.
+    private const int MaxSetAside = 3;
     private readonly string _folder;
     private readonly FileStream _lock;
 
@@ -48,7 +48,7 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>A line for the log if the folder has data of groups that are not configured; otherwise null.</summary>
     public string? Warning { get; private set; }
 
-    /// <summary>Creates the folder where it is missing, and locks it.</summary>
+    /// <summary>Creates the folder if it is missing, and locks it.</summary>
     /// <param name="folder">The folder.</param>
     /// <param name="settings">The node that takes the folder; null: whichever node it belongs to.</param>
     /// <param name="isRestoring">Whether the caller is the restore that has marked the folder.</param>
@@ -66,7 +66,7 @@ internal sealed partial class DataFolder : IDisposable
         }
         catch (FileInUseException)
         {
-            throw Unusable($"{where} is in use{Holder(folder)}; each node needs a folder of its own");
+            throw Unusable($"{where} is in use{Holder(folder)}; each node needs its own data directory");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -130,12 +130,12 @@ internal sealed partial class DataFolder : IDisposable
             Owner = settings.NodeId;
         }
         else if (Owner != settings.NodeId)
-            throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the folder of node "
-                + $"{settings.NodeId}; keep this folder, which has the data of node {Owner}");
+            throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of node "
+                + $"{settings.NodeId}; keep this directory, which has the data of node {Owner}");
         // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
         else if (!configured.Intersect(Groups).Any() && (listsAllGroups || (configured is [_] && !settings.IsNamedGroup)))
-            throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of the folder's groups "
-                + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the folder of another service");
+            throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of these groups "
+                + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the directory of another service");
 
         if (Groups.Except(configured).ToList() is [_, ..] unused)
             Warning = $"{where} has data of group {string.Join(", ", unused)}, which is not configured: the data is kept, and is served "
@@ -171,33 +171,48 @@ internal sealed partial class DataFolder : IDisposable
         Directory.Exists(group.DataDirectory) && Directory.GetDirectories(group.DataDirectory, AsideName + "*") is [_, ..] aside
         && aside.All(folder => GroupsListedIn(folder)?.Contains(group.Group) == false);
 
-    /// <summary>How often the folder's contents have been put aside.</summary>
-    public int Aside => Directory.GetDirectories(_folder, AsideName + "*").Length;
-
-    /// <summary>Whether the contents may be put aside once more.</summary>
-    public bool HasRoomAside => Aside < MostAside;
+    /// <summary>How many set-aside directories there are.</summary>
+    public int SetAsideCount => Directory.Exists(_folder) ? Directory.GetDirectories(_folder, AsideName + "*").Length : 0;
 
     /// <summary>
-    /// Moves journal, snapshots and the state machine's own files to a folder within this one, for somebody to look at, so that the node
-    /// begins with an empty disk. The node must not run.
+    /// Records that an actor of the host uses the node's journal. Paxos does not replicate its events, so the node must not move them
+    /// aside. This is a file of its own because a corrupt journal cannot list its actors.
     /// </summary>
-    /// <param name="why">The reason, which is written down there.</param>
-    /// <returns>The new folder.</returns>
-    /// <exception cref="ConfigurationException">The files cannot be moved; one line.</exception>
-    /// <remarks>
-    /// Should the machine stop half-way, half a disk is left. The next start finds that out and puts the rest aside in its turn.
-    /// </remarks>
+    public void RecordJournalUser(string persistenceId)
+    {
+        var path = Path.Combine(_folder, SharedName);
+        if (persistenceId.StartsWith("paxos-", StringComparison.Ordinal) || File.Exists(path)) return;
+        using (var file = File.Create(path)) WriteLines(file, [persistenceId]);
+        DiskSync.SyncDirectory(_folder);
+    }
+
+    /// <summary>Why the node must not call <see cref="SetAside"/>, and what an operator can do; null if it may.</summary>
+    public string? WhyNotSetAside() =>
+        File.Exists(Path.Combine(_folder, SharedName))
+            ? "its journal also has events of your own persistent actors, which no other node has; stop it, save those, move its data "
+                + "directory away, and start it"
+        : SetAsideCount >= MaxSetAside
+            ? $"its data directory already has {SetAsideCount} set-aside directories; check the hardware and the release that it runs, "
+                + "move the ones that you do not need away, and restart it"
+        : null;
+
+    /// <summary>
+    /// Moves the journal, the snapshots and the state machines' files to a subdirectory for inspection, so that the node starts with an
+    /// empty disk. None of them may be open.
+    /// </summary>
+    /// <param name="why">The reason, which is stored with them.</param>
+    /// <returns>The subdirectory.</returns>
+    /// <exception cref="ConfigurationException">The files cannot be moved.</exception>
+    /// <remarks>A crash halfway leaves half a disk. The next start detects that, and moves the rest aside.</remarks>
     public string SetAside(string why)
     {
-        // An open connection would go on writing to the file that was moved.
-        SqliteConnection.ClearAllPools();
         var aside = Path.Combine(_folder, $"{AsideName}{DateTime.UtcNow:yyyyMMddTHHmmssZ}");
         try
         {
             PrivateFiles.CreateDirectory(aside, sync: false);
             File.WriteAllText(Path.Combine(aside, "why.txt"), $"{why}\n");
             if (Groups.Count > 0) ListGroupsIn(aside);
-            // A database goes before its write-ahead log, as SQLite takes no log for a database that is not there.
+            // A database moves before its write-ahead log, because SQLite ignores the log of a missing database.
             foreach (var entry in Stores.SelectMany(store => Directory.GetFileSystemEntries(_folder, store + "*"))
                 .Order(StringComparer.Ordinal))
                 // Directory.Move moves files as well.
@@ -208,7 +223,7 @@ internal sealed partial class DataFolder : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Unusable($"what is in {Path.GetFullPath(_folder)} cannot be put aside in {Path.GetFileName(aside)}: {e.Message}");
+            throw Unusable($"cannot move the data in {Path.GetFullPath(_folder)} to {Path.GetFileName(aside)}: {e.Message}");
         }
     }
 
@@ -222,7 +237,7 @@ internal sealed partial class DataFolder : IDisposable
         try
         {
             return int.TryParse(File.ReadAllText(Path.Combine(folder, HolderName)), out var process)
-                ? $": process {process} works on it" : "";
+                ? $" by process {process}" : "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

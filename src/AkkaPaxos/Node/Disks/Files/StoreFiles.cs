@@ -8,8 +8,7 @@ using Microsoft.Data.Sqlite;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Opens a node's journal and snapshots before Akka.Persistence does, and verifies that both are whole and durable. An acceptor must not
-/// forget what it has promised, and Akka.Persistence.Sql verifies nothing.
+/// The stores that are files, the append-only journal and SQLite databases: where they are, and how <see cref="StoreCheck"/> verifies them.
 /// </summary>
 /// <remarks>Akka.Persistence.Sql also leaves SQLite in a mode that syncs four times a write.</remarks>
 internal static class StoreFiles
@@ -76,7 +75,7 @@ internal static class StoreFiles
         using var connection = new SqliteConnection(connectionString);
         var log = $"{connection.DataSource}-wal";
         if (!isRelaxed && SqliteWal.FindBroken(log) is { } offset)
-            throw new InvalidDataException($"{log} is not what was written, from offset {offset} on");
+            throw new InvalidDataException($"{log} is corrupt at offset {offset}");
         if (new SqliteConnectionStringBuilder(connectionString) is { Mode: SqliteOpenMode.ReadWriteCreate, DataSource: var file }
             && file is [not (':' or '|'), ..] && !file.StartsWith("file:", StringComparison.OrdinalIgnoreCase))
             PrivateFiles.CreateDatabase(file); // the other forms are not paths
@@ -95,7 +94,7 @@ internal static class StoreFiles
         }
         // A changed page could hide journal entries that nobody would miss. Snapshots need no such check, as their chunks name each other.
         if (store == "journal" && $"{Ask(connection, "PRAGMA quick_check(1)")}" is var found and not "ok")
-            throw new InvalidDataException($"{connection.DataSource} is not what was written: {found}");
+            throw new InvalidDataException($"{connection.DataSource} is corrupt: {found}");
         if (isRelaxed) Ask(connection, WithoutSync);
         var synchronous = Ask(connection, "PRAGMA synchronous") switch
         {
@@ -110,7 +109,7 @@ internal static class StoreFiles
         return Verified(
             $"{what}: SQLite {connection.ServerVersion}, journal_mode = {mode}, synchronous = {synchronous}",
             mode == "wal" && synchronous is "FULL" or "EXTRA",
-            "journal_mode must be wal, which takes a file system with shared memory, and synchronous FULL", isRelaxed);
+            "journal_mode must be wal, which needs a file system with shared memory, and synchronous must be FULL", isRelaxed);
     }
 
     // SQLite recovers a commit whose sync failed from the kernel's cache and appends to it, and it ignores a failure of its own directory
@@ -153,5 +152,5 @@ internal static class StoreFiles
         isRelaxed ? new Durability(DurabilityLevel.Relaxed, found)
         : isDurable ? new Durability(DurabilityLevel.Full, found)
         : throw new SettingException("akkapaxos.durability",
-            $"{found}: a power failure could take back what this node has promised. {must}; or set akkapaxos.durability = relaxed");
+            $"{found}: a power failure could lose acknowledged writes; {must}, or set akkapaxos.durability = relaxed");
 }

@@ -118,7 +118,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
     private void OnEarlier(EarlierRecords.Found found)
     {
         if (found is { HasSnapshot: true, HasJournal: false, Mark: null })
-            Say(_memory with { Unfit = "it has snapshots, and their journal is missing" });
+            Say(_memory with { Unfit = "it has snapshots, but their journal is missing" });
         else if (_memory.WhyHalf(found.Mark) is { } half)
             Say(_memory with { Unfit = half });
         else
@@ -171,7 +171,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
 
     private void OnMarkNotSaved(Exception cause)
     {
-        _store.Failed("its mark cannot be saved in the snapshot store", cause);
+        _store.Failed("the disk id cannot be saved in the snapshot store", cause);
         Context.Parent.Tell(new WriteFailed(cause), Self);
         Context.Stop(Self);
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Event;
@@ -11,55 +12,58 @@ using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>Asks the node how its roles are. It answers with <see cref="RolesStatus"/>.</summary>
+/// <summary>Asks a group about its roles. The reply is <see cref="RolesStatus"/>.</summary>
 internal sealed record GetRoles : INodeMessage;
 
-/// <summary>How a node's roles are.</summary>
+/// <summary>The state of a group's roles on this node.</summary>
 /// <param name="Roles">The roles.</param>
-/// <param name="Problem">What keeps the node from its work; null where nothing does.</param>
-/// <param name="Disk">The disk that the node is on; <see cref="DiskId.None"/> before that is known.</param>
-/// <param name="StoreCalls">How many calls to journal and snapshots have not come back.</param>
+/// <param name="Problem">Why the node cannot work in this group; null if it can.</param>
+/// <param name="Disk">The node's disk; <see cref="DiskId.None"/> until it is known.</param>
+/// <param name="StoreCalls">The number of pending calls to the journal and the snapshot store.</param>
 /// <param name="Dropped">The votes that were dropped.</param>
-/// <param name="IsReading">Whether a role reads what it has on disk, and has not failed before.</param>
+/// <param name="IsReading">Whether a role is recovering from disk, and has not failed before.</param>
 /// <param name="Warning">See <see cref="NodeStatus.Warning"/>.</param>
 internal sealed record RolesStatus(
     IReadOnlyList<RoleStatus> Roles, string? Problem, DiskId Disk, int StoreCalls, IReadOnlyList<(DroppedVote Why, long Count)> Dropped,
     bool IsReading, string? Warning) : INodeMessage;
 
-/// <summary>What a <see cref="PaxosNode"/> calls in the <see cref="Paxos"/> that owns it.</summary>
-/// <param name="Failed">The node can no longer take part in the group.</param>
-/// <param name="DiskLost">The node cannot take part with its disk, but could with an empty one. Called repeatedly.</param>
-/// <param name="FailCalls">The replica has stopped, so calls must fail with this; null once it runs again.</param>
-/// <param name="HandOver">Transfers leadership, if this node has it; ends soon in any case.</param>
-internal sealed record NodeOwner(
-    Action<NodeFailedException> Failed, Action<string> DiskLost, Action<NodeFailedException?> FailCalls, Func<Task> HandOver);
+/// <summary>Makes a group stop every actor that uses or describes the disk. The reply is <see cref="Akka.Done"/>, once all have.</summary>
+internal sealed record DetachDisk : INodeMessage;
+
+/// <summary>Makes a detached group start over on a new disk.</summary>
+internal sealed record AttachDisk(StoresSetup Stores) : INodeMessage;
+
+/// <summary>Makes a group stop its roles permanently, and report the failure.</summary>
+internal sealed record StopGroup(NodeFailedException Failure) : INodeMessage;
 
 /// <summary>
-/// One node of one group, <c>/user/paxos/&lt;group&gt;</c>: the parent of PMMC's roles on this machine. It starts them, and starts them
-/// again when they fail, ever more slowly.
+/// One group on one node, <c>/user/paxos/&lt;group&gt;</c>: the parent of PMMC's roles. It starts them, and restarts them with backoff when
+/// they fail.
 /// </summary>
 /// <remarks>
-/// No role runs before a majority has welcomed this node and its disk. So a node with a number that is not its own tells nobody anything,
-/// and a node whose disk has forgotten what it promised does not vote. A role that found an invariant violated, or what is on disk changed,
-/// stays stopped.
+/// No role runs before a majority has acknowledged this node and its disk. So a node with another node's id sends nothing but handshakes,
+/// and a node whose disk has forgotten its promises does not vote. A role that found a violated invariant or corrupt data stays stopped.
 /// </remarks>
-internal sealed class PaxosNode : UntypedActor, IWithTimers
+internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     // A replica that has failed must run this long before its node may lead again.
     private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5);
-    // The same fault may have hit the other nodes, and their reports of it take up to two looks to arrive.
-    private const int LooksUntilConfirmed = 3;
+    // The same fault may have hit the other nodes, and their reports of it take up to two checks to arrive.
+    private const int ChecksUntilConfirmed = 3;
 
-    private enum NodeState
+    private enum GroupState
     {
-        /// <summary>The node takes part, as far as its disk and its roles let it.</summary>
-        TakesPart,
+        /// <summary>The group runs, as far as its disk and its roles allow.</summary>
+        Running,
 
-        /// <summary>The node is to be started again, and lets another one lead first.</summary>
-        HandsOver,
+        /// <summary>The node is replacing its disk, so the roles are stopping or have stopped.</summary>
+        Detached,
 
-        /// <summary>The node has stopped its roles for good, in this actor system.</summary>
+        /// <summary>The node needs a new actor system, and transfers leadership first.</summary>
+        HandingOver,
+
+        /// <summary>The roles have stopped permanently in this actor system.</summary>
         Stopped,
     }
 
@@ -67,41 +71,34 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private sealed record HandedOver(string Reason);
 
+    private readonly Paxos _paxos;
+    private readonly LocalNode _node;
     private readonly PaxosSettings _settings;
     private readonly PeerDirectory _peers;
-    private readonly NodeOwner _owner;
-    private readonly ServingPeers _serving;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<NodeRole> _roles;
     private readonly NodeRole _disk = new("disk");
-    private readonly StoresSetup _stores;
-    private readonly DiskGate _gate;
+    private readonly NodeRole _introduction = new("introduction");
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
-    private readonly MasterLease _master;
-    private readonly Subscriptions _subscriptions;
     private readonly Rest _rest = new();
-    private readonly ReplicaHealth _health = new();
-    private int _servedLooks; // consecutive looks since a role last stopped at which a majority of the other nodes was serving
-    private int _fetchableLooks; // likewise, at which at least one of them was
-    private NodeState _state;
+    private GroupState _state;
     private string? _whyStopped;
+    private IActorRef? _awaitsDetach;
 
-    /// <param name="settings">What the node runs with.</param>
-    /// <param name="peers">The other nodes.</param>
-    /// <param name="stores">What is known of the node's journal and snapshots.</param>
-    /// <param name="serving">Whether the other nodes can do without this node's data.</param>
-    /// <param name="owner">Is notified of failures.</param>
-    /// <param name="master">Where the leader says until when this node is the master.</param>
-    /// <param name="subscriptions">Where the replica finds those whom it tells what it executes.</param>
-    public PaxosNode(PaxosSettings settings, PeerDirectory peers, StoresSetup stores, ServingPeers serving, NodeOwner owner,
-        MasterLease master, Subscriptions subscriptions)
+    // These belong to one disk.
+    private StoresSetup _stores;
+    private DiskGate _gate;
+    private ReplicaHealth _health;
+    private int _servedChecks; // consecutive checks since a role last stopped at which a majority of the other nodes was serving
+    private int _fetchableChecks; // likewise, at which at least one of them was
+
+    public GroupSupervisor(Paxos paxos, LocalNode node)
     {
-        (_master, _subscriptions) = (master, subscriptions);
-        (_settings, _peers, _stores, _serving, _owner) = (settings, peers, stores, serving, owner);
-        _roles = [.. settings.Roles.Select(name => new NodeRole(name))];
-        _gate = new DiskGate(settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(settings));
-        _quarantine = new Quarantine(settings, _log, () => Now);
+        (_paxos, _node, _settings, _peers) = (paxos, node, paxos.Settings, paxos.Peers);
+        _roles = [.. _settings.Roles.Select(name => new NodeRole(name))];
+        _quarantine = new Quarantine(_settings, _log, () => Now);
+        UseDisk(node.Storage.Stores);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -112,9 +109,13 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private IEnumerable<NodeRole> AllRoles => _roles.Prepend(_disk);
 
+    private IEnumerable<NodeRole> DiskUsers => AllRoles.Append(_introduction);
+
     private NodeRole? Replica => _roles.Find(r => r.Name == "replica");
 
-    private IActorRef IntroductionOfOwn => _peers.Find(_settings.NodeId, "introduction");
+    private IActorRef OwnIntroduction => _peers.Find(_settings.NodeId, _introduction.Name);
+
+    private bool MayRun => _state is GroupState.Running or GroupState.HandingOver;
 
     protected override void PreStart()
     {
@@ -122,27 +123,22 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         if (_settings.Warning is { } warning) _log.Warning(warning);
         foreach (var role in _roles)
             if (_settings.Registry.OtherClass(role.Name) is { } other)
-                _log.Info("node {0} runs {1} as its {2}, a class that is not AkkaPaxos' own", _settings.NodeId, other, role.Name);
+                _log.Info("node {0} runs the custom class {1} as its {2}", _settings.NodeId, other, role.Name);
         Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
         _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links), "links");
-        SeekLinks();
-        _peers.SetOwn("introduction",
-            Context.ActorOf(Introduction.Props(_settings, id => _peers.Find(id, "introduction"), _peers.Direct?.Port), "introduction"));
-        _gate.Watch(Self);
-        StartDisk();
-        foreach (var role in _roles)
-        {
-            _peers.SetOwn(role.Name, ActorRefs.Nobody);
+        if (_settings.JoinCluster) Context.ActorOf(new RoleRouter(() => _node.ClusterJoin).Props(), ClusterJoin.Name);
+        foreach (var role in _roles.Append(_introduction))
             Context.ActorOf(new RoleRouter(() => _peers.Find(_settings.NodeId, role.Name)).Props(), role.Name);
-            Start(role);
-        }
-        Timers.TickAfter(LookInterval);
+        SeekLinks();
+        StartOnDisk();
+        Timers.TickAfter(CheckInterval);
     }
 
-    // The roles have ended by then.
+    // The roles have stopped by then.
     protected override void PostStop()
     {
-        if (ForgetsAll) StateFolder.Delete();
+        _node.ServingPeers.Report(_settings.Group, false);
+        if (IsInMemory) StateFolder.Delete();
     }
 
     protected override void OnReceive(object message)
@@ -156,23 +152,24 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
                 break;
             case RecoveryFailed failed: OnRecoveryFailed(failed.Cause); break;
             case WriteFailed failed:
-                if (RoleOf(Sender) is { } unwritten) Failed(unwritten, failed.Cause, AfterEnd.StartsUnwritten);
+                if (RoleOf(Sender) is { } unwritten) OnRoleFailed(unwritten, failed.Cause, AfterEnd.StartsUnwritten);
                 break;
-            case Terminated terminated:
-                if (RoleOf(terminated.ActorRef) is { } stopped) Ended(stopped);
-                break;
+            case Terminated terminated: OnTerminated(terminated.ActorRef); break;
             case Tick: OnTick(); break;
             case OthersProgress others:
                 if (_gate.IsDismissed(others))
-                    StopForGood($"it is no member any more: configuration {_settings.Membership.Latest.Version} is of "
-                        + $"{string.Join(", ", _settings.Membership.Latest.Ids)}", removed: true);
+                    Stop(new NodeFailedException($"it is no longer a member: configuration {_settings.Membership.Latest.Version} has "
+                        + $"nodes {string.Join(", ", _settings.Membership.Latest.Ids)}", isRemoved: true));
                 break;
-            case TurnedAway turned: StopForGood(turned.Reason); break;
-            case StartAgain again: BeStartedAgain(again.Reason); break;
+            case TurnedAway turned: Stop(new NodeFailedException(turned.Reason)); break;
+            case StartAgain again: RequestRestart(again.Reason); break;
             case ThisActorSystemQuarantinedEvent e:
-                if (_quarantine.By($"{e.RemoteAddress}") is { } cutOff) BeStartedAgain(cutOff);
+                if (_quarantine.By($"{e.RemoteAddress}") is { } cutOff) RequestRestart(cutOff);
                 break;
-            case HandedOver over: StopForGood(over.Reason, startAgain: true); break;
+            case HandedOver over: Stop(new NodeFailedException(over.Reason, startAgain: true)); break;
+            case StopGroup stop: Stop(stop.Failure); break;
+            case DetachDisk: Detach(); break;
+            case AttachDisk attach: Attach(attach.Stores); break;
             case GetRoles: Sender.Tell(Status(), Self); break;
             default: Unhandled(message); break;
         }
@@ -180,20 +177,72 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
     {
-        // The message tells who it is about: the strategy runs as the child's failure is handled.
+        // The strategy runs while the child's failure is the current message, so the sender is that child.
         if (RoleOf(Sender) is not { } role) return failure.IsOutOfMemory() ? Directive.Escalate : Directive.Restart;
-        Failed(role, failure);
+        OnRoleFailed(role, failure);
         return Directive.Stop;
     });
 
     private NodeRole? RoleOf(IActorRef actor) => AllRoles.FirstOrDefault(r => actor.Equals(r.Actor));
 
-    // ---- roles start ----
+    // ---- changing disks ----
+
+    [MemberNotNull(nameof(_stores), nameof(_gate), nameof(_health))]
+    private void UseDisk(StoresSetup stores)
+    {
+        (_stores, _health, _servedChecks, _fetchableChecks) = (stores, new ReplicaHealth(), 0, 0);
+        _gate = new DiskGate(_settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
+    }
+
+    private void StartOnDisk()
+    {
+        Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port));
+        _gate.Watch(Self);
+        StartDisk();
+        foreach (var role in _roles) Start(role);
+    }
+
+    private void Detach()
+    {
+        if (_state == GroupState.Running) _state = GroupState.Detached;
+        _awaitsDetach = Sender;
+        _node.ServingPeers.Report(_settings.Group, false);
+        foreach (var role in DiskUsers)
+        {
+            Timers.Cancel(role.Name);
+            role.AfterEnd = AfterEnd.StaysStopped;
+            if (role.Actor is not null) Context.Stop(role.Actor);
+        }
+        ConfirmDetach();
+    }
+
+    // An actor's messages arrive before its Terminated, so none about the old disk follows this.
+    private void ConfirmDetach()
+    {
+        if (DiskUsers.Any(role => role.Actor is not null)) return;
+        _awaitsDetach?.Tell(Akka.Done.Instance, Self);
+        _awaitsDetach = null;
+    }
+
+    private void Attach(StoresSetup stores)
+    {
+        if (_state != GroupState.Detached) return;
+        _state = GroupState.Running;
+        foreach (var role in DiskUsers) role.Reset();
+        _settings.ResetMembership();
+        _rest.End();
+        UseDisk(stores);
+        if (!_paxos.Failed.IsCompleted) _paxos.FailCalls(null);
+        StartOnDisk();
+    }
+
+    // ---- starting roles ----
 
     private void OnGate(object message)
     {
+        if (_state == GroupState.Detached) return;
         var wasOpen = _gate.IsOpen;
-        _gate.Pass(message, _disk.Actor, IntroductionOfOwn, Self);
+        _gate.Pass(message, _disk.Actor, OwnIntroduction, Self);
         if (_gate.IsOpen == wasOpen) return;
         if (wasOpen)
         {
@@ -201,23 +250,19 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             return;
         }
         foreach (var role in _roles) Start(role);
-        // Not sooner: a node with a number that is not its own would drive the rightful one out of the cluster.
-        if (_settings.JoinCluster && Context.System.Settings.HasCluster
-            && Akka.Cluster.Cluster.Get(Context.System).Settings.SeedNodes.IsEmpty && Context.Child(ClusterJoin.Name).IsNobody())
-            Context.ActorOf(Props.Create(typeof(ClusterJoin), _settings, _peers), ClusterJoin.Name);
+        Context.Parent.Tell(new NodeAcknowledged(), Self);
     }
 
     private void Start(NodeRole role)
     {
-        if (role.Actor is not null || role.IsOver || _state == NodeState.Stopped || _gate.Admissibility.IsOver) return;
+        if (role.Actor is not null || role.IsOver || !MayRun || _gate.Admissibility.IsOver) return;
         if (!_gate.IsOpen)
         {
-            role.Problem = "it waits until a majority of the members has welcomed this node";
+            role.Problem = "it is waiting for a majority of the members to acknowledge this node";
             return;
         }
         if (!role.HasStarted) role.Problem = null;
         Run(role, DispatchedBy(_settings.Registry.Props(role.Name, ContextFor(role))));
-        _peers.SetOwn(role.Name, role.Actor!);
     }
 
     private static Props DispatchedBy(Props role) =>
@@ -225,16 +270,20 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
 
     private void StartDisk()
     {
-        if (_disk.Actor is not null || _disk.IsOver || _state == NodeState.Stopped) return;
+        if (_disk.Actor is not null || _disk.IsOver || !MayRun) return;
         if (_stores.Unreadable is { } why)
         {
             Self.Tell(DiskMemory.Empty with { Unfit = why });
             return;
         }
-        Run(_disk, Props.Create(typeof(NodeDisk), ContextFor(_disk), _gate.Memory?.Own, !ForgetsAll, (Func<ulong>)NodeDisk.Draw));
+        Run(_disk, Props.Create(typeof(NodeDisk), ContextFor(_disk), _gate.Memory?.Own, !IsInMemory, (Func<ulong>)NodeDisk.Draw));
     }
 
-    private void Run(NodeRole role, Props props) => role.Run(Now, name => Context.Watch(Context.ActorOf(props, name)));
+    private void Run(NodeRole role, Props props)
+    {
+        role.Run(Now, name => Context.Watch(Context.ActorOf(props, name)));
+        _peers.SetOwn(role.Name, role.Actor!);
+    }
 
     private RoleContext ContextFor(NodeRole role)
     {
@@ -246,8 +295,8 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         {
             Store = role.Journal,
             Dropped = _dropped,
-            Master = _master,
-            Subscriptions = _subscriptions,
+            Master = _paxos.MasterLease,
+            Subscriptions = _paxos.Subscriptions,
             Rest = _rest,
             WritesAfter = writesAfter,
             Disk = Disk,
@@ -256,24 +305,24 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         };
     }
 
-    private bool ForgetsAll => _stores.Durability.Level == DurabilityLevel.InMemory;
+    private bool IsInMemory => _stores.Durability.Level == DurabilityLevel.InMemory;
 
     // An empty disk has another id, so a state machine never finds the files of an earlier one.
-    private StateFolder StateFolder => new(ForgetsAll ? Path.Combine(Path.GetTempPath(), $"akkapaxos-{Disk}")
+    private StateFolder StateFolder => new(IsInMemory ? Path.Combine(Path.GetTempPath(), $"akkapaxos-{Disk}")
         : Path.Combine(Path.GetFullPath(_settings.DataDirectory), $"{DataFolder.StateName}{Disk}"));
 
-    // ---- roles fail ----
+    // ---- failing roles ----
 
-    // A role says so before its Terminated comes, as both are from the role.
+    // This report arrives before the role's Terminated.
     private void OnRecoveryFailed(Exception failure)
     {
-        if (RoleOf(Sender) is { } unread) Failed(unread, failure);
-        if (Unknown(failure) is { } unknown)
-            StopForGood($"what its {Sender.Path.Name.Split('-')[0]} has on disk cannot be read: {unknown.OneLine()}; start the "
-                + "release that wrote it");
+        if (RoleOf(Sender) is { } unread) OnRoleFailed(unread, failure);
+        if (UnknownFormat(failure) is { } unknown)
+            Stop(new NodeFailedException($"the stored data of its {Sender.Path.Name.Split('-')[0]} cannot be read: {unknown.OneLine()}; "
+                + "start the release that wrote it"));
     }
 
-    private void Failed(NodeRole role, Exception failure, AfterEnd otherwise = AfterEnd.StartsAgain)
+    private void OnRoleFailed(NodeRole role, Exception failure, AfterEnd otherwise = AfterEnd.StartsAgain)
     {
         if (failure.IsOutOfMemory())
         {
@@ -281,6 +330,7 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             Stop(NodeFailedException.Crashed($"the {role.Name} of group {_settings.Group}", failure));
             return;
         }
+        if (_awaitsDetach is not null) return;
         var cause = Innermost(failure);
         (role.Cause, role.Problem) = (cause, cause.OneLine());
         role.AfterEnd = cause is StateFilesException files ? (files.IsDamage ? AfterEnd.NeedsRebuild : AfterEnd.StartsAgain)
@@ -289,21 +339,27 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             : otherwise;
     }
 
-    private void Ended(NodeRole role)
+    private void OnTerminated(IActorRef actor)
     {
+        if (DiskUsers.FirstOrDefault(r => actor.Equals(r.Actor)) is not { } role) return;
         role.End();
-        if (role != _disk) _peers.SetOwn(role.Name, ActorRefs.Nobody);
-        if (_state == NodeState.Stopped) return;
+        _peers.SetOwn(role.Name, ActorRefs.Nobody);
+        if (_awaitsDetach is not null) ConfirmDetach();
+        else if (MayRun && role != _introduction) OnRoleEnded(role);
+    }
+
+    private void OnRoleEnded(NodeRole role)
+    {
         if (_gate.Admissibility.IsOver && role != _disk)
         {
             role.Problem = "it must not run";
             return;
         }
-        role.Problem ??= "it stopped itself; the log says why";
-        if (role == Replica) ReplicaEnded(role);
+        role.Problem ??= "it stopped itself; see the log";
+        if (role == Replica) OnReplicaEnded(role);
         if (role.IsOver)
         {
-            (_servedLooks, _fetchableLooks) = (0, 0);
+            (_servedChecks, _fetchableChecks) = (0, 0);
             // Akka.NET logs no stack trace for a child that its supervisor stops.
             _log.Error(role.Cause is StateMachineException ? role.Cause : null, "role {0} of node {1} stopped{2}: {3}", role.Name,
                 _settings.NodeId, role.AfterEnd == AfterEnd.NeedsRebuild ? "" : " permanently", role.Problem);
@@ -323,12 +379,12 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             // The disk writes as it starts, so its start has to wait.
         }
         else
-            _log.Error("role {0} of node {1} stopped, and starts again in {2} ms: {3}", role.Name, _settings.NodeId,
+            _log.Error("role {0} of node {1} stopped and will restart in {2} ms: {3}", role.Name, _settings.NodeId,
                 pause.TotalMilliseconds, role.Problem);
         Timers.StartSingleTimer(role.Name, new StartRole(role.Name), pause);
     }
 
-    private void ReplicaEnded(NodeRole replica)
+    private void OnReplicaEnded(NodeRole replica)
     {
         // The only node that can lead has to, or its replica would never get the slots that it lost.
         _health.IsFailing = _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
@@ -338,9 +394,9 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         {
             ReplicaFailure = replica.Cause,
         };
-        if (replica.AfterEnd == AfterEnd.StaysStopped) _owner.Failed(failure);
-        else _owner.FailCalls(failure);
-        if (replica.AfterEnd != AfterEnd.NeedsRebuild) LeadNoMore(replica);
+        if (replica.AfterEnd == AfterEnd.StaysStopped) _paxos.Fail(failure);
+        else _paxos.FailCalls(failure);
+        if (replica.AfterEnd != AfterEnd.NeedsRebuild) StopLeader(replica);
     }
 
     // Nothing is discarded, so one serving peer is enough: the files are kept, and the acceptor keeps its journal and its vote.
@@ -359,37 +415,35 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
             _settings.Group, StateFolder.Damaged);
         replica.AfterEnd = AfterEnd.StartsAgain;
         _health.BeginRebuild();
-        _owner.FailCalls(null);
+        _paxos.FailCalls(null);
         Start(replica);
     }
 
-    // A leader learns from the replica beside it what is executed, and can propose no farther than a window beyond that. So another node's
-    // leader is to lead.
-    private void LeadNoMore(NodeRole replica)
+    // A leader can propose only a window beyond what the local replica has executed, so another node must lead.
+    private void StopLeader(NodeRole replica)
     {
         if (_roles.Find(r => r.Name == "leader") is not { } leader) return;
         if (!leader.IsOver) leader.AfterEnd = AfterEnd.StaysStopped;
-        leader.Problem = $"the replica beside it has stopped for good: {replica.Problem}";
+        leader.Problem = $"the local replica has stopped permanently: {replica.Problem}";
         if (leader.Actor is null) return;
         Context.Stop(Context.Unwatch(leader.Actor));
         leader.End();
         _peers.SetOwn(leader.Name, ActorRefs.Nobody);
     }
 
-    // A restart would only repeat the failure: a record that the disk has changed does not read the next time either, nor do the entries of
-    // two writers, which the journal's replay filter calls an illegal state.
+    // A restart would only repeat the failure. The journal's replay filter reports entries from two writers as an illegal state.
     private bool IsFinal(Exception cause) =>
         IsOfDisk(cause) || cause is InvariantViolationException or StateMachineException or SerializationException;
 
-    // What a newer program has written is none of these.
+    // Data from a newer release is not a disk fault.
     private bool IsOfDisk(Exception cause) =>
         cause is CorruptRecordException or LogCorruptException { IsNewer: false } or IllegalStateException
             or StateDivergedException || _stores.IsCorrupt(cause);
 
-    // The disk is sound, and what is on it is of another release: neither another try nor an empty disk in its place would be right.
-    private Exception? Unknown(Exception? failure) =>
+    // The disk is intact, but another release wrote it. Neither a retry nor an empty disk would be right.
+    private Exception? UnknownFormat(Exception? failure) =>
         failure is null or StateFilesException || IsOfDisk(failure)
-            ? null : failure is FormatException or SerializationException ? failure : Unknown(failure.InnerException);
+            ? null : failure is FormatException or SerializationException ? failure : UnknownFormat(failure.InnerException);
 
     private Exception Innermost(Exception failure)
     {
@@ -397,29 +451,30 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
         return failure;
     }
 
-    // ---- the node looks after itself, once a second ----
+    // ---- the periodic check ----
 
     private void OnTick()
     {
-        Timers.TickAfter(LookInterval);
+        Timers.TickAfter(CheckInterval);
+        if (_state == GroupState.Detached) return;
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
-        _serving.Report(_settings.Group, _gate.Admissibility.OthersSuffice);
-        _servedLooks = _gate.Admissibility.OthersSuffice ? _servedLooks + 1 : 0;
-        _fetchableLooks = _gate.Admissibility.AnotherServes ? _fetchableLooks + 1 : 0;
+        _node.ServingPeers.Report(_settings.Group, _state == GroupState.Running && _gate.Admissibility.OthersSuffice);
+        _servedChecks = _gate.Admissibility.OthersSuffice ? _servedChecks + 1 : 0;
+        _fetchableChecks = _gate.Admissibility.AnotherServes ? _fetchableChecks + 1 : 0;
         var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
-        IntroductionOfOwn.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
-        LookWhoTakesPart();
-        if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null) _owner.DiskLost(why);
-        else if (_settings.Recovers && _fetchableLooks >= LooksUntilConfirmed && _state != NodeState.Stopped
+        OwnIntroduction.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
+        CheckMembers();
+        if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null) Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
+        else if (_settings.Recovers && _fetchableChecks >= ChecksUntilConfirmed && MayRun
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
     }
 
     // Null unless the disk is useless to this node and every group can do without it.
     private string? WhyDiskMayGo() =>
-        !_serving.InAllGroups ? null : _gate.Admissibility.Unfit ?? (_servedLooks >= LooksUntilConfirmed ? WhyDiskIsLost() : null);
+        !_node.ServingPeers.InAllGroups ? null : _gate.Admissibility.Unfit ?? (_servedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost() : null);
 
-    private void LookWhoTakesPart()
+    private void CheckMembers()
     {
         var membership = _settings.Membership;
         SeekLinks();
@@ -431,12 +486,12 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private void SeekLinks()
     {
         if (_peers.Direct is not { } direct) return;
-        var introduction = RoleContext.PathOf("", _settings.Group, "introduction");
+        var introduction = RoleContext.PathOf("", _settings.Group, _introduction.Name);
         foreach (var other in _settings.Membership.Members.Where(m => m.Id != _settings.NodeId))
-            _peers.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(other.Address), introduction));
+            _node.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(other.Address), introduction));
     }
 
-    // ---- what keeps the node from its work ----
+    // ---- status ----
 
     private RolesStatus Status() =>
         new([.. _roles.Select(StatusOf)], Problem(), Disk, AllRoles.Sum(r => r.Journal.Calls), _dropped.All,
@@ -449,10 +504,12 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private string? Problem() => _whyStopped ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
         ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
 
-    private string? DiskProblem() => WhyDiskMayGo() is { } why
-        ? $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
-            + (Replica?.Cause is StateDivergedException ? "; if it runs another release or configuration, roll it back instead" : "")
-        : WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null;
+    private string? DiskProblem() =>
+        _state == GroupState.Detached ? "it is replacing its disk with an empty one"
+        : WhyDiskMayGo() is not { } why ? (WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null)
+        : _settings.Recovers && !_node.DiskLost.Task.IsCompleted ? $"{why}; it is about to rejoin with an empty disk"
+        : $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
+            + (Replica?.Cause is StateDivergedException ? "; if it runs another release or configuration, roll it back instead" : "");
 
     private string? ReplicaProblem() => Replica switch
     {
@@ -471,28 +528,26 @@ internal sealed class PaxosNode : UntypedActor, IWithTimers
     private string? WhyDiskIsLost() =>
         AllRoles.Where(r => r.AfterEnd == AfterEnd.NeedsEmptyDisk).Select(r => $"{r.Name}: {r.Problem}").FirstOrDefault();
 
-    // ---- the node stops ----
+    // ---- stopping ----
 
-    private void BeStartedAgain(string reason)
+    private void RequestRestart(string reason)
     {
-        if (_state != NodeState.TakesPart) return;
-        _state = NodeState.HandsOver;
-        _owner.HandOver().ContinueWith(_ => new HandedOver(reason), TaskScheduler.Default).PipeTo(Self);
+        if (_state is GroupState.HandingOver or GroupState.Stopped) return;
+        _state = GroupState.HandingOver;
+        _paxos.HandOver().ContinueWith(_ => new HandedOver(reason), TaskScheduler.Default).PipeTo(Self);
     }
-
-    private void StopForGood(string reason, bool startAgain = false, bool removed = false) =>
-        Stop(new NodeFailedException(reason, startAgain, removed));
 
     private void Stop(NodeFailedException why)
     {
-        if (_state == NodeState.Stopped) return;
-        (_state, _whyStopped) = (NodeState.Stopped, why.Message);
+        if (_state == GroupState.Stopped) return;
+        (_state, _whyStopped) = (GroupState.Stopped, why.Message);
+        _node.ServingPeers.Report(_settings.Group, false);
         if (why is { StartAgain: true, NeedsNewProcess: false })
-            _log.Warning("node {0} is to be started again: {1}", _settings.NodeId, why.Message);
-        else if (why.IsRemoved) _log.Info("node {0} stops: {1}", _settings.NodeId, why.Message);
-        else _log.Error("node {0} stops: {1}", _settings.NodeId, why.Message);
+            _log.Warning("node {0} needs a restart: {1}", _settings.NodeId, why.Message);
+        else if (why.IsRemoved) _log.Info("node {0} is stopping: {1}", _settings.NodeId, why.Message);
+        else _log.Error("node {0} is stopping: {1}", _settings.NodeId, why.Message);
         StopRoles();
-        _owner.Failed(why);
+        _paxos.Fail(why);
     }
 
     private void StopRoles()

@@ -1,0 +1,178 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Persistence;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Journal;
+using AkkaPaxos.MultiPaxos;
+using Microsoft.Data.Sqlite;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// A node's disk: the data directory, the journal and the snapshot store. It locks and verifies them, and replaces them with empty ones
+/// when the disk is lost (Paxos Made Live 5.1).
+/// </summary>
+/// <remarks>
+/// A host whose configuration already names the plugins can open this first and pass it in the actor system's setup. It then holds the
+/// lock across actor systems, and can wait for a store. Otherwise <see cref="Of"/> opens it.
+/// </remarks>
+/// <param name="config">Names the two plugins, and has their settings.</param>
+/// <param name="settings">The node's settings.</param>
+/// <param name="warn">Writes a warning to the node's log.</param>
+/// <param name="server">Verifies stores on a database server; null if the host has no driver.</param>
+internal sealed class NodeStorage(Config config, NodeSettings settings, Action<string> warn, IDatabaseServer? server = null)
+    : Setup, IDisposable
+{
+    private const string SnapshotPlugin = "akkapaxos.snapshot-store";
+    private static readonly string[] BothStores = ["journal", "snapshot-store"];
+
+    private DataFolder? _folder;
+    private string? _whyLost;
+    private bool _restartsEmpty; // the stores are in memory, and the host restarts its actor system on request
+
+    /// <summary>What is known about the stores. Each <see cref="Open"/> makes a new instance.</summary>
+    public StoresSetup Stores { get; private set; } = new(Durability.Unopened(config), _ => false);
+
+    /// <summary>Whether both stores are files in the data directory.</summary>
+    public bool IsAllInDataDirectory => BothStores.All(store => IsInDataDirectory(config, settings, store));
+
+    /// <summary>Whether the plugins can close and reopen their files in a running actor system. Only the node's own can.</summary>
+    public bool CanReopen => Durability.PluginOf(config, "journal") == LogJournal.PluginId
+        && config.GetString($"{Durability.PluginOf(config, "snapshot-store")}.class") == SqliteSnapshotStore.Name;
+
+    /// <summary>Why an operator must replace the disk, and how; null if the node may do it.</summary>
+    public string? WhyRecoveryIsManual =>
+        !_restartsEmpty && (_folder is null || !IsAllInDataDirectory)
+            ? "it does not manage its journal and snapshots in its data directory; stop it, move its data out of both stores, and start it"
+        : !settings.Recovers ? "another of its groups has recover = manual; stop it, move its data directory away, and start it"
+        : _folder?.WhyNotSetAside();
+
+    /// <summary>The storage of the node in an actor system, opened. It also tells the roles which plugins to use.</summary>
+    /// <remarks>
+    /// The host's own persistent actors keep their plugins. Akka.Persistence's defaults, a journal in memory and snapshots in files, never
+    /// count as the host's choice, because a node with half of its data cannot vote.
+    /// </remarks>
+    /// <exception cref="ConfigurationException">A store cannot be used, or only one of them outlives the process.</exception>
+    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings)
+    {
+        if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
+        var log = Logging.GetLogger(system, typeof(Paxos));
+        var unmanaged = new NodeStorage(system.Settings.Config, settings, Warn);
+        if (system.Settings.Setup.Get<StoresSetup>() is { HasValue: true } verified) unmanaged.Stores = verified.Value;
+        else if (settings.Shared.IsInMemory)
+        {
+            PersistencePlugins.Of(system).Are("akka.persistence.journal.inmem", "akka.persistence.snapshot-store.inmem");
+            unmanaged.Stores = new StoresSetup(new Durability(DurabilityLevel.InMemory,
+                "journal and snapshots in memory, lost with the process (akkapaxos.durability = memory)"), _ => false);
+        }
+        else if (!Durability.IsAkkasDefault(system.Settings.Config)) Durability.RequireAlike(system.Settings.Config);
+        else return OpenDataDirectory(system, settings, log, Warn);
+        return unmanaged;
+
+        void Warn(string line) => log.Warning("{0}", line);
+    }
+
+    private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log, Action<string> warn)
+    {
+        var folder = Path.GetFullPath(settings.Shared.DataDirectory);
+        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($"""
+            {LogJournal.PluginId}.directory = {HoconText.Quote(StoreFiles.LogIn(folder))}
+            {StoreFiles.SnapshotsIn(SnapshotPlugin, folder)}
+            """));
+        var config = ConfigurationFactory.ParseString($"""
+            akka.persistence.journal.plugin = "{LogJournal.PluginId}"
+            akka.persistence.snapshot-store.plugin = "{SnapshotPlugin}"
+            """).WithFallback(system.Settings.Config);
+        var storage = new NodeStorage(config, settings, warn);
+        try
+        {
+            storage._folder = storage.TakeFolder();
+            storage.Open();
+        }
+        catch
+        {
+            storage.Dispose();
+            throw;
+        }
+        system.RegisterOnTermination(storage.Dispose);
+        PersistencePlugins.Of(system).Are(LogJournal.PluginId, SnapshotPlugin);
+        JournalUsers.Of(system).Recovering = storage._folder.RecordJournalUser;
+        log.Info("node {0} stores its journal and snapshots in {1}; to reset the cluster, stop all nodes and move these directories away",
+            settings.NodeId, folder);
+        return storage;
+    }
+
+    /// <summary>Whether the configuration puts a store in the node's data directory.</summary>
+    public static bool IsInDataDirectory(Config config, NodeSettings settings, string store)
+    {
+        var location = config.GetString(StoreCheck.LocationKey(Durability.PluginOf(config, store))) ?? "";
+        var directory = settings.Shared.DataDirectory;
+        return Has(directory) || Has(Path.GetFullPath(directory));
+
+        bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1], StringComparison.Ordinal);
+    }
+
+    /// <summary>Creates and locks the data directory, if a store is in it.</summary>
+    /// <exception cref="ConfigurationException">The directory cannot be written, is in use, or belongs to another node.</exception>
+    public void Lock()
+    {
+        if (BothStores.Any(store => IsInDataDirectory(config, settings, store))) _folder = TakeFolder();
+    }
+
+    private DataFolder TakeFolder()
+    {
+        var folder = DataFolder.Take(settings.Shared.DataDirectory, settings.Shared);
+        if (folder.Warning is { } warning) warn(warning);
+        return folder;
+    }
+
+    /// <summary>Makes the next <see cref="Open"/> move the data aside, and start with empty stores.</summary>
+    public void MarkLost(string reason) => _whyLost = reason;
+
+    /// <summary>Verifies the stores. No plugin may have them open.</summary>
+    /// <exception cref="ConfigurationException">A store cannot be opened or is not durable, or lost data cannot be moved aside.</exception>
+    public void Open()
+    {
+        if (_whyLost is { } reason && _folder is not null)
+        {
+            ClosePooledConnections();
+            var aside = _folder.SetAside(reason);
+            _whyLost = null;
+            warn($"node {settings.NodeId} is rejoining with an empty disk, and has moved its old data to {aside}: {reason}");
+        }
+        Stores = new StoreCheck(config, settings, server).Run(hasPredecessor: _folder?.SetAsideCount > 0);
+        _restartsEmpty = Stores.Durability.Level == DurabilityLevel.InMemory;
+    }
+
+    /// <summary>Sends <see cref="CloseFiles"/> or <see cref="ReopenFiles"/> to both plugins, and waits for them.</summary>
+    public static Task AskPlugins(ActorSystem system, object message, TimeSpan timeout) => Task.WhenAll(
+        Persistence.Instance.Apply(system).JournalFor(PersistencePlugins.Of(system).Journal).Ask(message, timeout),
+        PersistencePlugins.SnapshotStoreOf(system).Ask(message, timeout));
+
+    /// <summary>Unlocks the data directory.</summary>
+    public void Dispose()
+    {
+        if (_folder is null) return;
+        ClosePooledConnections();
+        _folder.Dispose();
+    }
+
+    // A pooled connection keeps its file open, and would keep using that file after it was moved.
+    private void ClosePooledConnections()
+    {
+        foreach (var store in BothStores)
+            if (StoreCheck.SqliteDatabase(config, Durability.PluginOf(config, store)) is { } database)
+            {
+                try
+                {
+                    SqliteConnection.ClearPool(new SqliteConnection(database));
+                }
+                catch (ArgumentException)
+                {
+                    // The connection string is malformed, so it has no pool. Open has reported that.
+                }
+            }
+    }
+}

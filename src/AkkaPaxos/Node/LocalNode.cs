@@ -1,0 +1,103 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Links;
+using AkkaPaxos.Tls;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// The node that an actor system runs. It owns what all groups share: the disk, the links to other nodes, and, through
+/// <see cref="NodeSupervisor"/>, membership in the Akka cluster and recovery from a lost disk. Each group is a log with its own members,
+/// leader and state machine, and none is special.
+/// </summary>
+internal sealed class LocalNode : IExtension
+{
+    private sealed class Id : ExtensionIdProvider<LocalNode>
+    {
+        public override LocalNode CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+
+    private readonly string _defaultGroup;
+
+    private LocalNode(ExtendedActorSystem system)
+    {
+        system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
+        var config = system.Settings.Config;
+        _defaultGroup = config.GetString("akkapaxos.group");
+        Settings = new NodeSettings(PaxosSettings.OfGroups(config));
+        PaxosSession.RequireSerializer(system);
+        NodeTls.RequireRemoting(config);
+        RequireAddress(system.Provider.DefaultAddress);
+        if (NodeTls.Of(system) is { } tls)
+        {
+            foreach (var member in Settings.Groups.SelectMany(group => group.Membership.Members))
+                tls.Names.Remember(Address.Parse(member.Address).Host);
+            system.RegisterOnTermination(new CertificateMeter(Settings.NodeId.Value, "peer", () => tls.Files.Current.Expiries).Dispose);
+        }
+        Storage = NodeStorage.Of(system, Settings);
+        if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
+            system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
+        if (Settings.Groups.Select(group => group.FrameProblem(config)).FirstOrDefault(problem => problem is not null) is { } tooSmall)
+            system.Log.Warning("node {0}: {1}", Settings.NodeId, tooSmall);
+        if (Settings.Links.IsDirect)
+        {
+            Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
+            LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
+        }
+        ServingPeers = new ServingPeers(Settings.Groups.Count);
+        Groups = [.. Settings.Groups.Select(group => new Paxos(system, group, this))];
+        Entities = Groups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
+            .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
+        system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
+    }
+
+    /// <summary>The node of an actor system. The first call starts it.</summary>
+    public static LocalNode Of(ActorSystem system) => system.WithExtension<LocalNode, Id>();
+
+    public NodeSettings Settings { get; }
+
+    public NodeStorage Storage { get; }
+
+    /// <summary>The direct links; null if messages use only Akka remoting.</summary>
+    public LinkHub? Direct { get; }
+
+    /// <summary>Connects the direct links.</summary>
+    public IActorRef LinkFinder { get; } = ActorRefs.Nobody;
+
+    /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
+    public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>Whether the other nodes can do without this node's data.</summary>
+    public ServingPeers ServingPeers { get; }
+
+    /// <summary>See <see cref="Paxos.RestartNeeded"/>.</summary>
+    public TaskCompletionSource<NodeFailedException> RestartNeeded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>See <see cref="Paxos.DiskLost"/>.</summary>
+    public TaskCompletionSource<string> DiskLost { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public IReadOnlyList<Paxos> Groups { get; } = [];
+
+    /// <summary>The entities of each name that stands for several groups.</summary>
+    public IReadOnlyDictionary<string, PaxosEntities> Entities { get; }
+
+    /// <summary>The group of <c>akkapaxos.state-machine</c>, for callers that name none.</summary>
+    /// <exception cref="ConfigurationException">The node has only named groups.</exception>
+    public Paxos DefaultGroup => this[_defaultGroup];
+
+    /// <exception cref="ConfigurationException">There is no such group.</exception>
+    public Paxos this[string group] => Groups.FirstOrDefault(paxos => paxos.Settings.Group == group)
+        ?? throw new SettingException("akkapaxos.groups", $"this node has no group \"{group}\": it has "
+            + string.Join(", ", Groups.Select(paxos => paxos.Settings.Group))
+            + (group == _defaultGroup ? "; name one of them, or set akkapaxos.state-machine" : ""));
+
+    private void RequireAddress(Address own)
+    {
+        if (Settings.Groups.FirstOrDefault(group => own != Address.Parse(group.Address)) is { } other)
+            throw new SettingException("akkapaxos.members",
+                $"akkapaxos.members has node {other.NodeId} at {other.Address}, but this actor system is at {own}; "
+                + "make akka.remote.dot-netty.tcp and the member's address agree");
+    }
+}

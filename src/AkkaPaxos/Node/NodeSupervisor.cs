@@ -1,0 +1,136 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Journal;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>From a group: a majority has acknowledged this node, so its id is its own.</summary>
+internal sealed record NodeAcknowledged : INodeMessage;
+
+/// <summary>From a group, repeatedly: it cannot use this disk, and the other nodes can do without it.</summary>
+/// <param name="Stores">Identifies the disk, because a report may arrive after the disk was replaced.</param>
+/// <param name="Reason">What is wrong with the disk.</param>
+internal sealed record DiskUnusable(StoresSetup Stores, string Reason) : INodeMessage;
+
+/// <summary>
+/// <c>/user/paxos</c>: the parent of each group's <see cref="GroupSupervisor"/>. It does what concerns all groups at once: it joins the
+/// Akka cluster, and replaces a lost disk (Paxos Made Live 5.1).
+/// </summary>
+/// <remarks>Data is moved aside only while a majority of the other nodes serves every group, and only after every role has stopped.</remarks>
+internal sealed class NodeSupervisor(LocalNode node) : UntypedActor, IWithTimers
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+    // Longer than the plugins' timeout for a write.
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Dictionary<string, IActorRef> _groups = [];
+    private readonly GroupPresence _presence = new(node.Settings);
+    private StoresSetup? _abandoned;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart()
+    {
+        foreach (var group in node.Groups) _groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group);
+        if (_groups.Count > 1) Timers.TickAfter(PollInterval);
+    }
+
+    // Only a bug or a lack of memory makes a child or this actor fail. A group cannot be restarted at its old path: see RoleRouter.
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
+    {
+        if (!Sender.Equals(node.ClusterJoin))
+            node[Sender.Path.Name].Fail(NodeFailedException.Crashed($"group {Sender.Path.Name}", failure));
+        else if (failure.IsOutOfMemory()) TellGroups(new StopGroup(NodeFailedException.Crashed("the Akka cluster", failure)));
+        else return Directive.Restart;
+        return Directive.Stop;
+    });
+
+    protected override void PreRestart(Exception reason, object message)
+    {
+        foreach (var group in node.Groups) group.Fail(NodeFailedException.Crashed("the node", reason));
+        base.PreRestart(reason, message);
+    }
+
+    protected override void PostRestart(Exception reason) => Context.Stop(Self);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick:
+                Timers.TickAfter(PollInterval);
+                foreach (var (member, groups) in _presence.EndRound())
+                    _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as this node",
+                        member, string.Join(", ", groups));
+                Context.ActorSelection("*/introduction").Tell(new GetSeen(), Self);
+                break;
+            case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
+            case NodeAcknowledged: JoinAkkaCluster(); break;
+            case StartAgain: TellGroups(message); break;
+            case DiskUnusable disk:
+                if (disk.Stores != _abandoned && disk.Stores == node.Storage.Stores) RunTask(() => ReplaceDisk(disk.Reason));
+                break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    private void TellGroups(object message)
+    {
+        foreach (var group in _groups.Values) group.Tell(message, Self);
+    }
+
+    // Not before the acknowledgement: a node with another node's id would drive that one out of the Akka cluster.
+    private void JoinAkkaCluster()
+    {
+        if (!node.Settings.Shared.JoinCluster || !node.ClusterJoin.IsNobody() || !Context.System.Settings.HasCluster
+            || !Akka.Cluster.Cluster.Get(Context.System).Settings.SeedNodes.IsEmpty) return;
+        // Peers know only the paths of groups, so each group forwards from its own. A generated name collides with no group's.
+        Func<NodeId, IActorRef> find = member =>
+            _presence.GroupSharedWith(member) is { } group ? node[group].Peers.Find(member, ClusterJoin.Name) : ActorRefs.Nobody;
+        node.ClusterJoin = Context.ActorOf(Props.Create(typeof(ClusterJoin), node.Settings, find));
+    }
+
+    // This actor takes no other message meanwhile. The files are moved within one of its turns, so the actor system cannot terminate and
+    // unlock the directory halfway.
+    private async Task ReplaceDisk(string reason)
+    {
+        var storage = node.Storage;
+        if (storage.WhyRecoveryIsManual is { } manual)
+        {
+            _abandoned = storage.Stores;
+            _log.Error("node {0} cannot replace its disk automatically: {1}", node.Settings.NodeId, manual);
+            node.DiskLost.TrySetResult(reason);
+            return;
+        }
+        await Task.WhenAll(node.Groups.Select(group => group.HandOver())).ConfigureAwait(true);
+        if (!node.ServingPeers.InAllGroups) return;
+        _abandoned = storage.Stores;
+        storage.MarkLost(reason);
+        if (!storage.CanReopen)
+        {
+            TellGroups(new StartAgain($"only a new actor system can give it empty stores: {reason}"));
+            return;
+        }
+        try
+        {
+            await Task.WhenAll(_groups.Values.Select(group => group.Ask(new DetachDisk(), StopTimeout))).ConfigureAwait(true);
+            await NodeStorage.AskPlugins(Context.System, new CloseFiles(), StopTimeout).ConfigureAwait(true);
+            storage.Open();
+            await NodeStorage.AskPlugins(Context.System, new ReopenFiles(), StopTimeout).ConfigureAwait(true);
+            TellGroups(new AttachDisk(storage.Stores));
+        }
+        catch (ConfigurationException e)
+        {
+            TellGroups(new StopGroup(new NodeFailedException(e.Message)));
+        }
+        catch (AskTimeoutException)
+        {
+            TellGroups(new StopGroup(NodeFailedException.Crashed("replacing the disk",
+                new TimeoutException($"the roles or stores did not stop within {StopTimeout.TotalSeconds:0} s"))));
+        }
+    }
+}
