@@ -78,7 +78,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         foreach (var call in _reads.Values) call.Fail(new OperationCanceledException("the session is closed"));
         foreach (var call in _commands.Values)
             call.Fail(
-                new OutcomeUnknownException("the session was closed before the command was answered: it may have been executed or not"));
+                new OutcomeUnknownException("the session was closed before the command completed: it may or may not have been executed"));
     }
 
     protected override void OnReceive(object message)
@@ -248,7 +248,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             case ReplyStatus.Stale:
                 Remove(reply.Sequence, call);
                 call.Fail(
-                    new OutcomeUnknownException("the cluster no longer remembers this command's answer: it may have been executed or not"));
+                    new OutcomeUnknownException("the cluster has discarded this command's result: it may or may not have been executed"));
                 break;
             case ReplyStatus.EpochOver:
                 Remove(reply.Sequence, call);
@@ -258,7 +258,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 Remove(reply.Sequence, call);
                 var limit = Encoding.UTF8.GetString(reply.Result.Span);
                 call.Fail(call.WentToSeveral
-                    ? new OutcomeUnknownException($"another node may have executed the command before this one refused it: {limit}")
+                    ? new OutcomeUnknownException($"another node may have executed the command before this node rejected it: {limit}")
                     : new RequestTooLargeException(limit));
                 break;
             case ReplyStatus.NotExecuted:
@@ -272,16 +272,16 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 }
                 else
                     call.Fail(new SessionsForgottenException(
-                        $"the cluster has forgotten {MostRefusals} sessions of this client before the command came, "
-                        + "which was not executed: more clients are at work than akkapaxos.sessions has it remember"));
+                        $"the command was not executed: the cluster evicted {MostRefusals} sessions of this client before it arrived; "
+                        + "more clients are active than akkapaxos.sessions allows"));
                 break;
             case ReplyStatus.SessionUnknown:
                 // This is known of this command only. The other commands' own answers say what became of them.
                 Remove(reply.Sequence, call);
                 _forgotten = true;
                 call.Fail(
-                    new OutcomeUnknownException($"the cluster has forgotten session {_session}: the command may have been executed or not; "
-                    + "akkapaxos.sessions says how many the cluster remembers"));
+                    new OutcomeUnknownException($"the cluster evicted session {_session}: the command may or may not have been executed; "
+                    + "akkapaxos.sessions limits the number of sessions"));
                 break;
         }
     }

@@ -11,77 +11,67 @@ using AkkaPaxos.Wire;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>How a client's session behaves.</summary>
+/// <summary>The settings of a client session.</summary>
 public sealed record SessionSettings
 {
     /// <summary>
-    /// Commands numbered and not yet answered; more wait. At most a quarter of the answers that a replica remembers for a session.
+    /// The maximum number of commands in flight; more are queued. Use at most a quarter of the results that a replica keeps per session.
     /// </summary>
     public int InFlight { get; init; } = 1024;
 
     /// <summary>
-    /// After this long without an answer a session sends a command or read again, to the next contact point. The time doubles while none
-    /// answers, up to <see cref="RetryAfterMax"/>.
+    /// The timeout after which a command or read is resent to the next contact point. It doubles while none responds, up to
+    /// <see cref="RetryAfterMax"/>.
     /// </summary>
     public TimeSpan RetryAfter { get; init; } = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>The longest time between two tries.</summary>
+    /// <summary>The maximum time between retries.</summary>
     public TimeSpan RetryAfterMax { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Bytes of commands numbered and not yet answered; more wait, and a single larger one does not.</summary>
+    /// <summary>The maximum bytes of commands in flight; more are queued. A larger command is sent alone.</summary>
     public long InFlightBytes { get; init; } = 4 << 20;
 
-    /// <summary>
-    /// Bytes of commands that wait for their turn. A call beyond that is refused at once (<see cref="OverloadedException"/>).
-    /// </summary>
+    /// <summary>The maximum bytes of queued commands. Further calls fail immediately with <see cref="OverloadedException"/>.</summary>
     public long WaitingBytes { get; init; } = 32 << 20;
 
     /// <summary>
-    /// Bytes of the largest command or read: the nodes' <c>akkapaxos.max-request-bytes</c>. A larger one is refused at once.
+    /// The maximum size of a command or read: the nodes' <c>akkapaxos.max-request-bytes</c>. Larger ones fail immediately.
     /// </summary>
     public int MaxRequestBytes { get; init; } = 2 << 20;
 
-    /// <summary>Bytes of operations in one message; a single larger one travels alone.</summary>
+    /// <summary>The maximum bytes of operations per message. A larger operation is sent alone.</summary>
     public long RequestBytes { get; init; } = 1 << 20;
 }
 
-/// <summary>
-/// A command may have been executed or not, and it cannot be found out any more: the cluster has forgotten the session, or the session was
-/// closed.
-/// </summary>
-/// <param name="message">Which of these.</param>
+/// <summary>A command may or may not have been executed, for example because the session was evicted or closed.</summary>
+/// <param name="message">The cause.</param>
 public sealed class OutcomeUnknownException(string message) : Exception(message);
 
-/// <summary>
-/// Too much waits already: the call was refused at once, nothing was sent and nothing will happen. Try again when other calls have been
-/// answered.
-/// </summary>
-/// <param name="message">How much waits, and what the limit is.</param>
+/// <summary>Too many calls are queued. This call was not sent and has no effect; retry after other calls complete.</summary>
+/// <param name="message">The queued amount and the limit.</param>
 public sealed class OverloadedException(string message) : Exception(message);
 
-/// <summary>A request is larger than nodes take (<c>akkapaxos.max-request-bytes</c>); it was not executed.</summary>
+/// <summary>A request exceeds <c>akkapaxos.max-request-bytes</c> and was not executed.</summary>
 /// <param name="message">Its size and the limit.</param>
 public sealed class RequestTooLargeException(string message) : Exception(message);
 
 /// <summary>
-/// A command was surely not executed, and will not be: the cluster forgot the client's sessions again and again before the command came, as
-/// more clients are at work than it remembers sessions (<c>akkapaxos.sessions</c>).
+/// A command was not executed and never will be: the cluster repeatedly evicted the client's session before the command arrived, because
+/// more clients are active than <c>akkapaxos.sessions</c> allows.
 /// </summary>
-/// <param name="message">In one line.</param>
+/// <param name="message">The cause.</param>
 public sealed class SessionsForgottenException(string message) : Exception(message);
 
-/// <summary>
-/// An operation was surely not executed, and will not be: it was for an epoch that is over, as another leader has begun since.
-/// </summary>
-/// <param name="epoch">The epoch that the caller named.</param>
-/// <param name="present">The one in which the operation would have stood.</param>
+/// <summary>An operation was not executed and never will be: its epoch has ended, because the leader has changed.</summary>
+/// <param name="epoch">The epoch that the caller required.</param>
+/// <param name="present">The epoch in which the operation was chosen.</param>
 public sealed class EpochOverException(long epoch, long present)
-    : Exception($"the operation was not executed: it is for epoch {epoch}, and the present one is {present}")
+    : Exception($"the operation was not executed: it requires epoch {epoch}, but the current epoch is {present}")
 {
-    /// <summary>The epoch that the caller named.</summary>
+    /// <summary>The epoch that the caller required.</summary>
     public long Epoch { get; } = epoch;
 
-    /// <summary>The one in which the operation would have stood.</summary>
+    /// <summary>The epoch in which the operation was chosen.</summary>
     public long Present { get; } = present;
 }
 
@@ -89,25 +79,25 @@ public sealed class EpochOverException(long epoch, long present)
 /// <param name="message">The node, and the exception's type and message.</param>
 public sealed class QueryFailedException(string message) : Exception(message);
 
-/// <summary>The answer to a read, with the epoch that it was answered under.</summary>
-/// <param name="Result">The state machine's answer.</param>
+/// <summary>The result of a read, with its epoch.</summary>
+/// <param name="Result">The state machine's result.</param>
 /// <param name="Epoch">
-/// The epoch of the state from which it was answered. What the caller concludes from the answer he can have executed in this epoch only, by
-/// <c>Submit(operation, epoch)</c>. 0 where the log has none yet, as a member was of an earlier release until a moment ago.
+/// The epoch of the state that was read. Pass it to <c>Submit(operation, epoch)</c> to write only if the leader has not changed. 0 if the
+/// log has no epoch yet, because a member ran an older release until recently.
 /// </param>
 public sealed record Answered(ReadOnlyMemory<byte> Result, long Epoch);
 
 /// <summary>An operation that was executed.</summary>
-/// <param name="Result">The state machine's answer.</param>
+/// <param name="Result">The state machine's result.</param>
 /// <param name="Slot">
-/// The slot in which it was executed, the same that the state machine was told (<see cref="StateMachine.AppliedAt"/>). 0 where that is not
-/// known: the node that executed it was of an earlier release.
+/// The slot in which it was executed, as passed to the state machine (<see cref="StateMachine.AppliedAt"/>). 0 if the node that executed it
+/// runs an older release.
 /// </param>
 public sealed record Submitted(ReadOnlyMemory<byte> Result, long Slot);
 
 /// <summary>
-/// A client's session with a Paxos group: numbers its commands, so that each takes effect at most once however often it has to be sent,
-/// and batches what is asked at the same time into one message. For any number of concurrent callers.
+/// A client session with a Paxos group. It numbers commands, so that each takes effect at most once despite retries, and batches concurrent
+/// calls into one message. Thread-safe.
 /// </summary>
 public sealed class PaxosSession
 {
@@ -126,14 +116,13 @@ public sealed class PaxosSession
     }
 
     /// <summary>
-    /// A session from another actor system, whose provider is remote or cluster. Nothing of it is sent before the first call. With
-    /// <c>akkapaxos.links = direct</c> in the system's configuration it goes by direct links where the nodes take them.
+    /// Creates a session from another actor system, whose provider must be remote or cluster. Nothing is sent before the first call. With
+    /// <c>akkapaxos.links = direct</c> it uses direct links to the nodes that accept them.
     /// </summary>
     /// <param name="system">The client's own actor system.</param>
-    /// <param name="contactPoints">Addresses of nodes, as Akka writes them: <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>. The first is asked
-    /// first.</param>
-    /// <param name="group">The log's name.</param>
-    /// <param name="settings">How it behaves; the defaults where null.</param>
+    /// <param name="contactPoints">Akka addresses of nodes, such as <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>, tried in order.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="settings">The settings; null for the defaults.</param>
     /// <exception cref="FormatException">A contact point is not an address.</exception>
     /// <exception cref="Akka.Configuration.ConfigurationException">The system's configuration lacks <see
     /// cref="PaxosSettings.DefaultConfig"/>, or what <c>akkapaxos.tls</c> needs for Akka's remoting.</exception>
@@ -171,14 +160,14 @@ public sealed class PaxosSession
         }
         if (serializer is not PaxosSerializer)
             throw new Akka.Configuration.ConfigurationException(
-                "this actor system does not know AkkaPaxos' messages: create it with a configuration that ends in "
+                "this actor system has no serializer for AkkaPaxos messages: create it with a configuration that ends in "
                 + ".WithFallback(PaxosSettings.DefaultConfig())");
     }
 
-    /// <summary>A session with these replicas. Nothing is sent before the first call.</summary>
-    /// <param name="system">Where the session's actor lives.</param>
-    /// <param name="replicas">Contact points; the first is asked first, the next one where it does not answer in time.</param>
-    /// <param name="settings">How it behaves; the defaults where null.</param>
+    /// <summary>Creates a session with these replicas. Nothing is sent before the first call.</summary>
+    /// <param name="system">The actor system that hosts the session.</param>
+    /// <param name="replicas">The contact points, tried in order on timeout.</param>
+    /// <param name="settings">The settings; null for the defaults.</param>
     public static PaxosSession Open(ActorSystem system, IReadOnlyList<IActorRef> replicas, SessionSettings? settings = null) =>
         new(system, [.. replicas.Select(r => (Func<IActorRef>)(() => r))], settings ?? new SessionSettings(), null);
 
@@ -188,16 +177,15 @@ public sealed class PaxosSession
     /// <summary>Registers who is notified if the session's actor throws, which closes the session permanently.</summary>
     internal void OnCrash(Action<Exception> crashed) => _calls.Crashed = crashed;
 
-    /// <summary>Executes an operation of the state machine, once.</summary>
-    /// <param name="operation">The operation; it must not be changed before the task ends.</param>
-    /// <param name="cancellation">Stops the waiting. The operation may still be executed later.</param>
+    /// <summary>Executes an operation on the state machine, at most once.</summary>
+    /// <param name="operation">The operation. Do not modify it until the task completes.</param>
+    /// <param name="cancellation">Cancels the wait. The operation may still be executed later.</param>
     /// <returns>
-    /// The state machine's answer. Tries until there is one: without a majority only <paramref name="cancellation"/> ends it.
+    /// The state machine's result. Without a majority, the call retries until <paramref name="cancellation"/> is canceled.
     /// </returns>
-    /// <exception cref="OverloadedException">Too much waits already; it was not sent.</exception>
-    /// <exception cref="OutcomeUnknownException">It may have been executed or not: the cluster forgot the session, or the session was
-    /// closed.</exception>
-    /// <exception cref="SessionsForgottenException">It was not executed: the cluster remembers too few sessions.</exception>
+    /// <exception cref="OverloadedException">Too many calls are queued; it was not sent.</exception>
+    /// <exception cref="OutcomeUnknownException">It may or may not have been executed: the session was evicted or closed.</exception>
+    /// <exception cref="SessionsForgottenException">It was not executed: the cluster's session limit is too low.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         Execute(new ClientCall(operation, CallKind.Command), cancellation);
 
@@ -220,12 +208,12 @@ public sealed class PaxosSession
     }
 
     /// <summary>
-    /// Executes an operation of the state machine, once, and only while an epoch lasts (Paxos Made Live 5.3): until another leader begins.
+    /// Executes an operation at most once, and only in the given epoch (Paxos Made Live 5.3), which ends when the leader changes.
     /// </summary>
-    /// <param name="operation">The operation; it must not be changed before the task ends.</param>
-    /// <param name="epoch">The epoch, from <see cref="QueryWithEpoch"/> or from what the state machine was told.</param>
-    /// <param name="cancellation">Stops the waiting. The operation may still be executed later.</param>
-    /// <exception cref="EpochOverException">It was not executed: another leader has begun since.</exception>
+    /// <param name="operation">The operation. Do not modify it until the task completes.</param>
+    /// <param name="epoch">The epoch, from <see cref="QueryWithEpoch"/> or as passed to the state machine.</param>
+    /// <param name="cancellation">Cancels the wait. The operation may still be executed later.</param>
+    /// <exception cref="EpochOverException">It was not executed: the leader has changed.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The epoch is not positive: there is none yet.</exception>
     /// <inheritdoc cref="Submit(ReadOnlyMemory{byte}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)] // Submit(operation, default) stays the other one
@@ -235,7 +223,7 @@ public sealed class PaxosSession
         return Execute(new ClientCall(operation, CallKind.Command) { Epoch = epoch }, cancellation);
     }
 
-    /// <summary>Executes an operation of the state machine, once, and says where in the log it stands.</summary>
+    /// <summary>Executes an operation at most once, and also returns its slot.</summary>
     /// <inheritdoc cref="Submit(ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<Submitted> SubmitWithSlot(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default)
     {
@@ -244,18 +232,19 @@ public sealed class PaxosSession
         return new Submitted(result, call.Slot);
     }
 
-    /// <summary>Asks the state machine without changing it.</summary>
-    /// <param name="query">The question; it must not be changed before the task ends.</param>
-    /// <param name="serializable">True: the asked node's present state, which may be old. False: linearizable, reflects every write
-    /// acknowledged before.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the session closed.</exception>
+    /// <summary>Reads from the state machine.</summary>
+    /// <param name="query">The query. Do not modify it until the task completes.</param>
+    /// <param name="serializable">
+    /// True reads the contacted node's local state, which may be stale. False is linearizable: it sees every write acknowledged earlier.
+    /// </param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="OperationCanceledException">The call was canceled or the session was closed.</exception>
     /// <exception cref="QueryFailedException">The state machine threw.</exception>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default) =>
         _calls.Add(new ClientCall(query, serializable ? CallKind.SerializableRead : CallKind.Read), cancellation);
 
-    /// <summary>Asks the state machine without changing it, and says which epoch it is.</summary>
+    /// <summary>Reads from the state machine, and also returns the epoch.</summary>
     /// <inheritdoc cref="Query"/>
     public async Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default)
@@ -266,18 +255,18 @@ public sealed class PaxosSession
     }
 
     /// <summary>
-    /// Asks the state machine what it answers once there is something to tell (<see cref="StateMachine.IStateMachine.HeldQuery"/>): from
-    /// the state of the node that is asked, which may be old. After about a second there is an answer in any case, which may tell nothing.
+    /// Long-polls the contacted node's state machine (<see cref="StateMachine.IStateMachine.HeldQuery"/>), whose state may be stale.
+    /// Returns when there is a result, or after about a second with a result that may be empty.
     /// </summary>
-    /// <param name="query">The question; it must not be changed before the task ends.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the session closed.</exception>
+    /// <param name="query">The query. Do not modify it until the task completes.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="OperationCanceledException">The call was canceled or the session was closed.</exception>
     public Task<ReadOnlyMemory<byte>> HeldQuery(ReadOnlyMemory<byte> query, CancellationToken cancellation = default) =>
         _calls.Add(new ClientCall(query, CallKind.HeldRead), cancellation);
 
     /// <summary>
-    /// The highest round of a ballot that is known to have led from the answers that came; 0 before the first. Behind an answer it is never
-    /// lower than it was, anywhere, behind another one that came before the call: of any session, unless the read was serializable.
+    /// The highest leader round seen in replies; 0 before the first. After a call it is at least the round that any session had seen before
+    /// the call began, unless the call was a serializable read.
     /// </summary>
     public long Round => _calls.Round;
 
@@ -291,7 +280,7 @@ public sealed class PaxosSession
         set => _calls.Failure = value;
     }
 
-    /// <summary>Ends the session here; calls under way end with an exception.</summary>
+    /// <summary>Closes the session locally. Calls in flight fail with an exception.</summary>
     public void Close() => _system.Stop(_actor);
 }
 
@@ -408,7 +397,7 @@ internal sealed class ClientCalls(SessionSettings settings)
         if (!_room.TryTake(length))
         {
             call.Fail(new OverloadedException(
-                $"{_room.Taken} bytes of calls wait already, and with {length} more they would be over the limit of "
+                $"{_room.Taken} bytes of calls are already queued, and {length} more would exceed the limit of "
                     + $"{settings.WaitingBytes}"));
             return call.Task;
         }

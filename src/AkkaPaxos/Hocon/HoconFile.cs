@@ -5,23 +5,21 @@ using AkkaPaxos.Hocon;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>
-/// A configuration file or a setting cannot be used. The message is one line: file, line, column, key, and what is wrong.
-/// </summary>
+/// <summary>A configuration file or setting is invalid. The one-line message gives the file, line, column, key and problem.</summary>
 public sealed class HoconFileException : Exception
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="message">One line for the operator.</param>
-    /// <param name="cause">What the reader or the file system said.</param>
+    /// <param name="cause">The parser or file system error.</param>
     public HoconFileException(string message, Exception? cause = null) : base(message, cause) { }
 }
 
 /// <summary>
-/// A user's configuration: a HOCON file, and settings of the environment and of the command line over it. Akka.NET's own parser knows only
-/// a part of HOCON and ignores most mistakes. So the file is read and checked here, and Akka.NET gets a plain text of it, without includes,
-/// substitutions and comments, and with every string in quotes.
+/// A user's configuration: a HOCON file, overridden by environment variables and command-line settings. Akka.NET's parser supports only
+/// part of HOCON and ignores most mistakes, so this class parses and validates the file. Akka.NET receives plain text with quoted strings
+/// and no includes, substitutions or comments.
 /// </summary>
-/// <remarks>Akka.NET trims every text, and takes the text "null" for no value, even in quotes.</remarks>
+/// <remarks>Akka.NET trims every string, and treats "null" as no value, even in quotes.</remarks>
 public sealed class HoconFile
 {
     private const string Ours = "akkapaxos";
@@ -43,11 +41,11 @@ public sealed class HoconFile
     }
 
     /// <summary>Reads a file and applies settings on top of it.</summary>
-    /// <param name="path">
-    /// The file. An include is relative to the file that it stands in; a substitution without a key takes the environment variable.
+    /// <param name="path">The file. Includes are relative to the including file; substitutions fall back to environment variables.</param>
+    /// <param name="settings">
+    /// <c>key=value</c> or <c>key+=value</c>, each overriding the file and earlier settings. A value is HOCON if it starts with one of <c>[
+    /// { "</c> or contains <c>${</c>; otherwise it is a literal.
     /// </param>
-    /// <param name="settings"><c>key=value</c> or <c>key+=value</c>, each over what the file and earlier settings say. A value that starts
-    /// with one of <c>[ { "</c> or holds <c>${</c> is HOCON, any other is taken as it is.</param>
     /// <exception cref="HoconFileException">A file is missing or malformed, a substitution has no value, a setting is not <c>key=value</c>,
     /// or one of Akka's keys has a value of the wrong type.
     /// </exception>
@@ -96,14 +94,13 @@ public sealed class HoconFile
     /// <summary>The resolved configuration, without fallbacks.</summary>
     public Config Config { get; } = ConfigurationFactory.Empty;
 
-    /// <summary>Gives <see cref="Config"/>, which is all that many programs need of the file.</summary>
+    /// <summary>Returns <see cref="Config"/>.</summary>
     public static implicit operator Config(HoconFile file) => file.Config;
 
     /// <summary>
-    /// The place that sets a key: <c>file:line:column</c>, <c>setting 'key=value'</c> or <c>environment variable NAME</c>; null where none
-    /// does.
+    /// Where a key is set: <c>file:line:column</c>, <c>setting 'key=value'</c> or <c>environment variable NAME</c>; null if it is not set.
     /// </summary>
-    /// <param name="key">The whole key, as <c>akkapaxos.leader.timeout</c>.</param>
+    /// <param name="key">The full key, such as <c>akkapaxos.leader.timeout</c>.</param>
     public string? PlaceOf(string key) => _tree.All().Where(f => f.Key == key).Select(f => f.Field.At.ToString()).FirstOrDefault();
 
     /// <summary>
@@ -129,7 +126,7 @@ public sealed class HoconFile
             if (!key.StartsWith(Ours + ".", StringComparison.Ordinal) || known.Contains(key) || RetiredKeys.Contains(key)) continue;
             if (free.Any(section => key == section || key.StartsWith(section + ".", StringComparison.Ordinal))) continue;
             var nearest = group + known.Nearest(key)[Ours.Length..];
-            throw new HoconFileException($"{field.At}: {written}: there is no such key; the nearest is "
+            throw new HoconFileException($"{field.At}: {written}: unknown key; the closest match is "
                 + (field.At.Source.IsVariable ? VariableOf(nearest) : nearest));
         }
         foreach (var name in _ignoredVariables)
@@ -187,7 +184,7 @@ public sealed class HoconFile
     private static void RefuseTextNull(TreeNode value, Place at)
     {
         if (value is TreeScalar { Kind: not ScalarKind.Null } scalar && scalar.Text.Trim() == "null")
-            throw at.Error("Akka.NET takes the text \"null\" for no value; write another, or leave out the key");
+            throw at.Error("Akka.NET treats the string \"null\" as no value; use another value or omit the key");
         if (value is not TreeArray array) return;
         foreach (var item in array.Items) RefuseTextNull(item, at);
     }

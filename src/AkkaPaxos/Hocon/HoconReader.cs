@@ -35,7 +35,7 @@ internal sealed class HoconReader : HoconScanner
     {
         var o = new SyntaxObject();
         SkipBlankAndComments();
-        if (Current == '[') throw Here.Error("the file holds an array, expected an object");
+        if (Current == '[') throw Here.Error("expected an object, found an array");
         if (Current == '{') ReadBraced(o);
         else ReadFields(o, '\0');
         SkipBlankAndComments();
@@ -43,7 +43,7 @@ internal sealed class HoconReader : HoconScanner
         throw Current == '}' ? Stray() : Expected("the end of the text");
     }
 
-    private HoconException Stray() => Here.Error("this '}' closes nothing: no '{' before it is open");
+    private HoconException Stray() => Here.Error("unexpected '}' without a matching '{'");
 
     private void ReadBraced(SyntaxObject into)
     {
@@ -297,7 +297,7 @@ internal sealed class HoconReader : HoconScanner
 
     private void Enter()
     {
-        if (++_depth > MaxDepth) throw Here.Error($"nests more than {MaxDepth} deep");
+        if (++_depth > MaxDepth) throw Here.Error($"nested more than {MaxDepth} levels deep");
     }
 
     private sealed class Counter

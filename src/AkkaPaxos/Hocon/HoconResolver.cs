@@ -51,7 +51,7 @@ internal sealed class HoconResolver
         if (++_steps > MaxSteps) throw Circle();
     }
 
-    private HoconException Circle() => _at.Error("the substitutions lead in a circle, or nest too deep");
+    private HoconException Circle() => _at.Error("the substitutions form a cycle or are nested too deeply");
 
     private Shaped? Shape(SyntaxField field)
     {
@@ -97,7 +97,7 @@ internal sealed class HoconResolver
         if (substitution.IsOptional) return null;
         var name = HoconText.Join(substitution.Path);
         throw substitution.At.Error(
-            $"${{{name}}} has no value: '{name}' is neither a key (but this one itself) nor an environment variable");
+            $"${{{name}}} has no value: '{name}' is neither another key nor an environment variable");
     }
 
     private Syntax? Find(IReadOnlyList<string> path)
@@ -173,7 +173,7 @@ internal sealed class HoconResolver
     private TreeField? Finish(string key, SyntaxField field)
     {
         if (field.Resolved is not null) return field.Resolved;
-        if (field.IsResolving) throw _at.Error($"'{HoconText.Key(key)}' contains itself by a circle of substitutions");
+        if (field.IsResolving) throw _at.Error($"'{HoconText.Key(key)}' contains itself through a cycle of substitutions");
         field.IsResolving = true;
         _at = field.Definitions[^1].At;
         Enter();

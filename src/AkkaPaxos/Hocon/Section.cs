@@ -44,7 +44,7 @@ internal sealed class Section
         return new Section(Config.GetConfig(key), KeyOf(key));
     }
 
-    public string Text(string key, string expected = "a text") => Find(key, expected, Kind.Text).GetString();
+    public string Text(string key, string expected = "a string") => Find(key, expected, Kind.Text).GetString();
 
     /// <summary>
     /// Reads the path of a directory that is created if it is missing. A path that looks like a mistake is accepted only if a directory has
@@ -102,7 +102,7 @@ internal sealed class Section
 
     public IReadOnlyList<string> Texts(string key)
     {
-        const string Expected = "a list of texts (like [a, b])";
+        const string Expected = "a list of strings (like [a, b])";
         return [.. List(key, Expected)
             .Select(item => KindOf(item) == Kind.Text ? item.GetString() : throw Wrong(KeyOf(key), Expected, item))];
     }
@@ -165,7 +165,7 @@ internal sealed class Section
     private static string Describe(HoconValue? value) => KindOf(value) switch
     {
         Kind.Missing => "nothing",
-        Kind.Null => "null (leave the key out for its default)",
+        Kind.Null => "null (omit the key to use its default)",
         Kind.List => "a list",
         Kind.Section => "a section",
         _ => HoconText.Quote(value!.GetString()) + (TextMistakes.OfQuotes(value.GetString()) is { } mistake ? $": {mistake}" : ""),

@@ -95,7 +95,7 @@ internal sealed class Source
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DecoderFallbackException)
         {
-            var why = e is DecoderFallbackException ? "is not text in UTF-8" : $"cannot be read: {e.Message.ReplaceLineEndings(" ")}";
+            var why = e is DecoderFallbackException ? "is not valid UTF-8 text" : $"cannot be read: {e.Message.ReplaceLineEndings(" ")}";
             throw new HoconException($"{name}: {why}", e);
         }
     }

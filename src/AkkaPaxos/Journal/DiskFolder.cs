@@ -6,7 +6,7 @@ namespace AkkaPaxos.Journal;
 /// <summary>Another process, or another object of this one, has the log open.</summary>
 /// <param name="path">The log's folder.</param>
 internal sealed class LogInUseException(string path)
-    : IOException($"the journal in {path} is in use, its file '{DiskFolder.LockName}' is locked");
+    : IOException($"the journal in {path} is in use: its file '{DiskFolder.LockName}' is locked");
 
 /// <summary>A log's folder on a real disk. One object at a time has the folder, by a lock on a file in it.</summary>
 internal sealed class DiskFolder : ILogFolder
@@ -112,7 +112,7 @@ internal sealed class DiskFile(SafeFileHandle handle, string path, long length, 
         while (into.Length > 0)
         {
             var read = RandomAccess.Read(handle, into, at);
-            if (read == 0) throw new EndOfStreamException($"the file ends at {at}, {into.Length} bytes early");
+            if (read == 0) throw new EndOfStreamException($"unexpected end of file at offset {at}: {into.Length} bytes are missing");
             into = into[read..];
             at += read;
         }

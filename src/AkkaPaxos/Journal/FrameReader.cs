@@ -76,7 +76,7 @@ internal ref struct FrameReader
                 (Number, Highest) = ((long)ReadNumber(), (long)ReadNumber());
                 break;
             case 3: Number = (long)ReadNumber(); break;
-            default: throw new FormatException($"no record is of kind {Kind}: was it written by a newer version? Upgrade this node");
+            default: throw new FormatException($"unknown record kind {Kind}: if a newer version wrote it, upgrade this node");
         }
         return true;
     }
@@ -135,7 +135,7 @@ internal ref struct FrameReader
         throw Torn();
     }
 
-    private static FormatException Torn() => new("a record does not end with its frame");
+    private static FormatException Torn() => new("a record extends past the end of its frame");
 }
 
 /// <summary>

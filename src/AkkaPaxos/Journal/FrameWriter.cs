@@ -79,7 +79,7 @@ internal sealed class FrameWriter
                 Number(3);
                 Number((ulong)r.First);
                 break;
-            default: throw new ArgumentException($"no record: {record}", nameof(record));
+            default: throw new ArgumentException($"unknown record type: {record}", nameof(record));
         }
     }
 

@@ -49,8 +49,8 @@ internal static class LockFile
         file.Dispose();
         throw error == Held
             ? new FileInUseException(path)
-            : new IOException($"{path} cannot be locked, and a second process would destroy what this one writes: "
-                + $"{new Win32Exception(error).Message}; use a file system that has locks");
+            : new IOException($"{path} cannot be locked, so a second process could corrupt the data: "
+                + $"{new Win32Exception(error).Message}; use a file system that supports locks");
     }
 
     [DllImport("libc", ExactSpelling = true, SetLastError = true)]

@@ -10,18 +10,18 @@ using AkkaPaxos.Hocon;
 namespace AkkaPaxos.Journal;
 
 /// <summary>
-/// A journal plugin of Akka.Persistence that keeps its own log: segments that are only written at the end, with checksums, and one sync for
-/// all actors that wait ("Paxos Made Live", 4.1 and 5). It knows nothing of Paxos.
+/// An Akka.Persistence journal plugin with append-only, checksummed segment files and one sync for all waiting actors ("Paxos Made Live",
+/// 4.1 and 5). It does not depend on Paxos.
 /// </summary>
 /// <remarks>
-/// Any persistent actor can use it, by <c>akka.persistence.journal.plugin = "akkapaxos.journal-log"</c>. The setting
-/// <c>akkapaxos.journal-log.directory</c> names the folder, which one actor system at a time has; AkkaPaxos' reference.conf must stand
-/// behind the configuration. <see cref="LogReadJournal"/> has the queries, <see cref="Frame"/> and <see cref="Segment"/> the format on
-/// disk, and <see cref="SegmentedLog"/> says what becomes of a failed write.
+/// Any persistent actor can use it with <c>akka.persistence.journal.plugin = "akkapaxos.journal-log"</c> and AkkaPaxos' reference.conf as a
+/// fallback. <c>akkapaxos.journal-log.directory</c> sets the directory, which one actor system at a time can use. See
+/// <see cref="LogReadJournal"/> for queries, <see cref="Frame"/> and <see cref="Segment"/> for the file format, and
+/// <see cref="SegmentedLog"/> for failed writes.
 /// </remarks>
 public sealed class LogJournal : AsyncWriteJournal
 {
-    /// <summary>The section of the configuration that makes this a plugin of Akka.Persistence.</summary>
+    /// <summary>The plugin's id, which is also its configuration section.</summary>
     public const string PluginId = "akkapaxos.journal-log";
 
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
@@ -31,7 +31,7 @@ public sealed class LogJournal : AsyncWriteJournal
     private readonly Func<LogWriter> _open;
     private volatile LogWriter _writer;
 
-    /// <summary>Begins to open the log; what actors ask meanwhile waits.</summary>
+    /// <summary>Starts opening the log. Requests are queued until it is open.</summary>
     /// <param name="config">The plugin's section.</param>
     public LogJournal(Config config)
     {
@@ -40,15 +40,16 @@ public sealed class LogJournal : AsyncWriteJournal
         var settings = new LogJournalSettings(config);
         _open = () => new LogWriter(
             () => settings.Open(commits.Add),
-            e => log.Error("segments are kept that could go, and this node will not start again: {0}", e.Message), settings.Patience);
+            e => log.Error("old journal segments cannot be deleted, and this node will fail at its next start: {0}", e.Message),
+                settings.Patience);
         _writer = _open();
     }
 
-    /// <summary>Says whether the journal would take a write, as far as that can be known without one.</summary>
+    /// <summary>Reports whether the journal is writable, without writing to it.</summary>
     public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
         await _writer.Problem(HealthPatience, cancellationToken) is { } problem
-            ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, $"the journal does not take writes: {problem}")
-            : new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "the journal takes writes");
+            ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, $"the journal is not writable: {problem}")
+            : new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "the journal is writable");
 
     /// <inheritdoc/>
     protected override void PostStop()
@@ -132,10 +133,10 @@ public sealed class LogJournal : AsyncWriteJournal
         return true;
     }
 
-    /// <summary>Is never called, as <see cref="AroundReceive"/> takes every write.</summary>
+    /// <summary>Never called, because <see cref="AroundReceive"/> handles every write.</summary>
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages,
         CancellationToken cancellationToken) =>
-        throw new InvalidOperationException("writes do not go this way");
+        throw new InvalidOperationException("unreachable: AroundReceive handles all writes");
 
     private LogEntry EntryOf(IPersistentRepresentation written)
     {

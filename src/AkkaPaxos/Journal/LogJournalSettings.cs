@@ -18,7 +18,7 @@ internal sealed class LogJournalSettings
         Directory = section.HasPath("directory") ? read.Text("directory") : "";
         if (Directory.Length == 0)
             throw new SettingException(read.KeyOf("directory"),
-                $"{read.KeyOf("directory")} is not set: where the journal's files are to be");
+                $"{read.KeyOf("directory")} is not set: specify the directory for the journal's files");
         // By default this is a folder in akkapaxos.data-directory, whose unusual name has been accepted if it exists.
         if (Path.GetDirectoryName(Directory) is not { } parent || TextMistakes.OfPath(parent) is null || !Path.Exists(parent))
             _ = read.DirectoryPath("directory");

@@ -12,21 +12,21 @@ using Source = Akka.Streams.Dsl.Source;
 namespace AkkaPaxos.Journal;
 
 /// <summary>
-/// The queries of Akka.Persistence.Query for a <see cref="LogJournal"/>:
-/// <c>PersistenceQuery.Get(system).ReadJournalFor&lt;LogReadJournal&gt;(LogReadJournal.Identifier)</c>. AkkaPaxos' reference.conf must
-/// stand behind the system's configuration.
+/// Akka.Persistence.Query support for a <see cref="LogJournal"/>:
+/// <c>PersistenceQuery.Get(system).ReadJournalFor&lt;LogReadJournal&gt;(LogReadJournal.Identifier)</c>. Requires AkkaPaxos' reference.conf
+/// as a fallback.
 /// </summary>
 /// <remarks>
-/// The events of a persistence id come in the order of their sequence numbers, which are their offsets too. The events with a tag, of all
-/// actors, come in the order in which they were written; their offsets grow, with gaps, and stay valid as long as the log's folder is
-/// there. Deleted events do not come. A query that does not end looks for new events at each <c>refresh-interval</c>.
+/// Events by persistence id are ordered by sequence number, which is also their offset. Events by tag are in write order across all actors;
+/// their offsets increase, with gaps, and stay valid for the lifetime of the journal directory. Deleted events are omitted. Live queries
+/// poll for new events every <c>refresh-interval</c>.
 /// </remarks>
 public sealed class LogReadJournal :
     IPersistenceIdsQuery, ICurrentPersistenceIdsQuery,
     IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
     IEventsByTagQuery, ICurrentEventsByTagQuery
 {
-    /// <summary>The section of the configuration that makes this a plugin of Akka.Persistence.Query.</summary>
+    /// <summary>The query plugin's id, which is also its configuration section.</summary>
     public const string Identifier = "akkapaxos.journal-log-query";
 
     private const int PageSize = 100;
@@ -37,12 +37,10 @@ public sealed class LogReadJournal :
     private readonly EventAdapters _adapters;
     private readonly TimeSpan _refreshInterval;
 
-    /// <summary>Queries the journal of an actor system, and starts the journal where nobody has yet.</summary>
+    /// <summary>Creates the read journal, and starts the journal if it is not running.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="config">The plugin's section.</param>
-    /// <exception cref="ConfigurationException">
-    /// A setting of the queries or of the journal is missing or wrong; one line that names it.
-    /// </exception>
+    /// <exception cref="ConfigurationException">A query or journal setting is missing or invalid.</exception>
     public LogReadJournal(ExtendedActorSystem system, Config config)
     {
         // The journal's settings are checked first: Akka does not start a journal again that failed for its settings.
@@ -104,7 +102,7 @@ public sealed class LogReadJournal :
             null or NoOffset => _ => 0,
             Sequence s => _ => Math.Min(s.Value, long.MaxValue - 1) + 1,
             FromEnd e => index => index.LastTagged(tag, but: e.Count - 1),
-            _ => throw new ArgumentException($"{Identifier} has offsets of type Sequence, not {offset.GetType().Name}", nameof(offset)),
+            _ => throw new ArgumentException($"{Identifier} expects a Sequence offset, found {offset.GetType().Name}", nameof(offset)),
         };
         var track = new Track(null, i => i.LastTagged(tag), (i, first, last) => i.FindTagged(tag, first, last, PageSize), e => e.Ordinal);
         return Events(track, from, long.MaxValue, isLive);
@@ -144,7 +142,7 @@ public sealed class LogReadJournal :
     }
 }
 
-/// <summary>Makes the <see cref="LogReadJournal"/> of an actor system; Akka.Persistence.Query finds it by the plugin's section.</summary>
+/// <summary>Creates the <see cref="LogReadJournal"/> of an actor system for Akka.Persistence.Query.</summary>
 /// <param name="system">The actor system.</param>
 /// <param name="config">The plugin's section.</param>
 public sealed class LogReadJournalProvider(ExtendedActorSystem system, Config config) : IReadJournalProvider

@@ -51,7 +51,7 @@ internal sealed class LogAppend(IReadOnlyList<LogEntry> entries) : LogChange
             // A second actor has the same persistence id; to take its entry would be to lose that of the first.
             if (number <= last)
                 throw new LogRefusedException(
-                    $"{id} has an entry {last} already, and {number} was to be written behind it: do two actors have this persistence id?");
+                    $"cannot write entry {number} of {id} after entry {last}: check whether two actors share this persistence id");
             size += entries[i].Payload.Length + 100;
         }
         foreach (var entry in entries) highest[entry.PersistenceId] = entry.SequenceNr;

@@ -69,7 +69,7 @@ internal sealed class LogWriter : IDisposable
         }
         catch (TimeoutException)
         {
-            return $"it has not answered for {patience.TotalSeconds:0.#} s";
+            return $"it has not responded for {patience.TotalSeconds:0.#} s";
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

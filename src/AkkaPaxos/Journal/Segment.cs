@@ -98,18 +98,19 @@ internal sealed class Segment : IDisposable
     public static Segment Read(string path, ILogFile file, long number)
     {
         var head = new byte[HeadSize];
-        if (file.Length < FramesAt) throw new LogCorruptException(path, file.Length, "it ends there");
+        if (file.Length < FramesAt) throw new LogCorruptException(path, file.Length, "the file is truncated");
         file.Read(head, 0);
         if (!head.AsSpan(0, 8).SequenceEqual(Magic)
             || BinaryPrimitives.ReadUInt64LittleEndian(head.AsSpan(56)) != XxHash3.HashToUInt64(head.AsSpan(0, 56)))
-            throw new LogCorruptException(path, 0, "its head does not have the checksum it was written with");
+            throw new LogCorruptException(path, 0, "checksum mismatch in the header");
         if (BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(8)) is var version and not Version)
             throw new LogCorruptException(path, 8,
-                $"its format is version {version}, which this program does not know: was it written by a newer one?", isNewer: true);
+                $"unsupported format version {version}: a newer release may have written it", isNewer: true);
         if (BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(16)) is var found && found != number)
-            throw new LogCorruptException(path, 16, $"it is segment {found}");
+            throw new LogCorruptException(path, 16, $"its header is that of segment {found}");
         var size = BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(32));
-        if (file.Length != size) throw new LogCorruptException(path, Math.Min(file.Length, size), $"it has {file.Length} bytes of {size}");
+        if (file.Length != size)
+            throw new LogCorruptException(path, Math.Min(file.Length, size), $"expected {size} bytes, found {file.Length}");
         return new Segment(path, file, number, BinaryPrimitives.ReadUInt64LittleEndian(head.AsSpan(24)),
             BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(40)), BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(48)));
     }

@@ -110,7 +110,7 @@ internal sealed class SegmentedLog : IDisposable
             var path = _folder.PathOf(Segment.NameOf(number));
             if (_segments.Count > 0 && number != Last.Number + 1)
                 throw new LogCorruptException(_folder.PathOf(Segment.NameOf(Last.Number + 1)), 0,
-                    $"it is missing, and segment {number} is there");
+                    $"the file is missing, but segment {number} exists");
             var file = _folder.Open(Segment.NameOf(number));
             try
             {
@@ -136,7 +136,7 @@ internal sealed class SegmentedLog : IDisposable
             lastFrame = ReadFrames(_segments[i], end, ref first);
         }
         if (_segments[0].Number > first)
-            throw new LogCorruptException(_folder.PathOf(Segment.NameOf(first)), 0, $"it is missing, and the log begins with it");
+            throw new LogCorruptException(_folder.PathOf(Segment.NameOf(first)), 0, $"the file is missing, but the log starts there");
         MakeSure(lastFrame);
         while (_segments[0].Number < first) Retire();
     }
@@ -179,7 +179,7 @@ internal sealed class SegmentedLog : IDisposable
         {
             if (segment.End != end)
                 throw new LogCorruptException(segment.Path, segment.End,
-                    $"the record there does not have the checksum it was written with, and the segment goes on to {end}");
+                    $"checksum mismatch in a record, but the segment continues to offset {end}");
             return last;
         }
         // A torn frame is the last one, as no write begins before the one before is acknowledged. With a whole frame behind it, it was not
@@ -187,12 +187,12 @@ internal sealed class SegmentedLog : IDisposable
         var (noted, isClosed) = segment.ReadMark();
         if (segment.End < noted)
             throw new LogCorruptException(segment.Path, segment.End,
-                $"the record there does not have the checksum it was written with, and all up to {noted} was on disk");
+                $"checksum mismatch in a record, but the segment was synced up to offset {noted}");
         if (scan.NextBehind(segment.End) is { } next)
             throw new LogCorruptException(segment.Path, segment.End,
-                $"the record there does not have the checksum it was written with, and the one at {next} does");
+                $"checksum mismatch in a record, but a valid record follows at offset {next}");
         if (isClosed) throw new LogCorruptException(_folder.PathOf(Segment.NameOf(segment.Number + 1)), 0,
-            "it is missing, and there was such a segment");
+            "the file is missing, but the previous segment shows that it existed");
         return last;
     }
 
@@ -296,7 +296,7 @@ internal sealed class SegmentedLog : IDisposable
         }
         catch (IOException e)
         {
-            throw new IOException($"the journal in {_folder.PathOf("")} has no room for another segment: {e.Message}", e);
+            throw new IOException($"the journal in {_folder.PathOf("")} has no space for another segment: {e.Message}", e);
         }
         var previous = Last;
         _segments.Add(next);
@@ -387,7 +387,7 @@ internal sealed class SegmentedLog : IDisposable
             var (segment, frame) = (places[i].Segment, places[i].Frame);
             if (scan?.Segment != segment) scan = new SegmentScan(segment);
             if (!scan.TryRead(frame, out var body))
-                throw new LogCorruptException(segment.Path, frame, "the record there does not have the checksum it was written with");
+                throw new LogCorruptException(segment.Path, frame, "checksum mismatch in a record");
             // Entries stand in this order in their frame, unless upkeep has copied them there; then the frame is read once more from its
             // start.
             var reader = new FrameReader(body, pool, segment, frame);
@@ -397,7 +397,7 @@ internal sealed class SegmentedLog : IDisposable
                 var id = persistenceId ?? places[i].Tagged!.PersistenceId;
                 while (!reader.NextEntry(id, places[i].SequenceNr))
                 {
-                    if (isFirst) throw new LogCorruptException(segment.Path, frame, $"entry {places[i].SequenceNr} of {id} is not there");
+                    if (isFirst) throw new LogCorruptException(segment.Path, frame, $"entry {places[i].SequenceNr} of {id} is missing");
                     reader = new FrameReader(body, pool, segment, frame);
                     isFirst = true;
                 }
@@ -462,7 +462,7 @@ internal sealed class SegmentedLog : IDisposable
         while (_carriedTo < first.End && size < CarriedAtOnce && _carriedTo - from < ReadAtOnce)
         {
             if (!scan.TryRead(_carriedTo, out var body))
-                throw new LogCorruptException(first.Path, _carriedTo, "the record there does not have the checksum it was written with");
+                throw new LogCorruptException(first.Path, _carriedTo, "checksum mismatch in a record");
             var reader = new FrameReader(body, _pool, first, _carriedTo);
             while (reader.Next())
             {

@@ -6,7 +6,7 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary><see cref="Paxos.Reconfigure"/> did not change the members.</summary>
-/// <param name="message">Why, in one line.</param>
+/// <param name="message">The reason.</param>
 public sealed class ReconfigurationRefusedException(string message) : Exception(message);
 
 /// <summary>

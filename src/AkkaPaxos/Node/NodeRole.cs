@@ -114,12 +114,12 @@ internal sealed class NodeRole(string name)
             if (_journalBadSince is not null && now - _journalSaidAt < SayAgain) return;
             _journalBadSince ??= now;
             _journalSaidAt = now;
-            log.Error("{0} of node {1}: {2}; it does what needs no write, and tries again", Name, node, problem);
+            log.Error("{0} of node {1}: {2}; it continues with work that needs no write, and retries", Name, node, problem);
         }
         else if (_journalBadSince is { } since)
         {
             _journalBadSince = null;
-            log.Info("{0} of node {1}: its store works again, after {2:0} s", Name, node, (now - since).TotalSeconds);
+            log.Info("{0} of node {1}: its storage recovered after {2:0} s", Name, node, (now - since).TotalSeconds);
         }
     }
 }

@@ -3,22 +3,23 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>How a node is, as it says itself: the answer of <see cref="Paxos.Status"/>.</summary>
-/// <param name="NodeId">Its number.</param>
-/// <param name="Group">The log's name.</param>
-/// <param name="Roles">Its roles and how they are, in the order of the configuration.</param>
+/// <summary>A node's own status, as returned by <see cref="Paxos.Status"/>.</summary>
+/// <param name="NodeId">Its id.</param>
+/// <param name="Group">The group's name.</param>
+/// <param name="Roles">The status of its roles, in configuration order.</param>
 /// <param name="Ballot">The highest ballot that its leader knows of; <see cref="Consensus.Ballot.Bottom"/> before it knows one.</param>
-/// <param name="Leader">The node that leads, as far as this node knows; <see cref="NodeId.None"/> where nobody is known to.</param>
+/// <param name="Leader">The leader as seen by this node; <see cref="NodeId.None"/> if none is known.</param>
 /// <param name="SlotIn">The next slot for which its replica would propose.</param>
 /// <param name="SlotOut">The lowest slot its replica has not executed.</param>
-/// <param name="Checksum">Of the replica's state at <paramref name="SlotOut"/>.</param>
-/// <param name="SnapshotSlot">Every slot below is in its snapshot on disk; 1 where it has none.</param>
-/// <param name="Peers">All members, this node among them, by id.</param>
-/// <param name="Problem">Why the node cannot serve: what of it does not run, that no leader is known, or that too few members are heard of;
-/// null where it can.</param>
+/// <param name="Checksum">The checksum of the replica's state at <paramref name="SlotOut"/>.</param>
+/// <param name="SnapshotSlot">Its snapshot on disk covers all lower slots; 1 if it has none.</param>
+/// <param name="Peers">All members, including this node, ordered by id.</param>
+/// <param name="Problem">
+/// Why the node cannot serve (a role is not running, no leader is known, or too few members are reachable); null if it can.
+/// </param>
 /// <param name="Durability">What an acknowledged write survives here.</param>
-/// <param name="Disk">The disk that it is on; <see cref="DiskId.None"/> before that is known.</param>
-/// <param name="ConfigurationVersion">How many changes have led to the members that <paramref name="Peers"/> lists.</param>
+/// <param name="Disk">Its disk id; <see cref="DiskId.None"/> until that is known.</param>
+/// <param name="ConfigurationVersion">The number of membership changes that led to <paramref name="Peers"/>.</param>
 public sealed record NodeStatus(
     NodeId NodeId,
     string Group,
@@ -55,9 +56,9 @@ public sealed record NodeStatus(
     /// <summary>Whether slots of an earlier configuration remain to be executed. They still need a quorum of the earlier voters.</summary>
     internal bool IsReconfiguring { get; init; }
 
-    /// <summary>Why the next node must not be stopped yet, as this one could not vote in its place; null where it may be.</summary>
+    /// <summary>Why this node cannot vote yet, so that a rolling restart must wait; null if it is ready.</summary>
     public string? NotReady =>
-        Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner, and does not vote before it is promoted"
+        Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner and does not vote until it is promoted"
             : IsReconfiguring ? "a membership change has not taken effect yet" : null);
 
     /// <summary>Joins two warnings, either of which may be null.</summary>
@@ -79,45 +80,39 @@ public sealed record NodeStatus(
 /// <summary>A role of a node.</summary>
 /// <param name="Name">Its name in the registry.</param>
 /// <param name="IsRunning">Whether it runs now.</param>
-/// <param name="Problem">
-/// What keeps it from its work, or what it waits for; where nothing does, why it last failed; null where it never failed.
-/// </param>
+/// <param name="Problem">What blocks the role or, if nothing does, why it last failed; null if it never failed.</param>
 public sealed record RoleStatus(string Name, bool IsRunning, string? Problem)
 {
-    /// <summary>The class that fills the role, where that is not AkkaPaxos' own; null where it is.</summary>
+    /// <summary>The role's custom class; null if it is the built-in one.</summary>
     public string? Class { get; init; }
 }
 
-/// <summary>A member as another sees it.</summary>
-/// <param name="NodeId">Its number.</param>
-/// <param name="Address">Its address, as Akka writes it.</param>
-/// <param name="IsReachable">Whether it greeted this node, or answered its greeting, within the last two seconds. Feeds this report and
-/// nothing else.</param>
-/// <param name="IsInCluster">Whether the gossip of the node's Akka cluster has it as a member that can be reached. Feeds this report and
-/// nothing else.</param>
-/// <param name="SlotOut">How far its replica last said it was; 0 where it has not said.</param>
-/// <param name="Problem">What keeps it from its work, as it last said itself; null where it said nothing, and for this node itself.</param>
-/// <param name="IsLinked">
-/// Whether messages go to it by direct links now; false where they go by Akka's remoting, and for this node itself.
-/// </param>
-/// <param name="Votes">Whether it votes and may lead; false: it is a learner.</param>
-/// <param name="Disk">The disk that the log knows it by; <see cref="DiskId.None"/> where it knows none.</param>
-/// <param name="ClientUrl">Where it serves clients, as it last said; null where it has not said.</param>
+/// <summary>A member as seen by this node.</summary>
+/// <param name="NodeId">Its id.</param>
+/// <param name="Address">Its Akka address.</param>
+/// <param name="IsReachable">Whether this node received a handshake message from it in the last two seconds. Informational only.</param>
+/// <param name="IsInCluster">Whether Akka.Cluster lists it as a reachable member. Informational only.</param>
+/// <param name="SlotOut">Its replica's last reported slotOut, or 0.</param>
+/// <param name="Problem">Its last reported problem; null if there is none, and for this node itself.</param>
+/// <param name="IsLinked">Whether messages to it use a direct link; false if they use Akka.Remote, and for this node itself.</param>
+/// <param name="Votes">True for a voter, false for a learner.</param>
+/// <param name="Disk">Its disk id as registered in the log, or <see cref="DiskId.None"/>.</param>
+/// <param name="ClientUrl">Its last reported client URL, or null.</param>
 public sealed record PeerStatus(
     NodeId NodeId, string Address, bool IsReachable, bool IsInCluster, long SlotOut, string? Problem = null,
     bool IsLinked = false, bool Votes = true,
     DiskId Disk = default, string? ClientUrl = null);
 
-/// <summary>Why a node can no longer take part.</summary>
+/// <summary>The node can no longer participate.</summary>
 /// <param name="message">One line.</param>
-/// <param name="startAgain">Whether all is well with the node once it is started again, in a new actor system.</param>
-/// <param name="isRemoved">Whether nothing is wrong: the node has been removed from the members.</param>
+/// <param name="startAgain">Whether restarting the node in a new actor system resolves the failure.</param>
+/// <param name="isRemoved">Whether the node stopped only because it was removed from the cluster.</param>
 public sealed class NodeFailedException(string message, bool startAgain = false, bool isRemoved = false) : Exception(message)
 {
-    /// <summary>Whether nothing is wrong: the node has been removed from the members.</summary>
+    /// <summary>Whether the node stopped only because it was removed from the cluster.</summary>
     public bool IsRemoved { get; } = isRemoved;
 
-    /// <summary>Whether all is well with the node once it is started again, in a new actor system.</summary>
+    /// <summary>Whether restarting the node in a new actor system resolves the failure.</summary>
     public bool StartAgain { get; } = startAgain;
 
     /// <summary>

@@ -10,19 +10,17 @@ using Messages = AkkaPaxos.StateMachine.Proto;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>
-/// The entities of a node's groups are spread over more groups than this node has. Nothing was asked.
-/// </summary>
+/// <summary>The entities are spread over more groups than this node has. Nothing was executed.</summary>
 /// <param name="message">Both numbers, and what to do.</param>
 public sealed class EntitiesSpreadOtherwiseException(string message) : Exception(message);
 
 /// <summary>
-/// Many small replicated states, spread over several groups by their ids. An operation on one of them is executed once and linearizable,
-/// and those of different groups do not wait for each other. When a node is lost another one leads its groups, with all state at hand.
+/// Many small replicated states, spread over several groups by id. Operations on an entity are linearizable and executed at most once, and
+/// groups run independently. If a node fails, its groups fail over to nodes that already have the state.
 /// </summary>
 /// <remarks>
-/// The groups are <c>akkapaxos.groups.NAME</c> with a <c>count</c> and an <see cref="EntityStateMachine{T}"/> as their state machine. The
-/// first group settles the count at the first use, for good: with another count an entity would begin anew in another group.
+/// Configure the groups as <c>akkapaxos.groups.NAME</c>, with a <c>count</c> and an <see cref="EntityStateMachine{T}"/>. The first use
+/// fixes the count permanently, because a different count would map entities to other groups.
 /// </remarks>
 public sealed class PaxosEntities
 {
@@ -33,33 +31,33 @@ public sealed class PaxosEntities
 
     internal PaxosEntities(string name, IReadOnlyList<Paxos> groups, ILoggingAdapter log) => (_name, _groups, _log) = (name, groups, log);
 
-    /// <summary>The entities of some groups of an actor system's node.</summary>
+    /// <summary>Gets the entities of the named groups on this node.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="name">The name of the groups in <c>akkapaxos.groups</c>.</param>
-    /// <exception cref="ConfigurationException">There are no such groups, or they have no <c>count</c>; one line.</exception>
+    /// <exception cref="ConfigurationException">The groups do not exist or have no <c>count</c>.</exception>
     public static PaxosEntities Get(ActorSystem system, string name) => LocalNode.Of(system).Entities.GetValueOrDefault(name)
-        ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: say over how many groups the entities are spread");
+        ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: specify the number of groups for the entities");
 
     private static string CountKey(string name) => $"akkapaxos.groups.{HoconText.Key(name)}.count";
 
-    /// <summary>Executes an operation on an entity, once.</summary>
-    /// <param name="id">The entity's id. Any text but an empty one.</param>
+    /// <summary>Executes an operation on an entity, at most once.</summary>
+    /// <param name="id">The entity's id, a non-empty string.</param>
     /// <param name="operation">The operation.</param>
-    /// <param name="cancellation">Stops the waiting. The operation may still be executed later.</param>
-    /// <returns>The entity's answer.</returns>
+    /// <param name="cancellation">Cancels the wait. The operation may still be executed later.</param>
+    /// <returns>The entity's result.</returns>
     /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over more groups than this node has.</exception>
-    /// <exception cref="OutcomeUnknownException">It may have been executed or not, and it cannot be found out any more.</exception>
+    /// <exception cref="OutcomeUnknownException">The operation may or may not have been executed.</exception>
     public async Task<ReadOnlyMemory<byte>> Submit(string id, ReadOnlyMemory<byte> operation, CancellationToken cancellation = default)
     {
         var group = await GroupOf(id, cancellation).ConfigureAwait(false);
         return Answer(await group.Submit(Call(id, operation, _count), cancellation).ConfigureAwait(false));
     }
 
-    /// <summary>Asks an entity without changing it.</summary>
+    /// <summary>Reads from an entity.</summary>
     /// <param name="id">The entity's id.</param>
-    /// <param name="query">The question.</param>
-    /// <param name="serializable">True: this node's present state, which may be old. False: linearizable.</param>
-    /// <param name="cancellation">Stops the waiting.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="serializable">True reads this node's local state, which may be stale. False is linearizable.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="EntitiesSpreadOtherwiseException">The entities are spread over more groups than this node has.</exception>
     public async Task<ReadOnlyMemory<byte>> Query(string id, ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default)
@@ -101,7 +99,7 @@ public sealed class PaxosEntities
         {
             await asking.CancelAsync().ConfigureAwait(false);
         }
-        throw _groups[0].Settings.Wrong("state-machine", " keeps no entities: derive it from EntityStateMachine<T>");
+        throw _groups[0].Settings.Wrong("state-machine", " does not host entities: derive it from EntityStateMachine<T>");
     }
 
     private static byte[] Call(string id, ReadOnlyMemory<byte> content, int groups) =>
@@ -114,5 +112,5 @@ public sealed class PaxosEntities
     }
 
     private string Differs(int count) =>
-        $"the entities of {_name} are spread over {count} groups, and this node has {_groups.Count}: set {CountKey(_name)} to {count}";
+        $"the entities of {_name} are spread over {count} groups, but this node has {_groups.Count}: set {CountKey(_name)} to {count}";
 }

@@ -9,16 +9,16 @@ namespace AkkaPaxos.Node;
 
 /// <summary>An operation as the state machine executed it.</summary>
 /// <param name="At">Its slot, epoch and time.</param>
-/// <param name="Operation">What the caller submitted.</param>
-/// <param name="EndsSlot">Whether it is the last one of its slot: a reader that stops here goes on from the next slot.</param>
+/// <param name="Operation">The submitted operation.</param>
+/// <param name="EndsSlot">Whether it is the last operation of its slot, so that a reader can resume from the next slot.</param>
 public sealed record LoggedOperation(AppliedAt At, ReadOnlyMemory<byte> Operation, bool EndsSlot);
 
-/// <summary>A reader of the log needs a slot that this node keeps no more, as a snapshot has taken its place.</summary>
+/// <summary>A log reader needs a slot that this node has truncated after a snapshot.</summary>
 /// <param name="slot">The slot that the reader needs.</param>
 /// <param name="firstKept">The lowest slot that the node keeps.</param>
 public sealed class LogTruncatedException(long slot, long firstKept) : Exception(
-    $"slot {slot} is no longer kept: this node's log begins with slot {firstKept}; begin anew from the state, and raise "
-    + "akkapaxos.snapshot.keep-slots and snapshot.bytes for readers that are so far behind")
+    $"slot {slot} has been truncated: this node's log starts at slot {firstKept}; restart from the current state, and raise "
+    + "akkapaxos.snapshot.keep-slots and snapshot.bytes if readers lag this far behind")
 {
     /// <summary>The slot that the reader needs.</summary>
     public long Slot { get; } = slot;
@@ -28,8 +28,8 @@ public sealed class LogTruncatedException(long slot, long firstKept) : Exception
 }
 
 /// <summary>
-/// The log of a group as this node has executed it: each operation once and in order, and the same on every node. A reader asks for a page
-/// at a time, so a slow one holds up nobody and takes no memory.
+/// A group's log as executed by this node: each operation once, in the same order on every node. Readers fetch one page at a time, so a
+/// slow reader blocks nothing and needs no buffering.
 /// </summary>
 public sealed class PaxosLog
 {
@@ -44,10 +44,10 @@ public sealed class PaxosLog
         _ = Task.WhenAny(failed, terminated).ContinueWith(_ => _ended.Cancel(), TaskScheduler.Default);
     }
 
-    /// <summary>The operations from a slot on: those that are executed, and then each new one. They end when the node does.</summary>
+    /// <summary>Streams the executed operations from a slot, then each new one, until the node stops.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
-    /// <param name="cancellation">Stops the reading.</param>
-    /// <exception cref="LogTruncatedException">The next slot is no longer kept. Nothing is ever left out.</exception>
+    /// <param name="cancellation">Cancels the read.</param>
+    /// <exception cref="LogTruncatedException">The next slot has been truncated. Slots are never skipped.</exception>
     /// <exception cref="NodeFailedException">The group's replica has stopped.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The slot is not positive.</exception>
     public async IAsyncEnumerable<LoggedOperation> ReadAsync(long fromSlot,
@@ -66,7 +66,7 @@ public sealed class PaxosLog
         }
     }
 
-    /// <summary>The same as <see cref="ReadAsync"/>, as a source of Akka.Streams.</summary>
+    /// <summary>The same as <see cref="ReadAsync"/>, as an Akka.Streams source.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
     public Source<LoggedOperation, NotUsed> Source(long fromSlot) => Akka.Streams.Dsl.Source.From(() => ReadAsync(fromSlot));
 

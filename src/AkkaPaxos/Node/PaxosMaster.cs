@@ -7,12 +7,12 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// The master of a group (Paxos Made Live 5.2): the one node that may act for all. It is the node that leads, for as long as it has the
-/// read lease. So while clocks keep to <c>akkapaxos.leader.clock-drift</c>, one node's time as the master ends before another's begins.
+/// The master of a group (Paxos Made Live 5.2): the leader, while it holds the read lease. As long as clocks stay within
+/// <c>akkapaxos.leader.clock-drift</c>, at most one node is the master at a time.
 /// </summary>
 /// <remarks>
-/// A process may stand still between asking and acting. What must not happen late is to carry <see cref="Epoch"/>, which needs no clock:
-/// <c>Paxos.Submit(operation, epoch)</c> refuses an old one, and so can any system that remembers the highest.
+/// A process may pause between checking and acting. Use <see cref="Epoch"/> as a fencing token, which needs no clock:
+/// <c>Paxos.Submit(operation, epoch)</c> rejects an old epoch, as can any system that stores the highest.
 /// </remarks>
 public sealed class PaxosMaster
 {
@@ -29,24 +29,24 @@ public sealed class PaxosMaster
         lease.IsWanted = true;
     }
 
-    /// <summary>Whether this node is the master at this moment. It has then executed all that earlier masters had decided.</summary>
+    /// <summary>Whether this node is currently the master. If so, it has executed everything decided under earlier masters.</summary>
     public bool IsMaster => Epoch > 0;
 
-    /// <summary>The epoch in which this node is the master at this moment; 0 where it is not. A later master has a higher one.</summary>
+    /// <summary>The epoch in which this node is currently the master, or 0 if it is not. Later masters have higher epochs.</summary>
     public long Epoch => _lease.By(_system.Scheduler).Epoch;
 
-    /// <summary>The node to pass a master's work to: the one that leads, as far as is known here. Only that node knows for sure.</summary>
-    /// <returns><see cref="NodeId.None"/> where no node is known to lead.</returns>
+    /// <summary>The node to forward master work to: the leader as seen by this node, which may be out of date.</summary>
+    /// <returns><see cref="NodeId.None"/> if no leader is known.</returns>
     public async Task<NodeId> Who(CancellationToken cancellation = default) =>
         (await _paxos.Status(cancellation).ConfigureAwait(false)).Leader;
 
     /// <summary>
-    /// Calls back when this node becomes the master, at once where it is, and when it is the master no more. The calls alternate, and come
-    /// one after the other on the thread pool. What they throw is logged.
+    /// Calls back when this node becomes the master (immediately if it already is) and when it stops being the master. The calls alternate
+    /// and run sequentially on the thread pool. Exceptions are logged.
     /// </summary>
-    /// <param name="gained">Is given the epoch. It is to return soon, as <paramref name="lost"/> waits for that.</param>
-    /// <param name="lost">Is given the same epoch. A node whose lease has run out may gain it again.</param>
-    /// <returns>Ends the calls, with a last one to <paramref name="lost"/> where that is due.</returns>
+    /// <param name="gained">Receives the epoch. It should return quickly, because <paramref name="lost"/> waits for it.</param>
+    /// <param name="lost">Receives the same epoch. A node whose lease has expired may regain it.</param>
+    /// <returns>Ends the subscription, with a final call to <paramref name="lost"/> if one is due.</returns>
     public IDisposable Subscribe(Action<long> gained, Action<long> lost)
     {
         ArgumentNullException.ThrowIfNull(gained);
@@ -55,16 +55,16 @@ public sealed class PaxosMaster
     }
 
     /// <summary>
-    /// Has another node lead where this one does, and so become the master. A node with a higher <c>akkapaxos.leader.priority</c> than its
-    /// successor takes the lead back.
+    /// Transfers leadership, and thus mastership, to another node if this node leads. A node with a higher <c>akkapaxos.leader.priority</c>
+    /// than its successor takes leadership back.
     /// </summary>
-    /// <param name="cancellation">Stops the waiting; the other node may come to lead all the same.</param>
-    /// <exception cref="InvalidOperationException">No other node that may lead is heard of.</exception>
+    /// <param name="cancellation">Cancels the wait; the transfer may still complete.</param>
+    /// <exception cref="InvalidOperationException">No other node that can lead is reachable.</exception>
     public async Task DropMaster(CancellationToken cancellation = default)
     {
         if (!await _paxos.MakeWay(cancellation).ConfigureAwait(false))
-            throw new InvalidOperationException($"node {_paxos.Settings.NodeId} stays the master of group {_paxos.Settings.Group}: no "
-                + "other node that may lead is heard of");
+            throw new InvalidOperationException($"node {_paxos.Settings.NodeId} remains the master of group {_paxos.Settings.Group}: "
+                + "no other node that can lead is reachable");
     }
 
     private sealed class Subscription : IDisposable

@@ -28,37 +28,37 @@ internal sealed class PaxosMeter : IDisposable
         _meter = new Meter(Name, null, [new("node", paxos.Settings.NodeId.Value), new("group", paxos.Settings.Group)]);
         var status = new CachedReading<NodeStatus>(paxos.Status);
         Gauge("akkapaxos.problem", null,
-            "1 where the node cannot serve: something of it does not run, no leader is known, or too few members are heard of",
+            "1 if the node cannot serve: a role is not running, no leader is known, or too few members are reachable",
             s => s.Problem is null ? 0 : 1);
-        Gauge("akkapaxos.leader", null, "the node that leads, as far as this one knows; 0: none", s => s.Leader.Value);
-        Gauge("akkapaxos.ballot.round", null, "the round of the highest ballot that is known; it grows with each change of leader",
+        Gauge("akkapaxos.leader", null, "the id of the leader as seen by this node; 0 if there is none", s => s.Leader.Value);
+        Gauge("akkapaxos.ballot.round", null, "the round of the highest known ballot; increases with each leader change",
             s => s.Ballot.Round);
-        Gauge("akkapaxos.members", "{node}", "members, learners among them", s => s.Peers.Count);
-        Gauge("akkapaxos.members.reachable", "{node}", "members that were heard of within two seconds, this node among them",
+        Gauge("akkapaxos.members", "{node}", "members, including learners", s => s.Peers.Count);
+        Gauge("akkapaxos.members.reachable", "{node}", "members that responded in the last two seconds, including this node",
             s => s.Peers.Count(p => p.IsReachable));
-        Gauge("akkapaxos.slots.pending", "{slot}", "slots that are proposed and not executed yet", s => Math.Max(0, s.SlotIn - s.SlotOut));
-        Gauge("akkapaxos.slots.behind", "{slot}", "slots that another node has executed and this one has not",
+        Gauge("akkapaxos.slots.pending", "{slot}", "slots proposed but not yet executed", s => Math.Max(0, s.SlotIn - s.SlotOut));
+        Gauge("akkapaxos.slots.behind", "{slot}", "slots that another node has executed but this node has not",
             s => Math.Max(0, s.Peers.Max(p => p.SlotOut) - s.SlotOut));
-        Gauge("akkapaxos.slots.unsaved", "{slot}", "slots that are executed and not in a snapshot on disk yet",
+        Gauge("akkapaxos.slots.unsaved", "{slot}", "slots executed but not yet in a snapshot on disk",
             s => Math.Max(0, s.SlotOut - s.SnapshotSlot));
-        Counter("akkapaxos.slots.executed", "{slot}", "slots of the log that are executed", s => Math.Max(0, s.SlotOut - 1));
+        Counter("akkapaxos.slots.executed", "{slot}", "log slots executed", s => Math.Max(0, s.SlotOut - 1));
         Counter("akkapaxos.journal.commits", "{commit}",
-            "how often the journal has synced what waited for it; only akkapaxos.journal = log says", _ => paxos.JournalCommits.Count);
+            "journal syncs; reported only with akkapaxos.journal = log", _ => paxos.JournalCommits.Count);
         var syncs = _meter.CreateHistogram<double>("akkapaxos.journal.sync.duration", "s",
-            "how long the disk took for what waited for it; only akkapaxos.journal = log says", advice: SecondsAdvice);
+            "duration of journal syncs; reported only with akkapaxos.journal = log", advice: SecondsAdvice);
         paxos.JournalCommits.Timed ??= took => syncs.Record(took.TotalSeconds);
-        Counter("akkapaxos.links.messages", "{message}", "messages to other nodes by direct links", _ => paxos.Traffic?.Messages);
-        Counter("akkapaxos.links.sent", "By", "bytes to other nodes by direct links", _ => paxos.Traffic?.Bytes);
-        Counter("akkapaxos.links.dropped", "{message}", "messages that were not sent, as too much waited for the same node",
+        Counter("akkapaxos.links.messages", "{message}", "messages sent to other nodes over direct links", _ => paxos.Traffic?.Messages);
+        Counter("akkapaxos.links.sent", "By", "bytes sent to other nodes over direct links", _ => paxos.Traffic?.Bytes);
+        Counter("akkapaxos.links.dropped", "{message}", "messages dropped because the send queue for a node was full",
             _ => paxos.Traffic?.DroppedMessages);
         _meter.CreateObservableGauge("akkapaxos.links.waiting", () => status.MeasureEach("to",
                 s => paxos.Traffic is null ? [] : s.Peers.Where(p => p.NodeId != s.NodeId).Select(p => ($"{p.NodeId}", paxos.Waiting(p)))),
-            "By", "bytes that wait to go to another node by a direct link");
+            "By", "bytes queued for another node on a direct link");
         _meter.CreateObservableGauge("akkapaxos.queue.length", () => status.MeasureEach("queue", s => s.Queues),
-            null, "what waits here: commands for their turn, proposals for their decision, writes for the journal");
+            null, "items queued on this node: waiting commands, undecided proposals, pending journal writes");
         _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => status.MeasureEach("reason",
                 s => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
-            "{vote}", "votes that were asked for and not given, or did not count");
+            "{vote}", "votes that were requested but not cast, or not counted");
 
         void Gauge(string name, string? unit, string description, Func<NodeStatus, long?> read) =>
             _meter.CreateObservableGauge(name, () => status.Measure(read), unit, description);

@@ -10,17 +10,17 @@ namespace AkkaPaxos.Node;
 internal sealed class FaultyRolesAttribute : Attribute;
 
 /// <summary>
-/// The class that fills each role, as <c>akkapaxos.role</c> names it: so an experiment adds or replaces a role by a configuration file. A
-/// role's class is an actor with a public constructor that takes a <see cref="RoleContext"/>.
+/// Maps each role to its class, as configured in <c>akkapaxos.role</c>, so that an experiment can add or replace roles. A role's class is
+/// an actor with a public constructor that takes a <see cref="RoleContext"/>.
 /// </summary>
 public sealed class RoleRegistry
 {
     private readonly SortedDictionary<string, Type> _classes = new(StringComparer.Ordinal);
 
-    /// <summary>The roles in <paramref name="names"/>, which stand in the registry.</summary>
+    /// <summary>Loads the classes of the roles in <paramref name="names"/>.</summary>
     /// <param name="registry">The section <c>akkapaxos.role</c>.</param>
-    /// <param name="names">The roles that a node is to run.</param>
-    /// <exception cref="ConfigurationException">A name is not in the registry, or its class is none that can fill a role.</exception>
+    /// <param name="names">The roles that the node runs.</param>
+    /// <exception cref="ConfigurationException">A name is not in the registry, or its class is not a valid role.</exception>
     public RoleRegistry(Config registry, IEnumerable<string> names)
     {
         var section = new Section(registry, "akkapaxos.role");
@@ -46,13 +46,13 @@ public sealed class RoleRegistry
         ? $"{type.FullName}, {type.Assembly.GetName().Name}" : null;
 
     /// <summary>How to create the role.</summary>
-    /// <exception cref="KeyNotFoundException">The role is not one that this registry was made for.</exception>
+    /// <exception cref="KeyNotFoundException">The role was not loaded by this registry.</exception>
     public Props Props(string name, RoleContext context) => Akka.Actor.Props.Create(_classes[name], context);
 
     internal static Type Load(string className, string key, Type kind)
     {
         if (string.IsNullOrWhiteSpace(className))
-            throw new SettingException(key, $"{key} is not set; name a class, as \"Namespace.Class, Assembly\"");
+            throw new SettingException(key, $"{key} is not set; specify a class as \"Namespace.Class, Assembly\"");
         Type? type;
         try
         {
@@ -63,7 +63,7 @@ public sealed class RoleRegistry
             throw new SettingException(key, $"{key}: class \"{className}\" cannot be loaded: {e.Message}", e);
         }
         if (type is null)
-            throw new SettingException(key, $"{key}: class \"{className}\" is not found; write it as \"Namespace.Class, Assembly\"");
+            throw new SettingException(key, $"{key}: class \"{className}\" was not found; write it as \"Namespace.Class, Assembly\"");
         if (!kind.IsAssignableFrom(type) || type.IsAbstract)
             throw new SettingException(key, $"{key}: class {type.FullName} is not a {kind.Name}");
         return type;

@@ -23,7 +23,7 @@ internal sealed class AnswerList
     public void Add(long sequence, Answer answer)
     {
         var at = ~Find(sequence);
-        if (at < 0) throw new ArgumentException($"sequence {sequence} has an answer already", nameof(sequence));
+        if (at < 0) throw new ArgumentException($"sequence {sequence} already has an answer", nameof(sequence));
         if (_start + Count == _items.Length) MakeRoom();
         Array.Copy(_items, _start + at, _items, _start + at + 1, Count - at);
         _items[_start + at] = (sequence, answer);

@@ -5,21 +5,20 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.StateMachine;
 
-/// <summary>No state machine was asked, and nothing has changed: one that the call names is not there.</summary>
-/// <param name="message">Which one, and which there are.</param>
+/// <summary>The call names an unknown state machine. Nothing was executed.</summary>
+/// <param name="message">The unknown name and the known ones.</param>
 public sealed class CallRefusedException(string message) : Exception(message);
 
 /// <summary>
-/// Several state machines in one log, each with a name. They stand at the same slot and are saved together. So one operation can change
-/// several of them with nothing in between, and one read can ask several about the same moment.
+/// Several named state machines that share one log and one snapshot. An operation can change several of them atomically, and a read can
+/// query several at the same slot.
 /// </summary>
 /// <remarks>
-/// Derive a class with a constructor that names the machines, and set it as <c>akkapaxos.state-machine</c>. Callers make their operations
-/// and reads with <see cref="Call"/> or <see cref="Together"/>, and read what comes back with <see cref="Answer"/> or
-/// <see cref="Answers"/>.
+/// Derive a class whose constructor names the machines, and set it as <c>akkapaxos.state-machine</c>. Callers build operations and reads
+/// with <see cref="Call"/> or <see cref="Together"/>, and decode results with <see cref="Answer"/> or <see cref="Answers"/>.
 /// <para>
-/// A later release may add a machine, which begins empty. Call it once every node has that release: a node that does not know it refuses
-/// the call, and would have another state than the others (R3).
+/// A later release may add a machine, which starts empty. Call it only after every node is upgraded: an older node rejects the call, and
+/// its state would diverge (R3).
 /// </para>
 /// </remarks>
 public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
@@ -27,14 +26,16 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     private readonly SortedDictionary<string, Part> _machines = new(StringComparer.Ordinal);
     private Part? _restored; // the machine whose part comes next
 
-    /// <summary>Puts state machines together.</summary>
-    /// <param name="machines">Each one, empty, with its name. Names are stored in the log and in snapshots, so they cannot change.</param>
+    /// <summary>Combines state machines.</summary>
+    /// <param name="machines">
+    /// The empty machines and their names. Names are stored in the log and in snapshots, so they cannot change.
+    /// </param>
     /// <exception cref="ArgumentException">
-    /// There is none, one has no name, two have the same, one cannot save its state, or one is an <see cref="IDurableStateMachine"/>.
+    /// The list is empty, a name is empty or duplicated, or a machine cannot save its state or is an <see cref="IDurableStateMachine"/>.
     /// </exception>
     protected CompositeStateMachine(params ReadOnlySpan<(string Name, IStateMachine Machine)> machines)
     {
-        if (machines.IsEmpty) throw new ArgumentException("a composite has at least one state machine", nameof(machines));
+        if (machines.IsEmpty) throw new ArgumentException("a composite needs at least one state machine", nameof(machines));
         foreach (var (name, machine) in machines)
         {
             ArgumentException.ThrowIfNullOrEmpty(name, nameof(machines));
@@ -51,14 +52,13 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
 
     /// <summary>An operation or a read for one state machine.</summary>
     /// <param name="machine">Its name.</param>
-    /// <param name="content">What it takes.</param>
+    /// <param name="content">The operation or query.</param>
     public static ReadOnlyMemory<byte> Call(string machine, ReadOnlyMemory<byte> content) => Together((machine, content));
 
     /// <summary>
-    /// Operations that are executed in this order, with no other operation in between; or reads of the same moment. Where one of the state
-    /// machines is not there, none of them is asked.
+    /// Operations to execute atomically in this order, or reads of the same slot. If any machine is unknown, none is called.
     /// </summary>
-    /// <param name="calls">The name of a state machine, and what it takes.</param>
+    /// <param name="calls">Each state machine's name, with its operation or query.</param>
     public static ReadOnlyMemory<byte> Together(params ReadOnlySpan<(string Machine, ReadOnlyMemory<byte> Content)> calls)
     {
         var together = new Proto.Calls();
@@ -67,12 +67,12 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
         return together.ToByteArray();
     }
 
-    /// <summary>The state machine's answer to a <see cref="Call"/>.</summary>
-    /// <exception cref="CallRefusedException">No state machine was asked.</exception>
+    /// <summary>Decodes the result of a <see cref="Call"/>.</summary>
+    /// <exception cref="CallRefusedException">No state machine was called.</exception>
     public static ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> result) => Answers(result)[0];
 
-    /// <summary>The state machines' answers to calls <see cref="Together"/>, in their order.</summary>
-    /// <exception cref="CallRefusedException">No state machine was asked.</exception>
+    /// <summary>Decodes the results of <see cref="Together"/>, in call order.</summary>
+    /// <exception cref="CallRefusedException">No state machine was called.</exception>
     public static IReadOnlyList<ReadOnlyMemory<byte>> Answers(ReadOnlyMemory<byte> result)
     {
         var answers = Proto.Answers.Parser.ParseFrom(result.Span);
@@ -133,7 +133,7 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     }
 
     /// <inheritdoc/>
-    /// <remarks>Only a call to a single state machine is held. Several are answered at once.</remarks>
+    /// <remarks>Only a call to a single state machine long-polls. Others return immediately.</remarks>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query)
     {
         if (!TryRead(query, out var called, out _) || called.Count != 1) return null;
@@ -163,7 +163,7 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
         }
         var name = Encoding.UTF8.GetString(part.Span);
         _restored = _machines.GetValueOrDefault(name)
-            ?? throw new FormatException($"the state has a part of the state machine \"{name}\", which this program does not have");
+            ?? throw new FormatException($"the snapshot contains the state machine \"{name}\", which this program does not have");
     }
 
     /// <inheritdoc/>

@@ -1,19 +1,19 @@
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// The entities of one group on disk, in an SQLite database: only those that were asked lately are in memory, and a node that starts reads
-/// none. Derive a class without parameters, as from <see cref="EntityStateMachine{T}"/>.
+/// Stores the entities of one group in an SQLite database. Only recently used entities are in memory, and none is loaded at startup. Derive
+/// a class with a parameterless constructor, as for <see cref="EntityStateMachine{T}"/>.
 /// </summary>
 /// <remarks>
-/// Every row has a checksum. A method throws <see cref="IOException"/> if the disk refuses something, and
-/// <see cref="InvalidDataException"/> if the files are damaged. After either, every method but <see cref="Dispose"/> throws the same type.
+/// Every row has a checksum. A method throws <see cref="IOException"/> if a disk operation fails, and <see cref="InvalidDataException"/> if
+/// the files are corrupt. After either, every method but <see cref="Dispose"/> throws the same type.
 /// </remarks>
 /// <typeparam name="T">The entity.</typeparam>
 public abstract class DurableEntityStateMachine<T> : EntityStateMachine<T>, IDurableStateMachine, IScrubbable where T : IEntity, new()
 {
     private readonly EntitiesInSqlite _files;
 
-    /// <summary>The files are not open yet.</summary>
+    /// <summary>Does not open the files.</summary>
     protected DurableEntityStateMachine() : this(new EntitiesInSqlite())
     {
     }
@@ -40,7 +40,7 @@ public abstract class DurableEntityStateMachine<T> : EntityStateMachine<T>, IDur
 
     void IScrubbable.ScrubStep() => _files.ScrubStep(Totals);
 
-    /// <summary>Closes the database, which takes back what is behind the last checkpoint.</summary>
+    /// <summary>Closes the database and rolls back changes since the last checkpoint.</summary>
     public void Dispose()
     {
         _files.Dispose();

@@ -8,43 +8,40 @@ using Google.Protobuf;
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// One of many small states, such as an account, a cart or a room. As for an <see cref="IStateMachine"/>, all that it does follows from its
-/// operations.
+/// One of many small states, such as an account, a cart or a room. Like an <see cref="IStateMachine"/>, it must be deterministic.
 /// </summary>
 public interface IEntity
 {
     /// <summary>Executes an operation that may change the entity.</summary>
-    /// <param name="operation">What the caller sent.</param>
+    /// <param name="operation">The caller's operation.</param>
     /// <param name="at">Slot, epoch and time, which are the same on every node.</param>
-    /// <returns>The answer for the caller.</returns>
+    /// <returns>The result for the caller.</returns>
     ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at);
 
-    /// <summary>Answers a read, which changes nothing.</summary>
-    /// <param name="query">What the caller sent.</param>
+    /// <summary>Answers a read. Must not change the entity.</summary>
+    /// <param name="query">The caller's query.</param>
     ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query);
 
     /// <summary>
-    /// The whole state, in bytes that nobody changes; equal ones for equal states. It is asked for after each operation, so it is best
-    /// small. Nothing: the entity is as if it had never been, and is forgotten.
+    /// Returns the whole state, as immutable bytes that are equal for equal states. It is called after every operation, so keep it small.
+    /// An empty result deletes the entity.
     /// </summary>
     ReadOnlyMemory<byte> Save();
 
-    /// <summary>Takes a state that <see cref="Save"/> returned. Called on a new entity, which may keep the bytes.</summary>
+    /// <summary>Restores a state from <see cref="Save"/>. Called on a new entity, which may keep the bytes.</summary>
     /// <param name="state">The state, which is not empty.</param>
     void Restore(ReadOnlyMemory<byte> state);
 }
 
 /// <summary>
-/// The entities of one group. Each has an id, and comes into being with the first operation on it. <see cref="Node.PaxosEntities"/> spreads
-/// them over several groups, and finds them there.
+/// The entities of one group. Each has an id and is created by its first operation. <see cref="Node.PaxosEntities"/> spreads them over
+/// several groups and routes calls to them.
 /// </summary>
 /// <remarks>
-/// Derive a class without parameters, <c>class Accounts : EntityStateMachine&lt;Account&gt;</c>, and set it as the <c>state-machine</c> of
-/// the groups. An entity that was not asked for a while is kept as its bytes alone; <see cref="DurableEntityStateMachine{T}"/> keeps
-/// these on disk.
+/// Derive a class with a parameterless constructor, <c>class Accounts : EntityStateMachine&lt;Account&gt;</c>, and set it as the groups'
+/// <c>state-machine</c>. Idle entities are kept only as bytes; <see cref="DurableEntityStateMachine{T}"/> keeps those on disk.
 /// <para>
-/// The number of groups is part of the state from the first operation on: with another number an entity would be looked for in a group that
-/// does not have it.
+/// The first operation fixes the number of groups, because a different number would route entities to the wrong groups.
 /// </para>
 /// </remarks>
 /// <typeparam name="T">The entity.</typeparam>
@@ -63,14 +60,14 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
     private int _groups; // 0 before the first operation
     private EntitySum _sum;
 
-    /// <summary>There is no entity yet.</summary>
+    /// <summary>Starts with no entities.</summary>
     protected EntityStateMachine() : this(new EntitiesInMemory())
     {
     }
 
     private protected EntityStateMachine(IEntityStates states) => _states = states;
 
-    /// <summary>How many entities there are.</summary>
+    /// <summary>The number of entities.</summary>
     public long Count => _sum.Count;
 
     /// <inheritdoc/>
@@ -214,7 +211,7 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
         }
         catch (InvalidProtocolBufferException e) // an IOException, which would be taken for a disk fault
         {
-            throw new FormatException($"a part of the entities' snapshot ({part.Length} bytes) does not parse: {e.Message}", e);
+            throw new FormatException($"a part of the entities' snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
         _groups = parsed.Groups;
         foreach (var entity in parsed.Entities_) Keep(entity.Id, entity.State.ToByteArray()); // the rest of the part is soon collected

@@ -195,7 +195,7 @@ internal sealed class EntityTables(StateConnection database)
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw database.Damaged($"its checkpoint does not parse: {e.Message}");
+            throw database.Damaged($"its checkpoint cannot be parsed: {e.Message}");
         }
     }
 

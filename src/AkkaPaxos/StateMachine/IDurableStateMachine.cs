@@ -1,19 +1,19 @@
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// A state machine that keeps its state in files of its own, as the state is larger than the memory or takes long to read. A node that
-/// starts goes on from these files, and executes only what was decided after the last checkpoint.
+/// A state machine that keeps its state in its own files, for state that exceeds memory or is slow to load. At startup the node resumes
+/// from these files, and executes only the slots after the last checkpoint.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The replica has a small state beside the application's: how far it is, the clients' sessions with their latest answers, and the members.
-/// Both must be of the same slot. Were the files ahead of it, commands would be executed twice; were they behind, some would be left out.
-/// So the files hold the replica's state, too, and <see cref="Checkpoint"/> writes both at once: a crash leaves the latest checkpoint or
-/// the one before it, and nothing of what was applied behind it. A database's transaction from one checkpoint to the next does that.
+/// The replica has a small state of its own: its slot, the client sessions with their latest results, and the membership. It must be at the
+/// same slot as the application's state, or commands would be repeated or skipped. <see cref="Checkpoint"/> therefore writes both
+/// atomically: a crash must leave the latest checkpoint or the previous one, and no later changes. One database transaction per checkpoint
+/// achieves this.
 /// </para>
 /// <para>
-/// Another node that has missed too much gets the parts of <see cref="IStateMachine.Snapshot"/>, which read the files while the state
-/// machine goes on. <c>Snapshot</c> is called directly after a checkpoint, and may count on it.
+/// A node that lags too far receives the parts of <see cref="IStateMachine.Snapshot"/>, which read the files while operations continue.
+/// <c>Snapshot</c> is always called directly after a checkpoint.
 /// </para>
 /// <para>
 /// Any method may throw an <see cref="IOException"/> if the disk refuses an operation: the node disposes of this instance and continues
@@ -24,25 +24,25 @@ namespace AkkaPaxos.StateMachine;
 /// </remarks>
 public interface IDurableStateMachine : IStateMachine, IDisposable
 {
-    /// <summary>Opens the files, or begins with none. Called once, before anything else.</summary>
-    /// <param name="folder">The folder for them, which may not be there yet. Nobody else has files in it.</param>
+    /// <summary>Opens or creates the files. Called once, before any other method.</summary>
+    /// <param name="folder">A directory for this state machine alone. It may not exist yet.</param>
     /// <returns>
-    /// What <see cref="Checkpoint"/> was given last, with the state of that moment; null where there was no checkpoint, and the state is
+    /// The bytes last passed to <see cref="Checkpoint"/>, whose state is now current; null if there is no checkpoint and the state is
     /// empty.
     /// </returns>
     ReadOnlyMemory<byte>? Open(string folder);
 
     /// <summary>
-    /// Empties the state, as that of another node follows by <see cref="IStateMachine.Restore"/>. Until the next checkpoint the files still
-    /// count as they were at the last one.
+    /// Empties the state before another node's snapshot is loaded with <see cref="IStateMachine.Restore"/>. The last checkpoint must remain
+    /// valid until the next one.
     /// </summary>
     void Clear();
 
-    /// <summary>Has the files hold the state as it is now, in the place of the last checkpoint. The replica waits for this.</summary>
-    /// <param name="replica">What <see cref="Open"/> is to give back; it belongs to this state.</param>
+    /// <summary>Writes the current state to the files, replacing the last checkpoint. The replica waits for this call.</summary>
+    /// <param name="replica">The bytes to store with this state, for <see cref="Open"/> to return.</param>
     /// <returns>
-    /// Returns when the checkpoint outlives a failure of the machine. Until then it need only outlive the process. Called at most once, on
-    /// another thread, while operations are applied, another checkpoint is made or the state machine is disposed of.
+    /// An action that blocks until the checkpoint survives a machine failure; until then it need only survive a process crash. It is called
+    /// at most once, on another thread, possibly during operations, another checkpoint or disposal.
     /// </returns>
     Action Checkpoint(ReadOnlyMemory<byte> replica);
 }

@@ -1,66 +1,56 @@
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// The application that is replicated. Every replica has one and feeds it the same operations in the same order, so it must be
-/// deterministic: no clock, no random number, no I/O, nothing that follows the order of a hash table. It is called by one thread at a
-/// time. An operation that makes no sense is answered with a result that says so; an exception is a bug and stops the replica.
+/// The replicated application. Every replica applies the same operations in the same order to its own instance, so it must be
+/// deterministic: no clocks, random numbers, I/O or hash table order. It is called by one thread at a time. Return an error result for an
+/// invalid operation; an exception is treated as a bug and stops the replica.
 /// </summary>
 public interface IStateMachine : IStateInOnePart
 {
     /// <summary>Executes an operation that may change the state.</summary>
-    /// <param name="operation">What the client sent. It may be a part of something larger: what is to stay is best copied.</param>
-    /// <returns>The answer for the client.</returns>
+    /// <param name="operation">The client's operation. It may be a slice of a larger buffer, so copy what you keep.</param>
+    /// <returns>The result for the client.</returns>
     ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation);
 
     /// <summary>
-    /// Executes an operation that may change the state. This is what replicas call; a state machine has this method only where it wants to
-    /// know more than the operation.
+    /// Executes an operation that may change the state. Replicas call this overload; implement it if you need the slot, epoch or time.
     /// </summary>
-    /// <param name="operation">What the client sent. It may be a part of something larger: what is to stay is best copied.</param>
+    /// <param name="operation">The client's operation. It may be a slice of a larger buffer, so copy what you keep.</param>
     /// <param name="at">Slot, epoch and time, which are the same on every node.</param>
-    /// <returns>The answer for the client.</returns>
+    /// <returns>The result for the client.</returns>
     ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at) => Apply(operation);
 
-    /// <summary>Answers a read, which changes nothing and is not in the log.</summary>
-    /// <param name="query">What the client sent.</param>
+    /// <summary>Answers a read, which is not logged and must not change the state.</summary>
+    /// <param name="query">The client's query.</param>
     ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query);
 
-    /// <summary>
-    /// Gives a read that takes long as work for another thread. So the log does not wait for it, and it ends when nobody wants the answer
-    /// any more.
-    /// </summary>
-    /// <param name="query">What the client sent.</param>
+    /// <summary>Prepares a slow read to run on another thread, where it does not block the log and can be canceled.</summary>
+    /// <param name="query">The client's query.</param>
     /// <returns>
-    /// Answers from the state as it is now, on another thread, not touched by what is applied meanwhile; called at most once, and may end
-    /// with an <see cref="OperationCanceledException"/> when its token is canceled. Null where <see cref="Query"/> answers in no time.
+    /// A function that answers from the current state, unaffected by later operations. It is called at most once, on another thread, and
+    /// may throw <see cref="OperationCanceledException"/> if its token is canceled. Null to use <see cref="Query"/>.
     /// </returns>
     Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => null;
 
-    /// <summary>Gives a read that is to be answered once there is something to tell, such as what has changed since.</summary>
-    /// <param name="query">What the client sent.</param>
+    /// <summary>Prepares a long poll: a read that waits for a result, such as the next change.</summary>
+    /// <param name="query">The client's query.</param>
     /// <returns>
-    /// Called at once, and again whenever operations have been applied: gives the answer, or null where there is nothing to tell yet; with
-    /// true it gives one in any case, as the client has waited long enough to want a sign of life. Null: <see cref="Query"/> answers it at
-    /// once.
+    /// A function that is called immediately, and again after operations are applied. It returns the result, or null to keep waiting. If
+    /// its argument is true, the poll has timed out and it must return a result. Null to use <see cref="Query"/>.
     /// </returns>
     /// <remarks>
-    /// For the store's watches the node goes on calling the function after an answer, and expects what has happened since. A state machine
-    /// that wraps the store passes each call on, and keeps no answer.
+    /// For the store's watches the node keeps calling the function after a result, and expects the changes since then. A state machine that
+    /// wraps the store must forward each call and not cache results.
     /// </remarks>
     Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query) => null;
 
-    /// <summary>
-    /// Takes hold of the whole state as it is now, and encodes it later: so that a large state is encoded while the state machine goes on.
-    /// </summary>
+    /// <summary>Captures the current state for later encoding, so that a large state can be encoded while operations continue.</summary>
     /// <returns>
-    /// Encodes what was taken hold of, in parts, each when it is asked for; equal parts for equal states, and at least one. A small state
-    /// is a single part; a large one is best made of parts below 85,000 bytes, so that it never stands in memory twice and what is encoded
-    /// is soon collected. Called at most once, on another thread, and not touched by what is applied meanwhile. A part may be overwritten
-    /// once the next one is asked for.
+    /// A function that lazily encodes the captured state as one or more parts, with equal parts for equal states. For a large state, keep
+    /// parts below 85,000 bytes, so that the state is never in memory twice and parts are collected quickly. It is called at most once, on
+    /// another thread, and must not see later operations. A part's buffer may be reused once the next part is requested.
     /// </returns>
-    /// <remarks>
-    /// A state machine has this method, or a <c>public Func&lt;byte[]&gt; Snapshot()</c> that encodes a small state as a whole.
-    /// </remarks>
+    /// <remarks>Implement this method, or <c>public Func&lt;byte[]&gt; Snapshot()</c> to encode a small state in one piece.</remarks>
     new Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
         var whole = ((IStateInOnePart)this).Snapshot();
@@ -68,15 +58,14 @@ public interface IStateMachine : IStateInOnePart
     }
 
     /// <summary>
-    /// Takes a part of a state that <see cref="Snapshot"/> returned. Called on a new state machine, with each part in order, before
-    /// anything is applied.
+    /// Restores one part from <see cref="Snapshot"/>. Called on a new instance with each part in order, before any operation.
     /// </summary>
-    /// <param name="part">It is overwritten afterwards: what is to stay is to be copied.</param>
-    /// <exception cref="FormatException">The bytes are not such a part.</exception>
+    /// <param name="part">The part. Its buffer is reused, so copy what you keep.</param>
+    /// <exception cref="FormatException">The bytes are not a valid part.</exception>
     void Restore(ReadOnlyMemory<byte> part);
 
     /// <summary>
-    /// A checksum of the whole state, equal for equal states, in constant time: replicas compare it while they run (invariant R3).
+    /// A checksum of the whole state, equal for equal states. It must take constant time: replicas compare it at run time (invariant R3).
     /// </summary>
     ulong Checksum { get; }
 }

@@ -5,7 +5,7 @@ using Google.Protobuf;
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// PMMC's state, to which executing the log has led: the application, the clients' sessions, the configurations, and how far it is.
+/// PMMC's state, the result of executing the log: the application, the client sessions, the configurations and the next slot.
 /// </summary>
 /// <remarks>Equal logs give equal states, with equal checksums and equal snapshots (R3).</remarks>
 public class ReplicatedState
@@ -25,8 +25,8 @@ public class ReplicatedState
 
     /// <summary>The state before the first slot.</summary>
     /// <param name="application">An empty application.</param>
-    /// <param name="sessions">Sessions remembered.</param>
-    /// <param name="founding">Who founded the cluster.</param>
+    /// <param name="sessions">The session limit.</param>
+    /// <param name="founding">The bootstrap membership.</param>
     /// <exception cref="ArgumentException">The application cannot save its state.</exception>
     public ReplicatedState(IStateMachine application, int sessions, ConfigurationHistory founding)
     {
@@ -45,10 +45,10 @@ public class ReplicatedState
     /// <summary>PMMC's slot_out: the lowest slot that is not executed.</summary>
     public long SlotOut { get; private set; } = 1;
 
-    /// <summary>The leadership in which the latest commands stand; 0 where the log has none yet (<see cref="AppliedAt"/>).</summary>
+    /// <summary>The epoch of the latest commands; 0 if the log has none yet (<see cref="AppliedAt"/>).</summary>
     public long Epoch => _at.Epoch;
 
-    /// <summary>Which configuration governs which slot, as far as is executed.</summary>
+    /// <summary>Which configuration governs which slot, according to the executed log.</summary>
     public ConfigurationHistory Configurations { get; private set; } = null!; // the constructor's Change sets it
 
     /// <summary>What <see cref="Execute"/> did last.</summary>
@@ -84,9 +84,9 @@ public class ReplicatedState
     }
 
     /// <summary>
-    /// Executes the value of slot <see cref="SlotOut"/>; reports each command's answer, in order, and goes to the next slot.
+    /// Executes the value of slot <see cref="SlotOut"/>, reports each command's result in order, and advances to the next slot.
     /// </summary>
-    /// <exception cref="FormatException">The value is not an encoded one.</exception>
+    /// <exception cref="FormatException">The value cannot be decoded.</exception>
     public void Execute(Value value, Action<Command, Answer> answered)
     {
         if (SlotOut % ExecutionDigest.AnswersPeriod == 0) (_answers, _answersFrom) = (0, SlotOut);
@@ -111,13 +111,13 @@ public class ReplicatedState
     private AppliedAt Next(Stamp? stamp) => stamp is not var (epoch, time) ? _at with { Slot = SlotOut }
         : new AppliedAt(SlotOut, Math.Max(epoch, _at.Epoch), time > _at.Time ? time : _at.Time);
 
-    /// <summary>The configurations with the one that a slot has decided (PMMC 4.4).</summary>
+    /// <summary>Returns the configurations, extended by the one decided in a slot (PMMC 4.4).</summary>
     protected virtual ConfigurationHistory Reconfigure(long slot, Configuration configuration) =>
         Configurations.Decided(slot, configuration);
 
-    /// <summary>Other nodes go on with this state, as a cluster of their own.</summary>
-    /// <param name="founding">Their configuration.</param>
-    /// <returns>Whether that changes it.</returns>
+    /// <summary>Replaces the membership, to bootstrap a new cluster from this state.</summary>
+    /// <param name="founding">The new membership.</param>
+    /// <returns>Whether the state changed.</returns>
     public bool FoundAnew(ConfigurationHistory founding)
     {
         var changes = Configurations.Entries.Count > 1 || !Configurations.Latest.Equals(founding.Latest);
@@ -142,22 +142,20 @@ public class ReplicatedState
     /// <summary>Executes a decided command, unless it was executed before (invariant R5).</summary>
     protected virtual Answer ExecuteOnce(Command command) => _sessions.Execute(command, _apply);
 
-    /// <summary>The answer to a command, if it is known without executing anything.</summary>
+    /// <summary>Gets a command's result if it is already known.</summary>
     public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer);
 
     /// <summary>Answers a read from the application's state.</summary>
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query);
 
-    /// <summary>A read that takes long, as work for another thread; null where <see cref="Query"/> answers in no time.</summary>
+    /// <summary>Prepares a slow read for another thread; null if <see cref="Query"/> answers it.</summary>
     public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => _application.LongQuery(query);
 
     /// <summary>Answers a read, or gives it as work for another thread where it takes long.</summary>
     internal ReadOutcome Read(ReadOnlyMemory<byte> query) =>
         _application is IReadsInOneStep reader ? reader.Read(query) : LongQuery(query) is { } work ? new(default, work) : new(Query(query));
 
-    /// <summary>
-    /// A read that the application answers once there is something to tell; null where <see cref="Query"/> answers at once.
-    /// </summary>
+    /// <summary>Prepares a long poll; null if <see cref="Query"/> answers immediately.</summary>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query) => _application.HeldQuery(query);
 
     /// <summary>Goes on from the application's own files, where it keeps any.</summary>
@@ -170,8 +168,8 @@ public class ReplicatedState
         if (_files?.Open(folder) is not { } kept) return false;
         RestoreFirst(kept);
         if (RestoredChecksum != _saved?.Checksum)
-            throw new StateFilesException($"the state machine's files in {folder} are not what was written: their state before slot "
-                + $"{SlotOut} has checksum {RestoredChecksum:x16}, and had {_saved?.Checksum:x16}", isDamage: true);
+            throw new StateFilesException($"the state machine's files in {folder} are corrupt: their state before slot "
+                + $"{SlotOut} has checksum {RestoredChecksum:x16}, expected {_saved?.Checksum:x16}", isDamage: true);
         _saved = null;
         return true;
     }
@@ -203,10 +201,10 @@ public class ReplicatedState
     /// <returns>Makes them outlive the machine; null where there are none.</returns>
     internal Action? Checkpoint() => _files?.Checkpoint(First().ToByteArray());
 
-    /// <summary>Takes hold of the whole state as it is now.</summary>
+    /// <summary>Captures the current state.</summary>
     /// <returns>
-    /// Encodes the state part by part, on any thread; equal states give equal parts. The first part is snapshot.proto's State, and the
-    /// others are the application's. Each may be overwritten once the next one is asked for.
+    /// A function that encodes the state part by part, on any thread; equal states give equal parts. The first is snapshot.proto's State,
+    /// and the rest are the application's. A part's buffer may be reused once the next is requested.
     /// </returns>
     /// <exception cref="SnapshotFailedException">The application threw, now or while the parts are read.</exception>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
@@ -255,11 +253,9 @@ public class ReplicatedState
         return state;
     }
 
-    /// <summary>
-    /// Takes the next part of a state that <see cref="Snapshot"/> returned, in the place of the state before the first slot.
-    /// </summary>
-    /// <param name="part">It may be overwritten afterwards.</param>
-    /// <exception cref="FormatException">It is not such a part; this state is not to be used any more.</exception>
+    /// <summary>Restores the next part from <see cref="Snapshot"/> into a new instance.</summary>
+    /// <param name="part">Its buffer may be reused afterwards.</param>
+    /// <exception cref="FormatException">The part is invalid; discard this instance.</exception>
     public void Restore(ReadOnlyMemory<byte> part)
     {
         if (_saved is null)
@@ -288,7 +284,7 @@ public class ReplicatedState
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new FormatException($"a replica's snapshot ({part.Length} bytes) does not parse: {e.Message}", e);
+            throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
         if (state.Version != Version || state.SlotOut < 1)
             throw new FormatException(
@@ -301,16 +297,14 @@ public class ReplicatedState
         {
             Change(ConfigurationHistory.Of(state.Configurations.Select(Governing.FromProto)));
             if (_configurationsChecksum != state.ConfigurationsChecksum)
-                throw new FormatException($"a replica's snapshot at slot {SlotOut} has other members than were saved");
+                throw new FormatException($"a replica's snapshot at slot {SlotOut} has a checksum mismatch in its membership");
         }
         (_answers, _answersFrom) = (state.Answers, state.AnswersFrom > 0 ? state.AnswersFrom : SlotOut);
         _saved = state.AnswersFrom > 0 ? (state.StableChecksum, true) : (state.Checksum, false);
     }
 
-    /// <summary>All parts have been taken.</summary>
-    /// <exception cref="FormatException">
-    /// They do not add up to the checksum with which they were saved; this state is not to be used any more.
-    /// </exception>
+    /// <summary>Completes the restore.</summary>
+    /// <exception cref="FormatException">The restored state does not match the saved checksum; discard this instance.</exception>
     public void Restored()
     {
         if (_saved?.Checksum != 0 && RestoredChecksum != _saved?.Checksum)

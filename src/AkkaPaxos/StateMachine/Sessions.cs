@@ -4,59 +4,56 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.StateMachine;
 
-/// <summary>What became of a command.</summary>
+/// <summary>The outcome of a command.</summary>
 public enum Outcome
 {
-    /// <summary>It was executed, now or by an earlier try.</summary>
+    /// <summary>It was executed, now or in an earlier attempt.</summary>
     Executed,
 
-    /// <summary>
-    /// There is no such session, or the log has forgotten it. An earlier try of the command may have been executed before that.
-    /// </summary>
+    /// <summary>The session is unknown or was evicted. An earlier attempt may have been executed.</summary>
     SessionUnknown,
 
-    /// <summary>The client had said that it no longer waits for this command's answer.</summary>
+    /// <summary>The client no longer waits for this command's result.</summary>
     Stale,
 
-    /// <summary>Its session was forgotten before it came: no try of it was executed, and none will be.</summary>
+    /// <summary>Its session was evicted before it arrived. It was not executed and never will be.</summary>
     NotExecuted,
 
-    /// <summary>It was for another epoch than the one in which it stands: no try of it was executed, and none will be.</summary>
+    /// <summary>It required a different epoch. It was not executed and never will be.</summary>
     EpochOver,
 }
 
-/// <summary>A command's outcome with its answer.</summary>
-/// <param name="Outcome">What became of the command.</param>
+/// <summary>A command's outcome and result.</summary>
+/// <param name="Outcome">The outcome.</param>
 /// <param name="Result">
-/// The state machine's answer; for a command that asked for a session, the session's number, 8 bytes big-endian; for one whose epoch was
-/// over, the epoch in which it stood, likewise.
+/// The state machine's result. For a command that opened a session, the session id; for one whose epoch had ended, the epoch in which it
+/// was chosen (both 8 bytes, big-endian).
 /// </param>
 public readonly record struct Answer(Outcome Outcome, ReadOnlyMemory<byte> Result)
 {
-    /// <summary>The slot in which the command was executed; 0 where it was not, or where that is not known any more.</summary>
+    /// <summary>The slot in which the command was executed; 0 if it was not, or if the slot is unknown.</summary>
     public long Slot { get; init; }
 }
 
 /// <summary>
-/// The clients' sessions, by which a command takes effect at most once (R5). The same command may be decided in several slots, as replicas
-/// and clients try again (PMMC 2.1).
+/// The client sessions, which make a command take effect at most once (R5). Because replicas and clients retry, the same command may be
+/// decided in several slots (PMMC 2.1).
 /// </summary>
 /// <remarks>
-/// The log assigns the sessions, and forgets the least recently used one when there are too many. A session remembers each answer until its
-/// client has it. All of this follows from the log alone, so every replica has equal sessions.
+/// The log assigns session ids, and evicts the least recently used session at the limit. A session keeps each result until its client
+/// acknowledges it. This depends only on the log, so all replicas have equal sessions.
 /// <para>
-/// A client whose session was forgotten wants to know which commands it may send again under a new one. That it sent a command only once
-/// proves nothing: the command may have been decided in two slots, one before the session was forgotten and one after. A replica that
-/// skipped the first slot with a snapshot does not know that answer.
+/// A client whose session was evicted needs to know which commands it can safely resend. Even a command sent only once may have been
+/// decided in two slots, before and after the eviction, and a replica that skipped the first slot with a snapshot lacks that result.
 /// </para>
 /// <para>
-/// So the highest sequence that a session had executed is remembered for longer than the session. A command of a forgotten session with a
-/// higher sequence was executed in no slot before. It will be executed in none later, as a session's number is never given again.
+/// A session's highest executed sequence number therefore outlives the session. A command with a higher number was never executed, and
+/// never will be, because session ids are not reused.
 /// </para>
 /// </remarks>
 public sealed class Sessions
 {
-    /// <summary>A session remembers so many answers at most, even if its client never says what it has received.</summary>
+    /// <summary>The maximum number of unacknowledged results that a session keeps.</summary>
     public const int AnswersPerSession = 8192;
 
     private readonly int _limit;
@@ -66,30 +63,30 @@ public sealed class Sessions
     private readonly Dictionary<long, long> _forgotten = []; // the highest sequence that a forgotten session had executed
     private readonly Queue<long> _forgottenInOrder = new();
 
-    /// <summary>Of at least so many forgotten sessions it is known what they had executed.</summary>
+    /// <summary>The minimum number of evicted sessions whose highest sequence number is kept.</summary>
     public const int ForgottenRemembered = 4096;
 
-    /// <summary>No session yet.</summary>
-    /// <param name="limit">Sessions remembered; the same on every replica, as what is forgotten is part of the state.</param>
+    /// <summary>Starts empty.</summary>
+    /// <param name="limit">The session limit. It must be equal on all replicas, because evictions are part of the state.</param>
     public Sessions(int limit) =>
-        _limit = limit > 0 ? limit : throw new ArgumentOutOfRangeException(nameof(limit), limit, "at least one session");
+        _limit = limit > 0 ? limit : throw new ArgumentOutOfRangeException(nameof(limit), limit, "the limit must be at least 1");
 
-    /// <summary>Sessions remembered now.</summary>
+    /// <summary>The current session count.</summary>
     public int Count => _byId.Count;
 
-    /// <summary>Sessions ever opened: the number of the latest one.</summary>
+    /// <summary>Total sessions opened, which is also the latest id.</summary>
     public long Opened { get; private set; }
 
     /// <summary>Where the commands stand that are executed now.</summary>
     internal AppliedAt At { get; set; }
 
-    /// <summary>Commands ever executed.</summary>
+    /// <summary>Total commands executed.</summary>
     public long Executed { get; private set; }
 
-    /// <summary>Sessions ever forgotten.</summary>
+    /// <summary>Total sessions evicted.</summary>
     public long Evicted { get; private set; }
 
-    /// <summary>The answer to a command, if it is known without executing anything; a replica that is behind may not know it yet.</summary>
+    /// <summary>Gets a command's result if it is already known. A lagging replica may not know it yet.</summary>
     public bool TryAnswer(Command command, out Answer answer)
     {
         answer = default;
@@ -109,8 +106,7 @@ public sealed class Sessions
     }
 
     /// <summary>
-    /// Executes a decided command with <paramref name="apply"/>, unless it was executed before. Called in the order of the log, and only
-    /// so.
+    /// Executes a decided command with <paramref name="apply"/>, unless it was executed before. Must be called in log order.
     /// </summary>
     public Answer Execute(Command command, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> apply)
     {

@@ -29,7 +29,7 @@ internal static class SnapshotCheck
         {
             if (index > 0) saved = saved.With(part.Span);
             // Restore may keep or change what it is given, although it should not.
-            if (isCopy) Try($"{type}.Restore failed on what Snapshot returned", () => copy.Restore(part.ToArray()));
+            if (isCopy) Try($"{type}.Restore failed on the output of Snapshot", () => copy.Restore(part.ToArray()));
             yield return part;
         }
         if (!isCopy) yield break;
@@ -37,7 +37,8 @@ internal static class SnapshotCheck
         Try(differs, copy.Restored);
         var again = default(ByteTotals);
         Try(differs, () => again = copy.Application.Snapshot()().Aggregate(again, (totals, part) => totals.With(part.Span)));
-        if (again != saved) throw new SnapshotFailedException($"{differs}: the restored state has the same Checksum but saves other bytes");
+        if (again != saved)
+            throw new SnapshotFailedException($"{differs}: the restored state has the same Checksum but saves different bytes");
     }
 
     private static void Try(string problem, Action action)

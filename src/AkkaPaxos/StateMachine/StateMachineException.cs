@@ -1,7 +1,7 @@
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// The state machine threw while it executed a slot. The replica stops for good, as executing the slot again would only repeat it.
+/// The state machine threw while executing a slot. The replica stops permanently, because a retry would fail the same way.
 /// </summary>
 /// <param name="slot">The slot being executed.</param>
 /// <param name="cause">What the application threw.</param>

@@ -127,7 +127,7 @@ internal sealed class StateStreamReader(long size, Action<ReadOnlyMemory<byte>> 
     {
         if (_next == Next.Form && !bytes.IsEmpty)
         {
-            if (bytes.Span[0] != StateStream.Parts) throw new FormatException("a state does not begin as one");
+            if (bytes.Span[0] != StateStream.Parts) throw new FormatException("the snapshot has an invalid header");
             (bytes, _left) = (bytes[1..], _left - 1);
             Expect(Next.Length, sizeof(int));
         }
@@ -156,7 +156,7 @@ internal sealed class StateStreamReader(long size, Action<ReadOnlyMemory<byte>> 
             if (length > 0) Expect(Next.Part, length);
             else if (length == 0) part(default);
             else if (length == StateStream.End) _next = Next.Nothing;
-            else throw new FormatException($"a part of a state has {length} bytes");
+            else throw new FormatException($"a snapshot part has the invalid length {length}");
             return;
         }
         part(whole);
@@ -166,7 +166,7 @@ internal sealed class StateStreamReader(long size, Action<ReadOnlyMemory<byte>> 
     private void Expect(Next next, long bytes)
     {
         if (bytes > Math.Min(_left, Array.MaxLength))
-            throw new FormatException($"a part of a state has {bytes} bytes, and {_left} are left");
+            throw new FormatException($"a snapshot part has {bytes} bytes, but only {_left} remain");
         (_next, _wanted) = (next, (int)bytes);
     }
 }

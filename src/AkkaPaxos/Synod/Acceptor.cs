@@ -6,23 +6,21 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Synod;
 
 /// <summary>
-/// The acceptor is the memory of Paxos ("Paxos Made Simple", 2.2): what the acceptors' journals say is what is chosen. An acceptor keeps
-/// the highest number that it has promised, and the last proposal that it has accepted. It has three rules:
+/// The acceptor is the memory of Paxos ("Paxos Made Simple", 2.2): the acceptors' journals determine what is chosen. It stores the highest
+/// number that it has promised and the last proposal that it has accepted. It follows three rules:
 /// <list type="number">
-/// <item>Prepare(n): where n is not below the promised number, promise n and tell what was accepted; otherwise refuse.</item>
-/// <item>Accept(n, v): where n is not below the promised number, promise n and accept (n, v) in the place of the proposal before; otherwise
-/// refuse.</item>
-/// <item>Say nothing that is not on disk (invariant S1).</item>
+/// <item>Prepare(n): if n is not below the promised number, promise n and report the accepted proposal; otherwise reject.</item>
+/// <item>Accept(n, v): if n is not below the promised number, promise n and accept (n, v); otherwise reject.</item>
+/// <item>Reply only with state that is on disk (invariant S1).</item>
 /// </list>
 /// </summary>
 /// <remarks>
-/// The state is there twice. The <i>issued</i> state, with all that is on its way to the disk, decides what becomes of the next message; an
-/// answer tells the state <i>on disk</i>.
+/// The state is kept twice. The <i>issued</i> state includes pending writes and decides how the next message is handled; replies report the
+/// state <i>on disk</i>.
 /// <para>
-/// A message that changes the state is journaled by PersistAsync, which writes all that waits at once, and is answered when it is on disk.
-/// One that changes nothing is answered by DeferAsync, after the changes before it. So answers leave in the order of the messages. The
-/// exception is an answer that the state on disk settles alone: it leaves at once, so that a journal that hangs keeps nobody from what is
-/// in it.
+/// A message that changes the state is journaled with PersistAsync, which batches writes, and is answered once it is on disk. Other
+/// messages are answered with DeferAsync, so replies keep the order of the messages. The exception is a reply that depends only on the
+/// state on disk: it is sent immediately, so that a stalled journal does not block it.
 /// </para>
 /// </remarks>
 public class Acceptor : UntypedPersistentActor
@@ -38,7 +36,7 @@ public class Acceptor : UntypedPersistentActor
     private Ballot _promisedOnDisk = Ballot.Bottom;
     private Proposal? _acceptedOnDisk;
 
-    /// <summary>The acceptor that <paramref name="context"/> describes.</summary>
+    /// <summary>Creates the acceptor.</summary>
     public Acceptor(SynodContext context)
     {
         _context = context;
@@ -46,7 +44,7 @@ public class Acceptor : UntypedPersistentActor
         PersistenceId = context.PersistenceId("acceptor");
     }
 
-    /// <summary>The last proposal that the acceptor has accepted, on disk or on its way there; null: none.</summary>
+    /// <summary>The last accepted proposal, which may not be on disk yet; null if there is none.</summary>
     protected Proposal? LastAccepted => _accepted;
 
     /// <inheritdoc/>
@@ -207,10 +205,10 @@ public class Acceptor : UntypedPersistentActor
 
     /// <inheritdoc/>
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-        Log.Error("acceptor {0}: the journal cannot be read: {1}; it answers nothing until it is started again with success",
+        Log.Error("acceptor {0}: the journal cannot be read: {1}; it does not respond until it restarts successfully",
             _context.Self, reason.Message);
 
     private void Fail(Exception cause) =>
-        Log.Error("acceptor {0}: the journal cannot be written: {1}; it answers nothing until it is started again with success",
+        Log.Error("acceptor {0}: the journal cannot be written: {1}; it does not respond until it restarts successfully",
             _context.Self, cause.Message);
 }

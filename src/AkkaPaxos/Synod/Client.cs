@@ -4,8 +4,8 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Synod;
 
 /// <summary>
-/// The client asks a proposer to have its value chosen. Where no learner answers in time it asks the next proposer, until it knows which
-/// value is chosen: this need not be its own.
+/// The client asks a proposer to get its value chosen. On timeout it retries with the next proposer, until it learns the chosen value,
+/// which may not be its own.
 /// </summary>
 public class Client : UntypedActor, IWithTimers
 {
@@ -17,7 +17,7 @@ public class Client : UntypedActor, IWithTimers
     private IActorRef? _asker; // the actor that waits for the answer
     private string? _chosen;
 
-    /// <summary>The client that <paramref name="context"/> describes.</summary>
+    /// <summary>Creates the client.</summary>
     public Client(SynodContext context)
     {
         _context = context;
@@ -74,7 +74,7 @@ public class Client : UntypedActor, IWithTimers
         _asker = null;
     }
 
-    /// <summary>Whether two answers can both be true: one value is chosen, once.</summary>
+    /// <summary>Whether two responses are consistent: only one value can be chosen.</summary>
     protected virtual bool Agrees(string before, string now) => before == now;
 
     private void OnAskState()

@@ -4,13 +4,12 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Synod;
 
 /// <summary>
-/// The learner finds out which value is chosen, and tells the clients ("Paxos Made Simple", 2.3). A value is chosen once a majority of the
-/// acceptors has accepted it under one and the same number; acceptances under different numbers do not add up.
+/// The learner determines the chosen value and notifies the clients ("Paxos Made Simple", 2.3). A value is chosen once a majority of the
+/// acceptors has accepted it under the same number; acceptances under different numbers do not add up.
 /// </summary>
 /// <remarks>
-/// Acceptors tell every learner what they accept. Where the settings name a distinguished learner, they tell only that one, and it tells
-/// the others; should it be silent, the others ask the acceptors and count for themselves. A learner has no journal, as it can ask again
-/// for what it forgot in a crash.
+/// Acceptors notify every learner of what they accept, or only the distinguished learner, which notifies the others. If it is silent, the
+/// others query the acceptors themselves. A learner has no journal, because it can query them again after a crash.
 /// </remarks>
 public class Learner : UntypedActor, IWithTimers
 {
@@ -21,7 +20,7 @@ public class Learner : UntypedActor, IWithTimers
     private readonly SortedDictionary<Ballot, HashSet<NodeId>> _accepted = []; // the acceptors of each
     private Proposal? _chosen;
 
-    /// <summary>The learner that <paramref name="context"/> describes.</summary>
+    /// <summary>Creates the learner.</summary>
     public Learner(SynodContext context)
     {
         _context = context;
@@ -47,12 +46,12 @@ public class Learner : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>The acceptors that count for a proposal: those that accepted it under its very number.</summary>
+    /// <summary>The acceptors that count for a proposal: those that accepted it under exactly its number.</summary>
     /// <param name="ballot">The proposal's number.</param>
     /// <param name="accepted">The acceptors that are known to have accepted, by number.</param>
     protected virtual IReadOnlySet<NodeId> Count(Ballot ballot, IReadOnlyDictionary<Ballot, HashSet<NodeId>> accepted) => accepted[ballot];
 
-    /// <summary>Whether these acceptors are enough.</summary>
+    /// <summary>Whether these acceptors form a quorum.</summary>
     protected virtual bool IsQuorum(IReadOnlySet<NodeId> acceptors) => _context.Quorum.IsMetBy(acceptors);
 
     private void OnAccepted(Accepted accepted)

@@ -51,25 +51,23 @@ public sealed record Proposal(Ballot Ballot, string Value)
     public override string ToString() => $"{Ballot}:{Value}";
 }
 
-/// <summary>Client to proposer: have this value chosen.</summary>
+/// <summary>Client to proposer: get this value chosen.</summary>
 /// <param name="Value">The value; another may be chosen, if it was proposed before.</param>
 public sealed record Request(string Value) : IPaxosMessage;
 
-/// <summary>Learner to the clients: this value is chosen, whether or not it is the one that was asked for.</summary>
+/// <summary>Learner to clients: the chosen value, which may differ from the requested one.</summary>
 /// <param name="From">The learner.</param>
 /// <param name="Value">The value.</param>
 public sealed record Response(NodeId From, string Value) : IPaxosMessage, IDeadLetterSuppression;
 
-/// <summary>
-/// Proposer to the acceptors, phase 1: promise to accept nothing under a lower number, and tell me what you have accepted.
-/// </summary>
-/// <param name="Ballot">The number of the proposal to come.</param>
+/// <summary>Proposer to acceptors, phase 1: asks for a promise to reject lower numbers, and for the accepted proposal.</summary>
+/// <param name="Ballot">The proposal number.</param>
 public sealed record Prepare(Ballot Ballot) : IPaxosMessage;
 
-/// <summary>Acceptor to proposer, phase 1: promised, it is on disk.</summary>
+/// <summary>Acceptor to proposer, phase 1: the promise, which is on disk.</summary>
 /// <param name="From">The acceptor.</param>
 /// <param name="Ballot">The number that it was asked to promise.</param>
-/// <param name="Accepted">The proposal with the highest number that it has accepted; null where it has accepted none.</param>
+/// <param name="Accepted">The highest-numbered proposal that it has accepted; null if there is none.</param>
 public sealed record Promise(NodeId From, Ballot Ballot, Proposal? Accepted) : IPaxosMessage, IDeadLetterSuppression;
 
 /// <summary>Proposer to the acceptors, phase 2: accept this proposal.</summary>
@@ -77,15 +75,15 @@ public sealed record Promise(NodeId From, Ballot Ballot, Proposal? Accepted) : I
 /// <param name="Value">Its value.</param>
 public sealed record Accept(Ballot Ballot, string Value) : IPaxosMessage;
 
-/// <summary>Acceptor to the proposer and to learners: I accepted this proposal, it is on disk.</summary>
+/// <summary>Acceptor to proposer and learners: the proposal is accepted and on disk.</summary>
 /// <param name="From">The acceptor.</param>
 /// <param name="Ballot">The proposal's number.</param>
 /// <param name="Value">The proposal's value.</param>
 public sealed record Accepted(NodeId From, Ballot Ballot, string Value) : IPaxosMessage, IDeadLetterSuppression;
 
-/// <summary>Acceptor to proposer: refused, I have promised a higher number; the promise is on disk.</summary>
+/// <summary>Acceptor to proposer: rejected, because a promise of a higher number is on disk.</summary>
 /// <param name="From">The acceptor.</param>
-/// <param name="Ballot">The number of the Prepare or Accept that it refuses.</param>
+/// <param name="Ballot">The number of the rejected Prepare or Accept.</param>
 /// <param name="Promised">The higher number.</param>
 public sealed record Nack(NodeId From, Ballot Ballot, Ballot Promised) : IPaxosMessage, IDeadLetterSuppression;
 
@@ -94,24 +92,22 @@ public sealed record Nack(NodeId From, Ballot Ballot, Ballot Promised) : IPaxosM
 /// <param name="Value">The proposal's value.</param>
 public sealed record Chosen(Ballot Ballot, string Value) : IPaxosMessage, IDeadLetterSuppression;
 
-/// <summary>
-/// Learner to the acceptors: what have you accepted? (Paxos Made Simple 2.3: messages may be lost, so the learner may ask.)
-/// </summary>
+/// <summary>Learner to acceptors: asks for the accepted proposal, because messages may be lost (Paxos Made Simple 2.3).</summary>
 /// <param name="From">The learner.</param>
 public sealed record Inquire(NodeId From) : IPaxosMessage;
 
-/// <summary>To a client: have a value chosen. The sender gets the <see cref="Response"/>.</summary>
+/// <summary>To a client: get a value chosen. The sender receives the <see cref="Response"/>.</summary>
 /// <param name="Value">The value to ask for.</param>
-/// <param name="Proposer">Which proposer to ask first; <see cref="NodeId.None"/>: the first one of all.</param>
+/// <param name="Proposer">The proposer to ask first; <see cref="NodeId.None"/> for the lowest id.</param>
 public sealed record Submit(string Value, NodeId Proposer = default) : INodeMessage;
 
 /// <summary>
-/// An election or a scenario to a proposer: be the distinguished proposer. The proposer runs phase 1 at once, and so takes over what
-/// another one left half done. Where that is nothing, phase 1 is over when the first request comes.
+/// Makes a proposer the distinguished proposer. It runs phase 1 immediately and completes any unfinished proposal. If there is none, the
+/// first request needs only phase 2.
 /// </summary>
 public sealed record Lead : INodeMessage
 {
-    /// <summary>The only one.</summary>
+    /// <summary>The singleton.</summary>
     public static readonly Lead Instance = new();
 
     private Lead()
@@ -125,7 +121,7 @@ public sealed record Lead : INodeMessage
 /// </summary>
 public sealed record AskState : INodeMessage
 {
-    /// <summary>The only one.</summary>
+    /// <summary>The singleton.</summary>
     public static readonly AskState Instance = new();
 
     private AskState()

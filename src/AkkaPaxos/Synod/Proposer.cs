@@ -6,15 +6,15 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Synod;
 
 /// <summary>
-/// The proposer drives the two phases of Paxos ("Paxos Made Simple", 2.2). It takes a number that nobody has used and has a majority of
-/// acceptors promise it. Then it asks them to accept a value under that number: of the proposals that they had accepted the one with the
-/// highest number, and only where there is none the client's own. So a value that may be chosen is proposed again, never replaced.
+/// The proposer drives the two phases of Paxos ("Paxos Made Simple", 2.2). It picks an unused number and collects promises from a majority
+/// of acceptors. It then proposes the value of the highest-numbered proposal that they have accepted, or the client's value if there is
+/// none. A value that may have been chosen is therefore never replaced.
 /// </summary>
 /// <remarks>
-/// A proposer is Idle, then Preparing (phase 1), Accepting (phase 2) and Done. A refusal in either phase sends it to Resting, and after a
-/// delay it is Preparing again, with a higher number. A round is on disk before anybody hears of it: a number belongs to one value, and a
-/// proposer that used it again after a restart could give it two (invariant S2).
-/// <para>The value that a client asked for is not on disk, as a client whose proposer crashed asks again.</para>
+/// A proposer is Idle, then Preparing (phase 1), Accepting (phase 2) and Done. After a rejection it backs off (Resting), then retries with
+/// a higher number. A round is persisted before it is used; otherwise a restarted proposer could propose two values under one number
+/// (invariant S2).
+/// <para>The requested value is not persisted, because the client retries if its proposer crashes.</para>
 /// </remarks>
 public class Proposer : UntypedPersistentActor, IWithTimers
 {
@@ -30,16 +30,16 @@ public class Proposer : UntypedPersistentActor, IWithTimers
     private string? _proposed; // the value under _ballot
     private bool _told; // whether a Lead message came
 
-    /// <summary>How far the proposer is.</summary>
+    /// <summary>The current phase.</summary>
     protected ProposerPhase Phase => _phase;
 
     /// <summary>The number of the latest attempt.</summary>
     protected Ballot Ballot => _ballot;
 
-    /// <summary>The value that a client asked for; null: none yet.</summary>
+    /// <summary>The value that a client requested, or null.</summary>
     protected string? Requested { get; set; }
 
-    /// <summary>The proposer that <paramref name="context"/> describes.</summary>
+    /// <summary>Creates the proposer.</summary>
     public Proposer(SynodContext context)
     {
         _context = context;
@@ -51,7 +51,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
     /// <inheritdoc/>
     public override string PersistenceId { get; }
 
-    /// <summary>A proposer has no snapshots. Its rounds are few, as the delay grows, so its journal is never shortened.</summary>
+    /// <summary>A proposer has no snapshots. Backoff keeps its rounds few, so its journal is never truncated.</summary>
     public override Recovery Recovery { get; } = new(SnapshotSelectionCriteria.None);
 
     /// <inheritdoc/>
@@ -110,7 +110,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
 
     // ---- phase 1 ----
 
-    /// <summary>Begins an attempt, and gives up any other. Messages wait until the round is on disk, as Persist stashes them.</summary>
+    /// <summary>Starts a new attempt and abandons the current one. Messages are stashed until the round is on disk.</summary>
     protected void Prepare() => Persist(new ProposerRound(NextRound(_maxRound)), e =>
     {
         _maxRound = e.Round;
@@ -122,7 +122,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
     });
 
     /// <summary>The round of the next attempt.</summary>
-    /// <param name="highest">The highest round that the proposer has seen or used; the next one is above.</param>
+    /// <param name="highest">The highest round seen or used; the result must be greater.</param>
     protected virtual long NextRound(long highest) => highest + 1;
 
     private void OnPromise(Promise promise)
@@ -147,10 +147,10 @@ public class Proposer : UntypedPersistentActor, IWithTimers
     /// <summary>Chooses the value to propose once a quorum has promised: the heart of Paxos.</summary>
     /// <param name="highest">The proposal with the highest number among the promises, which may be chosen already.</param>
     /// <param name="requested">The value that a client asked for.</param>
-    /// <returns>The value; null where there is none to propose.</returns>
+    /// <returns>The value; null if there is none to propose.</returns>
     protected virtual string? ChooseValue(Proposal? highest, string? requested) => highest?.Value ?? requested;
 
-    /// <summary>Whether these acceptors are enough, in either phase.</summary>
+    /// <summary>Whether these acceptors form a quorum, in either phase.</summary>
     protected virtual bool IsQuorum(IReadOnlySet<NodeId> acceptors) => _context.Quorum.IsMetBy(acceptors);
 
     // ---- phase 2 ----
@@ -174,7 +174,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
         OnChosen(_proposed!);
     }
 
-    /// <summary>Called when a quorum has accepted the proposal. It does nothing, as the learners find out by themselves.</summary>
+    /// <summary>Called when a quorum has accepted the proposal. Does nothing by default.</summary>
     /// <param name="value">The proposal's value.</param>
     protected virtual void OnChosen(string value)
     {
@@ -223,7 +223,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
 
     /// <inheritdoc/>
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => // Akka.Persistence then stops the actor
-        Log.Error("proposer {0}: the journal cannot be written: {1}; it proposes nothing until it is started again with success",
+        Log.Error("proposer {0}: the journal cannot be written: {1}; it does not propose until it restarts successfully",
             _context.Self, cause.Message);
 
     /// <inheritdoc/>
@@ -235,7 +235,7 @@ public class Proposer : UntypedPersistentActor, IWithTimers
 
     /// <inheritdoc/>
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-        Log.Error("proposer {0}: the journal cannot be read: {1}; it proposes nothing until it is started again with success",
+        Log.Error("proposer {0}: the journal cannot be read: {1}; it does not propose until it restarts successfully",
             _context.Self, reason.Message);
 
     private sealed record Retry

@@ -6,7 +6,7 @@ namespace AkkaPaxos.Synod;
 // The answers to AskState. A state has everything that decides what its role does next, except timers and random numbers. Lists are sorted,
 // so that equal states have equal texts.
 
-/// <summary>How far a proposer is.</summary>
+/// <summary>A proposer's phase.</summary>
 public enum ProposerPhase
 {
     /// <summary>The proposer has nothing to do.</summary>
@@ -21,7 +21,7 @@ public enum ProposerPhase
     /// <summary>The proposer waits for acceptors to accept (phase 2).</summary>
     Accepting,
 
-    /// <summary>The proposer was refused, and waits for a random time before it begins again.</summary>
+    /// <summary>The proposer was rejected, and backs off for a random time before it retries.</summary>
     Resting,
 
     /// <summary>A majority accepted its proposal.</summary>
@@ -30,20 +30,20 @@ public enum ProposerPhase
 
 /// <summary>A proposer's state.</summary>
 /// <param name="Id">The proposer.</param>
-/// <param name="Phase">How far it is.</param>
+/// <param name="Phase">Its phase.</param>
 /// <param name="MaxRound">The highest round that it has seen or used.</param>
-/// <param name="Ballot">The number of its latest attempt; <see cref="Ballot.Bottom"/> where it made none since it was started.</param>
+/// <param name="Ballot">The number of its latest attempt; <see cref="Ballot.Bottom"/> if there was none since it started.</param>
 /// <param name="Requested">The value that a client asked for.</param>
 /// <param name="Proposed">The value under its number; null before phase 2.</param>
 /// <param name="Answered">The acceptors that have answered in this phase.</param>
 /// <param name="Highest">The proposal with the highest number among the promises of this attempt.</param>
-/// <param name="Refusals">How often it was refused in turn: its delay grows with it.</param>
-/// <param name="Leads">Whether it proposes; otherwise it passes requests on to the distinguished proposer.</param>
+/// <param name="Refusals">The number of consecutive rejections, which increases its backoff.</param>
+/// <param name="Leads">Whether it proposes; otherwise it forwards requests to the distinguished proposer.</param>
 public sealed record ProposerState(
     NodeId Id, ProposerPhase Phase, long MaxRound, Ballot Ballot, string? Requested, string? Proposed, IReadOnlyList<NodeId> Answered,
     Proposal? Highest, int Refusals, bool Leads)
 {
-    /// <summary>In one line.</summary>
+    /// <summary>One line.</summary>
     public override string ToString() =>
         $"proposer {Id}: {Phase} maxRound={Show.Of(MaxRound)} ballot={Ballot} requested={Show.Of(Requested)} proposed={Show.Of(Proposed)} "
         + $"answered={Show.Of(Answered)} highest={Show.Of(Highest)} refusals={Refusals} leads={Show.Of(Leads)}";
@@ -52,22 +52,22 @@ public sealed record ProposerState(
 /// <summary>An acceptor's state.</summary>
 /// <param name="Id">The acceptor.</param>
 /// <param name="Promised">The highest number that it has promised, on disk.</param>
-/// <param name="Accepted">The proposal with the highest number that it has accepted, on disk; null where it has accepted none.</param>
-/// <param name="Promising">The same, as soon as what is on its way to the disk is there.</param>
-/// <param name="Accepting">The same.</param>
+/// <param name="Accepted">The highest-numbered proposal that it has accepted, on disk; null if there is none.</param>
+/// <param name="Promising">The promised number, including pending writes.</param>
+/// <param name="Accepting">The accepted proposal, including pending writes.</param>
 public sealed record AcceptorState(NodeId Id, Ballot Promised, Proposal? Accepted, Ballot Promising, Proposal? Accepting)
     : INodeMessage
 {
-    /// <summary>Whether a newer promise or proposal is on its way to the disk.</summary>
+    /// <summary>Whether a newer promise or proposal is being written.</summary>
     public bool Writing => Promising != Promised || Accepting != Accepted;
 
-    /// <summary>In one line.</summary>
+    /// <summary>One line.</summary>
     public override string ToString() =>
         $"acceptor {Id}: promised={Promised} "
             + $"accepted={Show.Of(Accepted)}{(Writing ? $" promising={Promising} accepting={Show.Of(Accepting)}" : "")}";
 }
 
-/// <summary>Which acceptors a learner has heard of under a number.</summary>
+/// <summary>The acceptors that a learner knows to have accepted under a number.</summary>
 /// <param name="Ballot">The number.</param>
 /// <param name="Value">The value.</param>
 /// <param name="Acceptors">The acceptors.</param>
@@ -79,23 +79,23 @@ public sealed record Tally(Ballot Ballot, string Value, IReadOnlyList<NodeId> Ac
 
 /// <summary>A learner's state.</summary>
 /// <param name="Id">The learner.</param>
-/// <param name="Chosen">What it knows to be chosen; null where it does not know.</param>
+/// <param name="Chosen">The chosen value; null if it is not known yet.</param>
 /// <param name="Tallies">What it has counted, by number.</param>
 public sealed record LearnerState(NodeId Id, Proposal? Chosen, IReadOnlyList<Tally> Tallies) : INodeMessage
 {
-    /// <summary>In one line.</summary>
+    /// <summary>One line.</summary>
     public override string ToString() => $"learner {Id}: chosen={Show.Of(Chosen)} counted={Show.Of(Tallies)}";
 }
 
 /// <summary>A client's state.</summary>
 /// <param name="Id">The client.</param>
-/// <param name="Requested">The value that it asks or asked for; null where it asked for none.</param>
-/// <param name="Asked">The proposer that it asked last; <see cref="NodeId.None"/> where it asked none.</param>
+/// <param name="Requested">The value that it requested, or null.</param>
+/// <param name="Asked">The proposer that it asked last, or <see cref="NodeId.None"/>.</param>
 /// <param name="Waiting">Whether it waits for an answer.</param>
-/// <param name="Chosen">The value that it was told is chosen; null where it was not told.</param>
+/// <param name="Chosen">The chosen value; null if it is not known yet.</param>
 public sealed record ClientState(NodeId Id, string? Requested, NodeId Asked, bool Waiting, string? Chosen) : INodeMessage
 {
-    /// <summary>In one line.</summary>
+    /// <summary>One line.</summary>
     public override string ToString() =>
         $"client {Id}: requested={Show.Of(Requested)} asked={Asked} waiting={Show.Of(Waiting)} chosen={Show.Of(Chosen)}";
 }

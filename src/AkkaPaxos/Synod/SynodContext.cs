@@ -21,16 +21,14 @@ public enum SynodRole
 }
 
 /// <summary>
-/// Says who takes part in which role, and gives a role the references to the others. No role looks up an address: it is handed references
-/// that outlive a peer's restart, or probes by a test, or simulated links by the simulator.
+/// Lists the participants in each role and resolves their references. Roles never look up addresses: they are given references that survive
+/// a peer's restart, test probes, or simulated links.
 /// </summary>
-/// <param name="clients">The clients; they are told what is chosen.</param>
+/// <param name="clients">The clients, which are notified of the chosen value.</param>
 /// <param name="proposers">The proposers: the server ids in proposal numbers.</param>
-/// <param name="acceptors">The acceptors: whose majorities choose.</param>
+/// <param name="acceptors">The acceptors, whose majorities choose.</param>
 /// <param name="learners">The learners.</param>
-/// <param name="find">
-/// The reference of a participant, asked for at each message; <see cref="ActorRefs.Nobody"/> where there is none.
-/// </param>
+/// <param name="find">Resolves a participant for each message; <see cref="ActorRefs.Nobody"/> if there is none.</param>
 public sealed class SynodPeers(
     IEnumerable<NodeId> clients, IEnumerable<NodeId> proposers, IEnumerable<NodeId> acceptors, IEnumerable<NodeId> learners,
     Func<SynodRole, NodeId, IActorRef> find)
@@ -61,28 +59,28 @@ public sealed class SynodPeers(
     public IActorRef Find(SynodRole role, NodeId id) => find(role, id);
 }
 
-/// <summary>What a role is given when it is created.</summary>
+/// <summary>The dependencies of a role.</summary>
 /// <param name="Self">Its number, unique within its role.</param>
 /// <param name="Instance">The decree's name: part of every persistence id.</param>
 /// <param name="Peers">The participants.</param>
 /// <param name="Settings">The settings.</param>
-/// <param name="Seed">Seeds the role's random numbers. It must differ between proposers, or they would rest equally long.</param>
+/// <param name="Seed">The random seed. It must differ between proposers, or their backoffs would be equal.</param>
 public sealed record SynodContext(NodeId Self, string Instance, SynodPeers Peers, SynodSettings Settings, int Seed)
 {
-    /// <summary>The acceptors that are enough in both phases: a majority, unless another quorum is set.</summary>
+    /// <summary>The quorum for both phases; a majority by default.</summary>
     public Quorum Quorum { get; init; } = Quorum.Majority(Peers.Acceptors);
 
     /// <summary>The persistence id of this participant's role: <c>synod-decree-1-acceptor</c>.</summary>
     public string PersistenceId(string role) => $"synod-{Instance}-{Self}-{role}";
 }
 
-/// <summary>Sends a role's messages, and publishes each as an event where tracing is on: sequence diagrams are drawn from these.</summary>
+/// <summary>Sends a role's messages and, if tracing is on, publishes each as an event for sequence diagrams.</summary>
 /// <param name="actor">The sending actor's own context.</param>
-/// <param name="context">What the role was given.</param>
+/// <param name="context">The role's dependencies.</param>
 /// <param name="role">The sender's role.</param>
 public sealed class SynodLink(IActorContext actor, SynodContext context, SynodRole role)
 {
-    /// <summary>Sends <paramref name="message"/> to one participant, in this actor's name.</summary>
+    /// <summary>Sends <paramref name="message"/> from this actor to one participant.</summary>
     public void Tell(SynodRole toRole, NodeId to, object message)
     {
         if (context.Settings.Trace)

@@ -4,14 +4,12 @@ using AkkaPaxos.Hocon;
 
 namespace AkkaPaxos.Synod;
 
-/// <summary>The section <c>akkapaxos.synod</c> in HOCON; reference.conf says what each key means.</summary>
+/// <summary>The HOCON section <c>akkapaxos.synod</c>; reference.conf documents each key.</summary>
 public sealed record SynodSettings
 {
     /// <summary>Reads the settings.</summary>
-    /// <param name="config">The section <c>akkapaxos.synod</c>, with reference.conf behind it.</param>
-    /// <exception cref="ConfigurationException">
-    /// A value is missing, of the wrong kind or out of range; one line that names the key.
-    /// </exception>
+    /// <param name="config">The section <c>akkapaxos.synod</c>, with reference.conf as a fallback.</param>
+    /// <exception cref="ConfigurationException">A value is missing, has the wrong type or is out of range.</exception>
     public SynodSettings(Config config)
     {
         var section = new Section(config, "akkapaxos.synod");
@@ -28,31 +26,31 @@ public sealed record SynodSettings
         if (RetryFactor <= 1) throw section.Wrong("retry.factor", "more than 1");
     }
 
-    /// <summary>A proposer asks the acceptors that have not answered again after this long.</summary>
+    /// <summary>The interval at which a proposer resends to acceptors that have not replied.</summary>
     public TimeSpan ResendInterval { get; init; }
 
-    /// <summary>The least that a refused proposer rests.</summary>
+    /// <summary>The minimum backoff of a rejected proposer.</summary>
     public TimeSpan RetryMin { get; init; }
 
-    /// <summary>The most that a refused proposer rests.</summary>
+    /// <summary>The maximum backoff of a rejected proposer.</summary>
     public TimeSpan RetryMax { get; init; }
 
-    /// <summary>The bound of the random rest is multiplied by this at each refusal.</summary>
+    /// <summary>The factor by which the backoff limit grows with each rejection.</summary>
     public double RetryFactor { get; init; }
 
-    /// <summary>A learner that does not know what is chosen asks the acceptors after this long.</summary>
+    /// <summary>The interval at which a learner queries the acceptors until it learns a value.</summary>
     public TimeSpan InquireInterval { get; init; }
 
-    /// <summary>A client that has no answer asks the next proposer after this long.</summary>
+    /// <summary>The timeout after which a client tries the next proposer.</summary>
     public TimeSpan ClientTimeout { get; init; }
 
     /// <summary>
-    /// The only proposer that proposes; the others pass requests on to it. <see cref="NodeId.None"/>: all propose, and may duel.
+    /// The only active proposer; the others forward requests to it. With <see cref="NodeId.None"/>, all propose and may duel.
     /// </summary>
     public NodeId DistinguishedProposer { get; init; }
 
     /// <summary>
-    /// The learner that acceptors tell, and that tells the others. <see cref="NodeId.None"/>: acceptors tell every learner.
+    /// The learner that acceptors notify, and that notifies the others. With <see cref="NodeId.None"/>, acceptors notify every learner.
     /// </summary>
     public NodeId DistinguishedLearner { get; init; }
 

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Threads;
 /// Gives a dispatcher a <see cref="PromptExecutor"/>: <c>executor = "AkkaPaxos.Threads.PromptExecutorConfigurator, AkkaPaxos"</c>.
 /// </summary>
 /// <param name="config">The dispatcher's section.</param>
-/// <param name="prerequisites">What Akka gives every dispatcher.</param>
+/// <param name="prerequisites">Akka's dispatcher prerequisites.</param>
 public sealed class PromptExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {

@@ -1,17 +1,15 @@
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// A state machine as programs for release b0876f8 have it, whose state is a single array of bytes. Who implements
-/// <see cref="IStateMachine"/> has one <c>Snapshot</c> of either kind.
+/// A state machine whose snapshot is a single byte array, as in release b0876f8. An <see cref="IStateMachine"/> implements one of the two
+/// <c>Snapshot</c> methods.
 /// </summary>
 public interface IStateInOnePart
 {
-    /// <summary>
-    /// Takes hold of the whole state as it is now, and encodes it later: <see cref="IStateMachine.Snapshot"/> for a small state.
-    /// </summary>
+    /// <summary>Captures the current state for later encoding: <see cref="IStateMachine.Snapshot"/> for a small state.</summary>
     /// <returns>
-    /// Encodes what was taken hold of; bytes that are equal for equal states. Called at most once, on another thread, and not touched by
-    /// what is applied meanwhile.
+    /// A function that encodes the captured state, with equal bytes for equal states. It is called at most once, on another thread, and
+    /// must not see later operations.
     /// </returns>
     Func<byte[]> Snapshot() => throw new NotImplementedException($"{GetType()} has no public method Snapshot()");
 

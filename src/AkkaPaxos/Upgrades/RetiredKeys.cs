@@ -34,5 +34,5 @@ internal static class RetiredKeys
     /// <summary>What to write in the place of such keys, in one line; null where there is none.</summary>
     public static string? Advice(Config user) =>
         user.HasPath(MaxValueSize)
-            ? $"{MaxValueSize} is no key any more: set {MaxRequestBytes}, which bounds the whole request, and leave it out" : null;
+            ? $"{MaxValueSize} is deprecated: replace it with {MaxRequestBytes}, which limits the whole request" : null;
 }

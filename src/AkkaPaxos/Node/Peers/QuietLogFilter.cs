@@ -3,12 +3,12 @@ using Akka.Event;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Keeps out of the log what Akka says of the normal life of a cluster, where nodes and clients come and go: its chatter, and warnings
-/// about connections, often with stack traces and several a second.
+/// Drops Akka's routine log messages about nodes and clients coming and going, including its frequent connection warnings and their stack
+/// traces.
 /// </summary>
 /// <remarks>
-/// The node itself logs, once, that a member is not reached. The filter keeps what it does not know. An actor system gets it by
-/// <c>LogFilterSetup</c>; callers leave it out at <c>akka.loglevel = DEBUG</c>.
+/// The node itself logs an unreachable member once. Unrecognized messages are kept. Install the filter with <c>LogFilterSetup</c>, and omit
+/// it at <c>akka.loglevel = DEBUG</c>.
 /// </remarks>
 public sealed class QuietLogFilter : LogFilterBase
 {

@@ -30,7 +30,7 @@ internal sealed class LinkComplaints(Func<ILoggingAdapter> log)
                 _unsaid++;
                 return;
             }
-            log().Info("{0}: {1}{2}", what, why, _unsaid > 0 ? $" ({_unsaid} more since the last such line)" : "");
+            log().Info("{0}: {1}{2}", what, why, _unsaid > 0 ? $" ({_unsaid} more such messages suppressed)" : "");
             _unsaid = 0;
         }
     }

@@ -163,13 +163,13 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
                 }
                 catch (InvalidProtocolBufferException e)
                 {
-                    throw new LinkProtocolException($"its introduction cannot be read: {e.Message}");
+                    throw new LinkProtocolException($"its handshake is malformed: {e.Message}");
                 }
                 _reader.AdvanceTo(buffer.Start);
                 return introduction;
             }
             _reader.AdvanceTo(buffer.Start, buffer.End);
-            if (came.IsCompleted) throw new LinkProtocolException("it was closed before it had introduced itself");
+            if (came.IsCompleted) throw new LinkProtocolException("the peer disconnected during the handshake");
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
                 PromptExecutor.Run(deliverAll, came.Buffer);
                 if (came.IsCompleted) break;
             }
-            Close("the other side has closed it");
+            Close("closed by the peer");
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or SocketException or InvalidOperationException)
         {
@@ -211,5 +211,5 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => Close("this side has closed it");
+    public void Dispose() => Close("closed by this node");
 }

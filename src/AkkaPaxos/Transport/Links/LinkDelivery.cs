@@ -59,7 +59,7 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
     {
         if (path.StartsWith(Askers)) return provider.TempContainer.GetChild([path[Askers.Length..].ToString()]);
         if (!path.StartsWith(Users))
-            throw new LinkProtocolException($"\"{path}\" is not the path of an actor that takes messages from outside");
+            throw new LinkProtocolException($"\"{path}\" is not the path of an actor that accepts remote messages");
         IActorRef actor = provider.Guardian;
         var names = path[Users.Length..];
         foreach (var name in names.Split('/'))

@@ -81,8 +81,8 @@ internal static class LinkFrame
         buffer.Slice(0, length).CopyTo(came);
         if (!came[..length].SequenceEqual(Preface[..length]))
             throw new LinkProtocolException(length == Preface.Length && came[..^1].SequenceEqual(Preface[..^1])
-                ? $"it speaks version {came[^1]} of the links' protocol, and this node version {Preface[^1]}"
-                : "it is no link of AkkaPaxos");
+                ? $"the peer uses link protocol version {came[^1]}, but this node uses version {Preface[^1]}"
+                : "the peer does not use the AkkaPaxos link protocol");
         if (length < Preface.Length) return false;
         buffer = buffer.Slice(length);
         return true;
@@ -100,7 +100,7 @@ internal static class LinkFrame
         Span<byte> number = stackalloc byte[LengthBytes];
         buffer.Slice(0, LengthBytes).CopyTo(number);
         var length = BinaryPrimitives.ReadUInt32LittleEndian(number);
-        if (length > max) throw new LinkProtocolException($"a frame of {length} bytes, and the limit is {max}");
+        if (length > max) throw new LinkProtocolException($"a frame of {length} bytes exceeds the limit of {max}");
         if (buffer.Length - LengthBytes < length) return false;
         body = buffer.Slice(LengthBytes, length);
         buffer = buffer.Slice(body.End);
@@ -122,7 +122,7 @@ internal static class LinkFrame
 
     private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> rest, int length)
     {
-        if (rest.Length < length) throw new LinkProtocolException("a message ends too soon");
+        if (rest.Length < length) throw new LinkProtocolException("a message is truncated");
         var taken = rest[..length];
         rest = rest[length..];
         return taken;

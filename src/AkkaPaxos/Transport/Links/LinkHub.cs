@@ -51,13 +51,13 @@ internal sealed class LinkHub : IDisposable
         _tls = NodeTls.Of(system);
         if (_tls is null && system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl"))
             throw new SettingException("akka.remote.dot-netty.tcp.enable-ssl",
-                "akka.remote.dot-netty.tcp.enable-ssl = on: direct links would be without TLS; leave it out, and set akkapaxos.tls, "
-                    + "which is for both");
+                "akka.remote.dot-netty.tcp.enable-ssl = on: direct links would not use TLS; remove it and set akkapaxos.tls, "
+                    + "which covers both Akka.Remote and direct links");
         if (ownNode == 0) return;
         _listener = Listen(settings);
         Port = ((IPEndPoint)_listener.LocalEndPoint!).Port;
         if (settings.Port != 0 && Port != settings.Port)
-            _complaints.Say($"direct links have port {Port}", $"{settings.Port} is taken, and akkapaxos.links-port names none");
+            _complaints.Say($"direct links use port {Port}", $"port {settings.Port} is in use, and akkapaxos.links-port is auto");
     }
 
     /// <summary>The port that a node listens at; 0 for a client.</summary>
@@ -80,7 +80,7 @@ internal sealed class LinkHub : IDisposable
     {
         foreach (var connection in _connections.Keys)
         {
-            if (connection.Silence > SilenceMilliseconds) connection.Close($"nothing came for {SilenceMilliseconds / 1000} s");
+            if (connection.Silence > SilenceMilliseconds) connection.Close($"nothing received for {SilenceMilliseconds / 1000} s");
             else connection.SignOfLife();
         }
     }
@@ -98,7 +98,7 @@ internal sealed class LinkHub : IDisposable
         catch (SocketException e)
         {
             throw new SettingException("akkapaxos.links-port",
-                $"akkapaxos.links-port = {settings.Port}: cannot listen at {settings.Host}: {e.Message}", e);
+                $"akkapaxos.links-port = {settings.Port}: cannot listen on {settings.Host}: {e.Message}", e);
         }
     }
 
@@ -116,7 +116,7 @@ internal sealed class LinkHub : IDisposable
             }
             catch (Exception e) when (e is SocketException or OutOfMemoryException)
             {
-                _complaints.Say("a connection to the links' port could not be taken", e.Message);
+                _complaints.Say("cannot accept a connection on the links port", e.Message);
                 // The process has no file descriptor left, and may get one back.
                 await Task.Delay(100, CancellationToken.None).ConfigureAwait(false);
             }
@@ -151,10 +151,10 @@ internal sealed class LinkHub : IDisposable
     }
 
     private string? Problem(Proto.LinkHello hello) =>
-        hello.To != _ownAddress ? $"it looks for {hello.To}, and this is {_ownAddress}"
+        hello.To != _ownAddress ? $"the connection is meant for {hello.To}, but reached {_ownAddress}"
         : !Address.TryParse(hello.From, out var from) || from.Host is null ? $"\"{hello.From}\" is not an address"
         : hello.Node != 0 && !_nodes.ContainsKey(hello.From)
-        ? $"node {hello.Node} at {hello.From} is not among the members that node {_ownNode} knows"
+        ? $"node {hello.Node} at {hello.From} is not a member known to node {_ownNode}"
         : null;
 
     // ---- connecting ----
@@ -180,11 +180,11 @@ internal sealed class LinkHub : IDisposable
         {
             // A node that cannot be reached may be down or starting, which is no news. One that refuses this node says why.
             if (e is not (SocketException or OperationCanceledException))
-                _complaints.Say($"a connection to {peer.Address}, links' port {port}, was closed", Reason(e));
+                _complaints.Say($"a connection to {peer.Address} (links port {port}) was closed", Reason(e));
             // Each attempt follows an answer by remoting, so that node is up.
             else if (!_disposed.IsCancellationRequested && peer.Failed() == ClosedAfter)
-                _complaints.Say("messages go by Akka's remoting, which costs more",
-                    $"port {port} for direct links to {peer.Address} cannot be reached: is it closed by a firewall?");
+                _complaints.Say("falling back to Akka.Remote, which is slower",
+                    $"port {port} for direct links to {peer.Address} is unreachable: check whether a firewall blocks it");
         }
         finally
         {
@@ -205,7 +205,7 @@ internal sealed class LinkHub : IDisposable
             await connection.Introduce(new Proto.LinkHello { From = _ownAddress, To = peer.Address, Node = _ownNode }, patience.Token)
                 .ConfigureAwait(false);
             var welcome = await connection.Introduction(Proto.LinkWelcome.Parser, patience.Token).ConfigureAwait(false);
-            return welcome.Problem.Length == 0 ? connection : throw new LinkProtocolException($"it refuses this one: {welcome.Problem}");
+            return welcome.Problem.Length == 0 ? connection : throw new LinkProtocolException($"rejected by the peer: {welcome.Problem}");
         }
         catch
         {
@@ -267,7 +267,7 @@ internal sealed class LinkHub : IDisposable
             or ObjectDisposedException;
 
     private static string Reason(Exception e) =>
-        (e is OperationCanceledException ? $"it did not introduce itself within {IntroductionPatience.TotalSeconds:0} s" : e.Message)
+        (e is OperationCanceledException ? $"the handshake timed out after {IntroductionPatience.TotalSeconds:0} s" : e.Message)
             .ReplaceLineEndings(" ");
 
     /// <summary>Closes the port and every connection.</summary>

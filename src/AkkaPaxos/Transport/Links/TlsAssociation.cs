@@ -51,7 +51,7 @@ internal sealed class TlsAssociation : AssociationHandle
     }
 
     /// <inheritdoc/>
-    [Obsolete("Akka has one with reasons, which calls this.")]
+    [Obsolete("Use the overload that takes a reason.")]
     public override void Disassociate() => _ = Close();
 
     /// <summary>Sends the messages that wait, and closes the connection.</summary>

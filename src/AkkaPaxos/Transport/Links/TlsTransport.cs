@@ -35,7 +35,7 @@ internal sealed class TlsTransport : Transport
     {
         (System, Config, SchemeIdentifier) = (system, config, "tcp");
         _tls = NodeTls.Of(system) ?? throw new SettingException("akkapaxos.tls.certificate",
-            "akkapaxos.tls.certificate is not set, and akka.remote.dot-netty.tcp.transport-class is one that needs it");
+            "akkapaxos.tls.certificate is not set, but akka.remote.dot-netty.tcp.transport-class requires it");
         _complaints = new LinkComplaints(() => Logging.GetLogger(system, typeof(TlsTransport)));
         _patience = config.GetTimeSpan("connection-timeout");
         MaximumPayloadBytes = config.GetByteSize("maximum-frame-size") ?? 128_000;
@@ -73,7 +73,7 @@ internal sealed class TlsTransport : Transport
             }
             catch (SocketException e)
             {
-                _complaints.Say("a connection to the port for nodes could not be taken", e.Message);
+                _complaints.Say("cannot accept a connection on the peer port", e.Message);
                 // The process has no file descriptor left, and may get one back.
                 await Task.Delay(100, CancellationToken.None).ConfigureAwait(false);
             }
@@ -94,7 +94,7 @@ internal sealed class TlsTransport : Transport
         catch (Exception e) when (IsOfTheOtherSide(e))
         {
             if (!_ended.IsCancellationRequested)
-                _complaints.Say($"a connection from {from?.Address} to the port for nodes was refused", Reason(e));
+                _complaints.Say($"a connection from {from?.Address} to the peer port was refused", Reason(e));
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class TlsTransport : Transport
         e is IOException or SocketException or OperationCanceledException or AuthenticationException or ObjectDisposedException;
 
     private string Reason(Exception e) =>
-        (e is OperationCanceledException ? $"nothing came of it within {_patience.TotalSeconds:0.#} s" : e.Message).ReplaceLineEndings(" ");
+        (e is OperationCanceledException ? $"timed out after {_patience.TotalSeconds:0.#} s" : e.Message).ReplaceLineEndings(" ");
 
     /// <inheritdoc/>
     public override async Task<bool> Shutdown()

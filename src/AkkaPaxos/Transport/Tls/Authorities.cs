@@ -10,7 +10,7 @@ namespace AkkaPaxos.Tls;
 /// </summary>
 internal sealed class Authorities(IReadOnlyList<X509Certificate2> anchors)
 {
-    private const string UnknownAuthority = "it is from another authority";
+    private const string UnknownAuthority = "it is signed by an unknown authority";
     private const string AnyUse = "2.5.29.37.0";
     private const int MaxPaths = 50; // bounds the work that an unauthenticated peer can cause
 
@@ -76,7 +76,7 @@ internal sealed class Authorities(IReadOnlyList<X509Certificate2> anchors)
             foreach (var issuer in path.Skip(1))
                 if (Certificates.OutOfTime(issuer, now) is { } issuerPeriod)
                     return $"its issuer {Certificates.SubjectOf(issuer)} is not valid now: {issuerPeriod}";
-            return path.All(certificate => uses.All(use => Allows(certificate, use))) ? null : "it is for another use";
+            return path.All(certificate => uses.All(use => Allows(certificate, use))) ? null : "its key usage does not allow this use";
         }
         catch (CryptographicException e)
         {

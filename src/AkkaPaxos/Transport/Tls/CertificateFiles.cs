@@ -41,7 +41,7 @@ internal sealed class CertificateFiles
         if (section.Text("certificate").Length > 0) return new(section, problem);
         // Whoever set one of the other keys believes that connections are secure, and they would not be.
         foreach (var other in (string[])["key", "authority"])
-            if (section.Text(other).Length > 0) throw section.Wrong("certificate", $"a file with a certificate, as {other} is set");
+            if (section.Text(other).Length > 0) throw section.Wrong("certificate", $"a certificate file, because {other} is set");
         return null;
     }
 
@@ -92,7 +92,7 @@ internal sealed class CertificateFiles
         {
             if (e.Message == _logged) return;
             _logged = e.Message;
-            log().Warning("the certificate from before stays in use: {0}", e.Message);
+            log().Warning("the previous certificate remains in use: {0}", e.Message);
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class CertificateFiles
         {
             var why = e is FileNotFoundException or DirectoryNotFoundException
                 ? "there is no such file" : $"it cannot be read: {e.Message}";
-            throw Wrong(key, $"{why}; scripts/certificates makes some to try it with");
+            throw Wrong(key, $"{why}; scripts/certificates generates test certificates");
         }
     }
 
@@ -149,10 +149,10 @@ internal sealed class CertificateFiles
         catch (CryptographicException e)
         {
             throw Wrong("certificate",
-                $"it cannot be used with the key in {(_section.Text("key") is { Length: > 0 } key ? key : "the same file")}, which has "
-                    + $"to be its own and without a password: {e.Message}");
+                $"it cannot be used with the key in {(_section.Text("key") is { Length: > 0 } key ? key : "the same file")}, which must "
+                    + $"match it and have no password: {e.Message}");
         }
-        if (Certificates.OutOfTime(leaf, DateTime.UtcNow) is { } late) throw Wrong("certificate", $"{late}: put a renewed one there");
+        if (Certificates.OutOfTime(leaf, DateTime.UtcNow) is { } late) throw Wrong("certificate", $"{late}: renew it");
         return _problem(read) is { } problem ? throw Wrong("certificate", problem) : read;
     }
 

@@ -38,7 +38,7 @@ internal sealed class Certificates
     /// <param name="certificate">The certificate, followed by its issuers in any order.</param>
     /// <param name="key">The certificate's private key.</param>
     /// <param name="authorities">The authorities that are trusted.</param>
-    /// <exception cref="CryptographicException">A text cannot be read, or the key is another certificate's.</exception>
+    /// <exception cref="CryptographicException">A text cannot be read, or the key does not match the certificate.</exception>
     /// <exception cref="NotSupportedException">The key's algorithm is not supported.</exception>
     public static Certificates Parse(string certificate, string key, Authorities authorities)
     {
@@ -66,7 +66,7 @@ internal sealed class Certificates
         }
         catch (ArgumentException e)
         {
-            throw new CryptographicException("the key is another certificate's", e);
+            throw new CryptographicException("the key does not match the certificate", e);
         }
     }
 
@@ -76,13 +76,13 @@ internal sealed class Certificates
     {
         var all = new X509Certificate2Collection();
         all.ImportFromPem(pem);
-        return all.Count > 0 ? [.. all] : throw new CryptographicException("there is no certificate in it: it has to be a PEM file");
+        return all.Count > 0 ? [.. all] : throw new CryptographicException("no certificate found: expected a PEM file");
     }
 
     /// <summary>Returns a certificate's validity period if <paramref name="now"/> is outside it; otherwise null.</summary>
     public static string? OutOfTime(X509Certificate2 certificate, DateTime now) =>
         now < certificate.NotBefore.ToUniversalTime() || now > certificate.NotAfter.ToUniversalTime()
-            ? $"it is good from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u}" : null;
+            ? $"it is valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u}" : null;
 
     /// <summary>The DNS names among a certificate's subject alternative names.</summary>
     public static IEnumerable<string> DnsNamesIn(X509Certificate2 certificate) =>
@@ -108,5 +108,5 @@ internal sealed class Certificates
 
     /// <summary>The certificate's subject, and until when it is valid.</summary>
     public override string ToString() =>
-        $"{SubjectOf(Own.TargetCertificate)}, good until {Own.TargetCertificate.NotAfter.ToUniversalTime():u}";
+        $"{SubjectOf(Own.TargetCertificate)}, valid until {Own.TargetCertificate.NotAfter.ToUniversalTime():u}";
 }

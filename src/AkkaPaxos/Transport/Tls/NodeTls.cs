@@ -63,16 +63,16 @@ internal sealed class NodeTls : IExtension
     public static void RequireRemoting(Config config)
     {
         if (IsWanted(config) && config.GetString(TransportKey) != TransportClass)
-            throw new SettingException(TransportKey, $"{TransportKey} has to be \"{TransportClass}\", as {Key}.certificate is set");
+            throw new SettingException(TransportKey, $"{TransportKey} must be \"{TransportClass}\" when {Key}.certificate is set");
     }
 
     /// <summary>Reads the certificates that a configuration names.</summary>
     /// <returns>The certificates; null where the configuration names none.</returns>
     /// <exception cref="SettingException">A certificate cannot be used; one line that names file and key.</exception>
     public static CertificateFiles? Read(Config config) => CertificateFiles.Read(Section.Of(config, Key), own =>
-        !own.HasAuthorities ? $"{Key}.authority has to name a file with the certificate of the authority, by which nodes know each other"
+        !own.HasAuthorities ? $"{Key}.authority must be set to the CA certificate file that nodes use to authenticate each other"
         : own.Authorities.Verify(own.Own.TargetCertificate, own.Own.IntermediateCertificates, NodeUses).Problem is { } why
-        ? $"other nodes would not let this one in: {why} (by {Key}.authority)" : null);
+        ? $"other nodes would reject this certificate: {why} (checked against {Key}.authority)" : null);
 
     /// <summary>Secures a connection on the side that listens.</summary>
     /// <param name="stream">The connection.</param>
@@ -94,7 +94,7 @@ internal sealed class NodeTls : IExtension
         // The authority is checked first, so that a stranger cannot make this node look up names.
         var shown = (X509Certificate2)ssl.RemoteCertificate!;
         if (!await Names.CoversAsync(shown, from, cancel).ConfigureAwait(false))
-            throw new AuthenticationException(Refusal(shown, $"it does not name {from}"));
+            throw new AuthenticationException(Refusal(shown, $"it is not valid for {from}"));
         await ssl.WriteAsync(Welcome, cancel).ConfigureAwait(false);
         return ssl;
     }
@@ -120,7 +120,7 @@ internal sealed class NodeTls : IExtension
         return await IsWelcome(ssl, cancel).ConfigureAwait(false)
             ? ssl
             : throw new AuthenticationException(
-                "it closed the connection; where it does not trust this node's certificate, its log says why");
+                "the peer closed the connection; if it rejected this node's certificate, its log has the reason");
     }
 
     private static async Task<bool> IsWelcome(SslStream ssl, CancellationToken cancel)
@@ -136,7 +136,7 @@ internal sealed class NodeTls : IExtension
     }
 
     private static string Refusal(X509Certificate2 certificate, string why) =>
-        $"its certificate, {Certificates.SubjectOf(certificate)}, is not good here: {why}";
+        $"its certificate, {Certificates.SubjectOf(certificate)}, was rejected: {why}";
 
     private static async Task<SslStream> Secured(
         Stream stream, Certificates trusting, string? host, Func<SslStream, RemoteCertificateValidationCallback, Task> authenticate)
@@ -147,9 +147,9 @@ internal sealed class NodeTls : IExtension
         {
             await authenticate(ssl, (_, certificate, chain, _) =>
             {
-                refusal = certificate is not X509Certificate2 shown ? "it shows no certificate"
+                refusal = certificate is not X509Certificate2 shown ? "it presented no certificate"
                     : trusting.Authorities.Distrust(shown, chain, NodeUses) is { } why ? Refusal(shown, why)
-                    : host is null || PeerNames.Covers(shown, host) ? null : Refusal(shown, $"it does not name {host}");
+                    : host is null || PeerNames.Covers(shown, host) ? null : Refusal(shown, $"it is not valid for {host}");
                 return refusal is null;
             }).ConfigureAwait(false);
             return ssl;

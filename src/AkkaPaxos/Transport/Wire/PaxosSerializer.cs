@@ -9,12 +9,12 @@ using Google.Protobuf;
 namespace AkkaPaxos.Wire;
 
 /// <summary>
-/// Writes and reads AkkaPaxos' messages and journal entries as Protocol Buffers, each under a manifest of its name and version. The codecs
-/// stand beside the messages, in each folder, and register themselves (<see cref="CodecsAttribute"/>).
+/// Serializes AkkaPaxos messages and journal entries as Protocol Buffers, with a manifest of name and version. The codecs are defined next
+/// to the messages and register themselves (<see cref="CodecsAttribute"/>).
 /// </summary>
 /// <remarks>
-/// reference.conf binds <see cref="IPaxosMessage"/>, <see cref="IPaxosRecord"/> and <see cref="INodeMessage"/> to this serializer. So no
-/// message of AkkaPaxos goes through Akka's default serializer, JSON, which changes what stands in members of type object.
+/// reference.conf binds <see cref="IPaxosMessage"/>, <see cref="IPaxosRecord"/> and <see cref="INodeMessage"/> to this serializer, so they
+/// never use Akka's default JSON serializer, which alters members of type object.
 /// </remarks>
 public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -38,7 +38,7 @@ public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWith
     public override byte[] ToBinary(object obj) => CodecOf(obj).Write(obj);
 
     /// <inheritdoc/>
-    /// <exception cref="SerializationException">The manifest is not known here, or the bytes are not what it says.</exception>
+    /// <exception cref="SerializationException">The manifest is unknown, or the bytes do not match it.</exception>
     public override object FromBinary(byte[] bytes, string manifest) => Read(CodecOf(manifest), bytes);
 
     /// <summary>The codec of a type of messages; null where such a message may not cross the wire.</summary>
@@ -66,7 +66,7 @@ public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWith
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
             throw new SerializationException(
-                $"{bytes.Length} bytes with the manifest '{codec.Manifest}' are not such a message: {e.Message}", e);
+                $"{bytes.Length} bytes with the manifest '{codec.Manifest}' cannot be parsed: {e.Message}", e);
         }
     }
 
@@ -74,16 +74,16 @@ public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWith
         ByManifestText.TryGetValue(manifest, out var codec)
             ? codec
             : throw new SerializationException(
-                $"no message of AkkaPaxos has the manifest '{manifest}': was it written by a newer version? Upgrade this node");
+                $"unknown AkkaPaxos manifest '{manifest}': if a newer version wrote it, upgrade this node");
 
     private static Codec CodecOf(object o) =>
         ByType.TryGetValue(o.GetType(), out var codec)
             ? codec
             : throw new SerializationException(o is INodeMessage
-                ? $"{o.GetType()} goes only between the actors of one node ({nameof(INodeMessage)}): it was sent to another node, or "
+                ? $"{o.GetType()} is a node-local message ({nameof(INodeMessage)}): it cannot be sent to another node or "
                     + "journaled"
-                : $"AkkaPaxos' serializer does not know {o.GetType()}. It writes AkkaPaxos' own messages and records; a role's own type "
-                    + $"is not marked {nameof(IPaxosMessage)} or {nameof(IPaxosRecord)} but bound to a serializer of its own: "
+                : $"the AkkaPaxos serializer does not support {o.GetType()}, only built-in messages and records; do not mark a custom type "
+                    + $"as {nameof(IPaxosMessage)} or {nameof(IPaxosRecord)}, but bind it to its own serializer: "
                     + "akka.actor.serializers.mine = \"MyApp.MySerializer, MyApp\" and "
                     + "akka.actor.serialization-bindings { \"MyApp.MyMessage, MyApp\" = mine }");
 }

@@ -43,8 +43,7 @@ internal sealed record RecordCodec : Codec
         if (bytes.Length <= ChecksumSize
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[^ChecksumSize..]) != Checksum(bytes[..^ChecksumSize]))
             throw new CorruptRecordException(
-                $"a record of {bytes.Length} bytes with the manifest '{Manifest}' does not have the checksum it was written with: the "
-                    + "disk has changed it");
+                $"a record of {bytes.Length} bytes with the manifest '{Manifest}' is corrupt: checksum mismatch");
         return base.Read(bytes[..^(1 + ChecksumSize)]);
     }
 

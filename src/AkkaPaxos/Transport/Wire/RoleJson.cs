@@ -37,7 +37,7 @@ internal sealed partial class RoleJson(ExtendedActorSystem system, NewtonSoftJso
         }
         catch (Exception e) when (e is not SerializationException)
         {
-            throw Refused($"{obj.GetType()} cannot be written", e);
+            throw Refused($"{obj.GetType()} cannot be serialized", e);
         }
     }
 
@@ -51,13 +51,13 @@ internal sealed partial class RoleJson(ExtendedActorSystem system, NewtonSoftJso
         }
         catch (Exception e) when (e is not SerializationException)
         {
-            throw Refused($"{TypeOf().Match(Encoding.UTF8.GetString(bytes)).Groups[1].Value} can be written, and not read again", e);
+            throw Refused($"{TypeOf().Match(Encoding.UTF8.GetString(bytes)).Groups[1].Value} can be serialized but not deserialized", e);
         }
     }
 
     // The exception gets no inner one: logs show the innermost cause, and that does not name the message.
     private static SerializationException Refused(string what, Exception cause) =>
-        new($"{what} as JSON, as messages without a serializer of their own are: "
+        new($"{what} as JSON, the default for messages without their own serializer: "
             + cause.GetBaseException().Message.ReplaceLineEndings(" "));
 
     private static NewtonSoftJsonSerializerSettings With(NewtonSoftJsonSerializerSettings given) => new(

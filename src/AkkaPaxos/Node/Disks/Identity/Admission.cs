@@ -5,12 +5,12 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// Has the log admit the node's disk, after the one that the log knows was lost. Until then the acceptor's answers count for nobody
-/// (invariant M2), and the leader does not lead (Paxos Made Live 5.1).
+/// Registers the node's new disk in the log after the previous one was lost. Until then the acceptor's votes do not count (invariant M2),
+/// and the node does not lead (Paxos Made Live 5.1).
 /// </summary>
 /// <remarks>
-/// The node becomes a learner with its new disk, and is promoted to a voter once it has caught up. This role asks the replica beside it
-/// again and again until the log says so, and remembers nothing.
+/// The node becomes a learner with its new disk, and is promoted to a voter once it has caught up. This role is stateless: it retries via
+/// the local replica until the log shows the change.
 /// </remarks>
 public class Admission : UntypedActor, IWithTimers
 {
@@ -23,7 +23,7 @@ public class Admission : UntypedActor, IWithTimers
     private string _refused = "";
     private int _looks;
 
-    /// <summary>The admission of a node's disk.</summary>
+    /// <summary>Creates the role.</summary>
     public Admission(RoleContext context) => _context = context;
 
     /// <inheritdoc/>
@@ -70,9 +70,10 @@ public class Admission : UntypedActor, IWithTimers
     {
         var known = _context.Membership.Latest.Find(_context.Self)!.Disk;
         if (needed.Kind == MemberChangeKind.Promote)
-            _log.Info("node {0} has been admitted with its disk {1}: it votes again once it has caught up", _context.Self, _context.Disk);
+            _log.Info("node {0} has been admitted with its disk {1}: it will vote again once it has caught up",
+                _context.Self, _context.Disk);
         else if (known != DiskId.None)
-            _log.Warning("node {0} is known by disk {1}, and has {2}: it does not vote until that is admitted",
+            _log.Warning("node {0} is registered with disk {1}, but has disk {2}: it does not vote until the new disk is admitted",
                 _context.Self, known, _context.Disk);
     }
 

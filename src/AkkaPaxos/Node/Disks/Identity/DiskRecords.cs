@@ -6,16 +6,15 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// One start of a node on a disk, by which the other members tell the disk from an older copy of it. No two starts are equal: a copy counts
-/// to the same number again, with another incarnation.
+/// One start of a node on a disk, which lets other members distinguish the disk from an older copy. Starts are unique: a copy may reach the
+/// same number, but with a different incarnation.
 /// </summary>
 /// <remarks>
-/// A start in which no role ran keeps the number of the one before. Otherwise an older copy could overtake the right disk by starting once
-/// more often.
+/// A start in which no role ran keeps the previous number. Otherwise an older copy could overtake the current disk by restarting.
 /// </remarks>
 /// <param name="Disk">The disk.</param>
-/// <param name="Number">How many starts with running roles the disk has seen, this one included.</param>
-/// <param name="Incarnation">A random number of this start.</param>
+/// <param name="Number">The number of starts in which roles ran, including this one.</param>
+/// <param name="Incarnation">A random id for this start.</param>
 /// <param name="Before">The incarnations of the latest earlier starts with the same number.</param>
 public sealed record DiskStart(DiskId Disk, long Number, ulong Incarnation, ImmutableArray<ulong> Before = default)
 {
@@ -31,9 +30,7 @@ public sealed record DiskStart(DiskId Disk, long Number, ulong Incarnation, Immu
         ? new DiskStart(Disk, Number + 1, incarnation)
         : new DiskStart(Disk, Number, incarnation, [.. Before.TakeLast(MostBefore - 1), Incarnation]);
 
-    /// <summary>
-    /// Whether this start cannot follow the other one: it is of another disk, or of a copy that was made before the other start.
-    /// </summary>
+    /// <summary>Whether this start cannot follow the other: it belongs to another disk, or to a copy made before the other start.</summary>
     public bool IsRefutedBy(DiskStart other) =>
         Disk != other.Disk || Number < other.Number
             || (Number == other.Number && Incarnation != other.Incarnation && !Before.Contains(other.Incarnation));
@@ -181,7 +178,7 @@ internal sealed record DiskMemory : INodeMessage
         MembersChanged r => this with { Configurations = ConfigurationHistory.Of(r.Configurations) },
         PeerStarted r => this with { Peers = Peers.SetItem(r.Node, r.Start) },
         PeerClientUrl r => this with { ClientUrls = ClientUrls.SetItem(r.Node, r.Url) },
-        _ => throw new ArgumentException($"{record} is no record of a disk", nameof(record)),
+        _ => throw new ArgumentException($"{record} is not a disk record", nameof(record)),
     };
 
     /// <summary>The disk that a member is known by; <see cref="DiskId.None"/> where none is known.</summary>
@@ -193,9 +190,9 @@ internal sealed record DiskMemory : INodeMessage
     public string? Refutes(NodeId node, DiskStart start)
     {
         var known = DiskOf(node);
-        if (known != DiskId.None && known != start.Disk) return $"it has disk {start.Disk}, and is known by disk {known}";
+        if (known != DiskId.None && known != start.Disk) return $"it has disk {start.Disk}, but is registered with disk {known}";
         return Peers.TryGetValue(node, out var latest) && latest.Disk == start.Disk && start.IsRefutedBy(latest)
-            ? $"it says start {start.Number}, and start {latest.Number} has been before: its folder is an older copy of itself"
+            ? $"it reports start {start.Number}, but start {latest.Number} was seen earlier: its data directory is an older copy"
             : null;
     }
 
@@ -214,10 +211,10 @@ internal sealed record DiskMemory : INodeMessage
     public string? WhyHalf(DiskStart? mark)
     {
         if (Own is null)
-            return mark is null ? null : $"its snapshots are those of disk {mark.Disk}, and their journal is missing";
+            return mark is null ? null : $"its snapshots belong to disk {mark.Disk}, but their journal is missing";
         if (mark is null)
-            return Marked == 0 ? null : $"its journal is that of disk {Own.Disk}, and the snapshots which it says were saved are missing";
-        if (mark.Disk != Own.Disk) return $"its journal is that of disk {Own.Disk}, and its snapshots are those of disk {mark.Disk}";
+            return Marked == 0 ? null : $"its journal belongs to disk {Own.Disk}, but the snapshots that it refers to are missing";
+        if (mark.Disk != Own.Disk) return $"its journal belongs to disk {Own.Disk}, but its snapshots belong to disk {mark.Disk}";
         if (mark.Number < Marked) return $"its snapshots are an older copy (start {mark.Number}) than its journal (start {Marked})";
         return Own.IsRefutedBy(mark)
             ? $"its journal is an older copy (start {Own.Number}) than its snapshots (start {mark.Number})"

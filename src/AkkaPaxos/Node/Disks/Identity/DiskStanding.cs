@@ -164,10 +164,10 @@ internal sealed class DiskStanding
     {
         var isAlike = Memory!.Founding is null || claim.Founding is null || Memory.Founding.Equals(claim.Founding);
         return claim.Stage == DiskStage.Empty || (claim.Stage == DiskStage.Recorded && !isAlike)
-                ? $"its disk {claim.Start.Disk} is empty, and "
-                    + $"{(Memory.DiskOf(from) is { Value: > 0 } disk ? $"it is known by disk {disk}" : "the cluster is founded already")}"
-            : claim.Start.Disk == DiskId.None ? "it names no disk"
-            : !isAlike ? "its disk belongs to another cluster, which was founded with other disks"
+                ? $"its disk {claim.Start.Disk} is empty, but "
+                    + $"{(Memory.DiskOf(from) is { Value: > 0 } disk ? $"it is registered with disk {disk}" : "a cluster already exists")}"
+            : claim.Start.Disk == DiskId.None ? "it reports no disk id"
+            : !isAlike ? "its disk belongs to another cluster, which was bootstrapped with different disks"
             : Memory.Refutes(from, claim.Start);
     }
 
@@ -201,7 +201,7 @@ internal sealed class DiskStanding
         Conflict = _founding.Conflict(memory, _claims);
         HashSet<NodeId> welcomedBy = [Self, .. _starts.OfSelf];
         return (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
-            ? new Admissibility(false, $"{unfit}: it does not vote or answer; {_settings.RemedyOfLostDisk}", unfit)
+            ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {_settings.RemedyOfLostDisk}", unfit)
             : memory is { IsMember: false, HasPredecessor: true }
             ? new Admissibility(false,
                 "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
@@ -211,7 +211,7 @@ internal sealed class DiskStanding
             : !Now.MayRun && !Latest.IsKeptBy(welcomedBy) ? new Admissibility(false, WaitsForWelcome(welcomedBy, heard, problems))
             // This disk may be an older copy, from a time when this node alone voted.
             : !Now.MayRun && welcomedBy.Count == 1 && memory.Peers.Count > 0 && !hasWaited
-            ? new Admissibility(false, "it alone votes, as far as it knows, and waits a moment for others that may know better")
+            ? new Admissibility(false, "it appears to be the only voter, and is waiting briefly for peers with a newer membership")
             : new Admissibility(true, null);
     }
 
@@ -226,7 +226,7 @@ internal sealed class DiskStanding
     // A single node may have the wrong disk itself; a majority has not.
     private string? Foreign(IReadOnlySet<NodeId> heard) =>
         Members(heard).Where(c => IsOfAnotherCluster(c.Value)).ToList() is { Count: > 0 } others && IsClusterOf(others, null)
-            ? $"its disk {Memory!.Own!.Disk} belongs to another cluster than those of nodes {string.Join(", ", others.Select(c => c.Key))}"
+            ? $"its disk {Memory!.Own!.Disk} belongs to a different cluster than nodes {string.Join(", ", others.Select(c => c.Key))}"
             : null;
 
     private bool OthersSuffice(IReadOnlySet<NodeId> heard)
@@ -273,20 +273,20 @@ internal sealed class DiskStanding
     private bool HearsMajority() => Latest.IsKeptBy(_compared) || Latest.Voters.All(v => v == Self || _compared.Contains(v));
 
     private string WaitsForAdmission(DiskMemory memory) => Latest.Find(Self) is { Disk: var known } && known != DiskId.None
-        ? $"its disk {memory.Own!.Disk} is new, and the log knows it by disk {known}: it does not vote or answer until the new one is "
-            + "admitted"
-        : $"its disk {memory.Own!.Disk} is new: it does not vote or answer until the log knows it";
+        ? $"its disk {memory.Own!.Disk} is new, and it is registered with disk {known}: it does not vote or serve requests until the "
+            + "new disk is admitted"
+        : $"its disk {memory.Own!.Disk} is new: it does not vote or serve requests until the disk is admitted";
 
     private string WaitsForWelcome(IReadOnlySet<NodeId> welcomedBy, IReadOnlySet<NodeId> heard,
         IReadOnlyDictionary<NodeId, string> problems)
     {
         var missing = _settings.Membership.Members.Where(m => m.Id != Self && !welcomedBy.Contains(m.Id)).Select(m =>
-            $"node {m.Id} " + (!heard.Contains(m.Id) ? "is not heard of"
+            $"node {m.Id} " + (!heard.Contains(m.Id) ? "is unreachable"
                 : _claims.TryGetValue(m.Id, out var claim) && claim.Stage != DiskStage.Unknown && Against(m.Id, claim) is { } reason
-                ? $"is not to vote: {reason}"
+                ? $"must not vote: {reason}"
                 : claim?.Stage == DiskStage.Unknown && problems.TryGetValue(m.Id, out var problem) ? $"does not vote: {problem}"
-                : "has not done so yet"));
-        return $"it waits until a majority of the members has welcomed this node's disk: {string.Join("; ", missing)}";
+                : "has not acknowledged it yet"));
+        return $"it is waiting for a majority of the members to acknowledge its disk: {string.Join("; ", missing)}";
     }
 }
 
@@ -344,21 +344,22 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
             is var (cluster, member))
         {
             var known = member.Known.FirstOrDefault(k => k.Node == self)?.Start.Disk ?? member.Founding?.Find(self)?.Disk ?? DiskId.None;
-            return $"its disk {own.Disk} is empty, and node {cluster} belongs to a "
-                + $"cluster{(known == DiskId.None ? "" : $" that knows this node by disk {known}")}"
-                + ": it does not vote or answer, as it would have forgotten what it promised; put back what was in its folder, as it was "
-                + "last";
+            return $"its disk {own.Disk} is empty, but node {cluster} belongs to a "
+                + $"cluster{(known == DiskId.None ? "" : $" in which this node is registered with disk {known}")}"
+                + ": it does not vote or serve requests, because it may have lost its promises; restore the latest contents of its "
+                + "data directory";
         }
         if (memory.Founding is { } recorded
             && First(claims, (node, claim) => claim.Stage != DiskStage.Unknown && !IsPartOf(recorded, node, claim)) is var (swapped, other))
-            return $"the cluster began to be founded with disk {recorded.Find(swapped)?.Disk} of node {swapped}, which has disk "
-                + $"{other.Start.Disk} now: put that one back; or, if no node of the cluster has ever answered, empty the folders of all";
+            return $"bootstrap began with disk {recorded.Find(swapped)?.Disk} of node {swapped}, which now has disk "
+                + $"{other.Start.Disk}: restore the original disk or, if the cluster has never served a request, empty the data "
+                + "directories of all nodes";
         if (First(claims, (_, claim) => claim.Stage is DiskStage.Empty or DiskStage.Recorded && claim.Window != window)
             is var (differs, wide))
-            return $"akkapaxos.window is {window}, and {wide.Window} on node {differs}: a cluster is founded with one";
+            return $"akkapaxos.window is {window}, but {wide.Window} on node {differs}: bootstrap requires the same value";
         if (First(claims, (_, claim) => claim.Stage is DiskStage.Empty or DiskStage.Recorded && !claim.Quorums.Equals(quorums))
             is var (unlike, counts))
-            return $"akkapaxos.quorums is {quorums}, and {counts.Quorums} on node {unlike}: a cluster is founded with one";
+            return $"akkapaxos.quorums is {quorums}, but {counts.Quorums} on node {unlike}: bootstrap requires the same value";
         return null;
     }
 
@@ -367,12 +368,13 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
     /// <param name="heard">The nodes that were heard of lately.</param>
     public string Waits(IReadOnlyDictionary<NodeId, DiskClaim> claims, IReadOnlySet<NodeId> heard)
     {
-        const string why = "the cluster is not founded yet, for which all members have to be there once";
+        const string why = "the cluster is not bootstrapped yet, which requires all initial members";
         var missing = Others.Select(m => m.Id)
             .Where(id => !heard.Contains(id) || !claims.TryGetValue(id, out var claim) || claim.Stage == DiskStage.Unknown).ToList();
         var (s, them) = missing.Count > 1 ? ("s", "them") : ("", "it");
         return missing.Count == 0 ? why
-            : $"{why}: waits for node{s} {string.Join(", ", missing)}; start {them}, or take {them} out of akkapaxos.members on every node";
+            : $"{why}: waiting for node{s} {string.Join(", ", missing)}; "
+                + $"start {them}, or remove {them} from akkapaxos.members on every node";
     }
 
     private IEnumerable<Member> Others => members.Where(m => m.Id != self);
@@ -453,10 +455,11 @@ internal sealed class KnownStarts(NodeId self, Membership membership)
             || claim.Known.FirstOrDefault(k => k.Node == self)?.Start is not { } known || !own.IsRefutedBy(known)) return;
         if (known.Disk == own.Disk)
         {
-            Refuted ??= $"its disk is at start {own.Number}, and node {from} has seen start {known.Number} before this one: its folder "
-                + "is an older copy, that has forgotten what it promised since";
+            Refuted ??= $"its disk is at start {own.Number}, but node {from} has already seen start {known.Number}: its data directory "
+                + "is an older copy that lacks its later promises";
         }
-        else if (_memory.IsMember && !IsNew(own.Disk)) Refuted ??= $"its disk is {own.Disk}, and node {from} knows it by disk {known.Disk}";
+        else if (_memory.IsMember && !IsNew(own.Disk))
+            Refuted ??= $"its disk is {own.Disk}, but node {from} has it registered with disk {known.Disk}";
     }
 
     // This disk has taken the place of an earlier one, and the log has not admitted it yet or knows no later one. The same holds for a node
