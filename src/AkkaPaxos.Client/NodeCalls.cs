@@ -18,7 +18,7 @@ internal sealed class NodeCalls(ActorSystem system, IReadOnlyList<string> contac
     /// <summary>Makes a call.</summary>
     /// <param name="call">The call.</param>
     /// <param name="mayRepeat">Whether another node may be asked if one does not answer: the call may then be executed twice.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="cancel">Cancels the call.</param>
     /// <returns>The response.</returns>
     public async Task<ByteString> Call(ServiceCall call, bool mayRepeat, CancellationToken cancel)
     {
@@ -32,7 +32,7 @@ internal sealed class NodeCalls(ActorSystem system, IReadOnlyList<string> contac
                     throw new KvException(new Error
                     {
                         Code = KvErrors.Unimplemented,
-                        Message = $"akkapaxos: {point} serves no clients, and only a node that does answers {call.Method}"
+                        Message = $"akkapaxos: {point} does not serve clients, so it cannot handle {call.Method}"
                     });
                 }
                 try
@@ -40,13 +40,13 @@ internal sealed class NodeCalls(ActorSystem system, IReadOnlyList<string> contac
                     var answer = await services.Ask<ServiceAnswer>(call, PatienceToHear, cancel).ConfigureAwait(false);
                     if (answer.Code == 0) return answer.Response;
                     if (!mayRepeat && (StatusCode)answer.Code is StatusCode.Unavailable or StatusCode.Internal)
-                        throw new OutcomeUnknownException($"{call.Method} may have been done or not at {point}: {answer.Message}");
+                        throw new OutcomeUnknownException($"{call.Method} may or may not have been applied at {point}: {answer.Message}");
                     if (answer.Code != KvErrors.Unavailable)
                         throw new KvException(new Error { Code = answer.Code, Message = answer.Message });
                 }
                 catch (AskTimeoutException) when (!mayRepeat)
                 {
-                    throw new OutcomeUnknownException($"{point} has not answered {call.Method}: it may have been done or not");
+                    throw new OutcomeUnknownException($"{point} did not respond to {call.Method}: it may or may not have been applied");
                 }
                 catch (AskTimeoutException)
                 {

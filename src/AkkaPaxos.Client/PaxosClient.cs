@@ -10,9 +10,9 @@ using Google.Protobuf;
 namespace AkkaPaxos.Client;
 
 /// <summary>
-/// The replicated key-value store for a program outside the cluster, with the methods and messages of etcd's services. It needs no HTTP:
-/// the program's own actor system sends the calls to a node, and tries the next contact point until it has an answer or the caller cancels.
-/// A call keeps its number, so each write happens at most once. Any number of threads may call at once; their calls travel together.
+/// A client for the replicated key-value store, with etcd's methods and messages. It sends calls through the program's own actor system
+/// instead of HTTP, and tries each contact point until one responds or the caller cancels. Retries are deduplicated, so each write is
+/// applied at most once. The client is thread-safe, and batches concurrent calls.
 /// </summary>
 public sealed class PaxosClient : IStoreCalls
 {
@@ -34,13 +34,13 @@ public sealed class PaxosClient : IStoreCalls
 
     private volatile Caller _caller = Nobody;
 
-    /// <summary>Prepares a client; nothing is sent before the first call.</summary>
-    /// <param name="system">The program's actor system, with <see cref="DefaultConfig"/> behind its configuration.</param>
+    /// <summary>Creates a client; nothing is sent before the first call.</summary>
+    /// <param name="system">The program's actor system, with <see cref="DefaultConfig"/> as a configuration fallback.</param>
     /// <param name="contactPoints">
-    /// Nodes, each like <c>akka.tcp://akkapaxos@127.0.0.1:4051</c>. The first is asked first.
+    /// Node addresses, such as <c>akka.tcp://akkapaxos@127.0.0.1:4051</c>, tried in order.
     /// </param>
-    /// <param name="group">The log's name: <c>akkapaxos.group</c> of the nodes.</param>
-    /// <param name="settings">How the client's session behaves; the defaults where null.</param>
+    /// <param name="group">The nodes' <c>akkapaxos.group</c>.</param>
+    /// <param name="settings">The session settings; null uses the defaults.</param>
     /// <exception cref="FormatException">A contact point is not an address.</exception>
     /// <exception cref="ArgumentException">There is no contact point.</exception>
     public PaxosClient(ActorSystem system, IEnumerable<string> contactPoints, string group = "default", SessionSettings? settings = null)
@@ -51,14 +51,14 @@ public sealed class PaxosClient : IStoreCalls
     }
 
     /// <summary>
-    /// A client over a session that the program has. It can call the store, and no method that a node alone answers: members, status, and
-    /// the time that a lease has left.
+    /// Creates a client over an existing session. It can call the store, but not the node-level methods: members, status and lease time to
+    /// live.
     /// </summary>
     public PaxosClient(PaxosSession session) => _session = session;
 
     /// <summary>
-    /// What a client's actor system needs in its configuration: AkkaPaxos' serializer, and remoting, at a free port of the loopback
-    /// interface unless set. Nodes connect to the address that is set to answer: those on other machines must be able to reach it.
+    /// The configuration that a client's actor system needs: the AkkaPaxos serializer, and remoting, by default on a free loopback port.
+    /// Nodes connect back to that address to reply, so they must be able to reach it.
     /// </summary>
     public static Config DefaultConfig() => ConfigurationFactory.ParseString("""
         akka {
@@ -83,15 +83,15 @@ public sealed class PaxosClient : IStoreCalls
 
     /// <summary>Writes a key.</summary>
     /// <param name="put">What to write.</param>
-    /// <param name="cancel">Stops the waiting. The write may still happen later.</param>
-    /// <exception cref="KvException">The store refused the request.</exception>
-    /// <exception cref="RequestTooLargeException">The request is larger than nodes accept; nothing was done.</exception>
-    /// <exception cref="OverloadedException">Too many requests wait already; nothing was done.</exception>
-    /// <exception cref="OutcomeUnknownException">The write may have happened or not, and nobody can find out any more.</exception>
+    /// <param name="cancel">Cancels the wait. The write may still be applied.</param>
+    /// <exception cref="KvException">The store rejected the request.</exception>
+    /// <exception cref="RequestTooLargeException">The request exceeds the size limit; it had no effect.</exception>
+    /// <exception cref="OverloadedException">Too many requests are pending; this one had no effect.</exception>
+    /// <exception cref="OutcomeUnknownException">The write may or may not have been applied.</exception>
     /// <exception cref="SessionsForgottenException">
-    /// The write did not happen: there are more clients than the cluster keeps sessions for.
+    /// The write was not applied: the number of clients exceeds the cluster's session limit.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the client was closed.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or the client was closed.</exception>
     public Task<PutResponse> PutAsync(PutRequest put, CancellationToken cancel = default) =>
         Ask<PutResponse>(new Operation { Put = put }, cancel);
 
@@ -101,64 +101,64 @@ public sealed class PaxosClient : IStoreCalls
         PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) }, cancel);
 
     /// <summary>
-    /// Reads keys: linearizable, unless the request says serializable. An answer beyond <see cref="KvRules.MaxAnswerBytes"/> is read in
-    /// pages at one revision, and fails if that revision is compacted meanwhile; it is refused if it is sorted by anything but the key.
+    /// Reads keys; linearizable unless the request is serializable. A response over <see cref="KvRules.MaxAnswerBytes"/> is read in pages
+    /// at one revision. That requires sorting by key, and fails if the revision is compacted meanwhile.
     /// </summary>
-    /// <param name="range">Which keys.</param>
-    /// <param name="cancel">Stops the waiting.</param>
-    /// <exception cref="KvException">The store refused the request.</exception>
-    /// <exception cref="RequestTooLargeException">The request is larger than nodes accept; nothing was done.</exception>
-    /// <exception cref="OverloadedException">Too many requests wait already; nothing was done.</exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the client was closed.</exception>
+    /// <param name="range">The keys to read.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <exception cref="KvException">The store rejected the request.</exception>
+    /// <exception cref="RequestTooLargeException">The request exceeds the size limit; it had no effect.</exception>
+    /// <exception cref="OverloadedException">Too many requests are pending; this one had no effect.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or the client was closed.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest range, CancellationToken cancel = default) =>
         RangePages.ReadAll(range, page => Ask<RangeResponse>(new Operation { Range = page }, cancel));
 
-    /// <summary>Reads a key; null where it does not exist. Linearizable.</summary>
+    /// <summary>Reads a key; null if it does not exist. Linearizable.</summary>
     /// <inheritdoc cref="RangeAsync"/>
     public async Task<KeyValue?> GetAsync(string key, CancellationToken cancel = default) =>
         (await RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8(key) }, cancel).ConfigureAwait(false)).Kvs.SingleOrDefault();
 
     /// <summary>Deletes keys.</summary>
-    /// <param name="delete">Which keys.</param>
-    /// <param name="cancel">Stops the waiting. The keys may still be deleted later.</param>
-    /// <exception cref="KvException">The store refused the request.</exception>
-    /// <exception cref="RequestTooLargeException">The request is larger than nodes accept; nothing was done.</exception>
-    /// <exception cref="OverloadedException">Too many requests wait already; nothing was done.</exception>
-    /// <exception cref="OutcomeUnknownException">The write may have happened or not, and nobody can find out any more.</exception>
+    /// <param name="delete">The keys to delete.</param>
+    /// <param name="cancel">Cancels the wait. The keys may still be deleted later.</param>
+    /// <exception cref="KvException">The store rejected the request.</exception>
+    /// <exception cref="RequestTooLargeException">The request exceeds the size limit; it had no effect.</exception>
+    /// <exception cref="OverloadedException">Too many requests are pending; this one had no effect.</exception>
+    /// <exception cref="OutcomeUnknownException">The write may or may not have been applied.</exception>
     /// <exception cref="SessionsForgottenException">
-    /// The write did not happen: there are more clients than the cluster keeps sessions for.
+    /// The write was not applied: the number of clients exceeds the cluster's session limit.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the client was closed.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or the client was closed.</exception>
     public Task<DeleteRangeResponse> DeleteRangeAsync(DeleteRangeRequest delete, CancellationToken cancel = default) =>
         Ask<DeleteRangeResponse>(new Operation { DeleteRange = delete }, cancel);
 
-    /// <summary><see cref="DeleteRangeAsync"/> by another name.</summary>
+    /// <summary>An alias for <see cref="DeleteRangeAsync"/>.</summary>
     /// <inheritdoc cref="DeleteRangeAsync"/>
     public Task<DeleteRangeResponse> DeleteAsync(DeleteRangeRequest delete, CancellationToken cancel = default) =>
         DeleteRangeAsync(delete, cancel);
 
-    /// <summary>Deletes a key; tells whether it existed.</summary>
+    /// <summary>Deletes a key; returns whether it existed.</summary>
     /// <inheritdoc cref="DeleteRangeAsync"/>
     public async Task<bool> DeleteAsync(string key, CancellationToken cancel = default) =>
         (await DeleteRangeAsync(new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) }, cancel).ConfigureAwait(false)).Deleted > 0;
 
-    /// <summary>Executes a transaction. One that can only read is not written to the log.</summary>
+    /// <summary>Executes a transaction. A read-only transaction is not written to the log.</summary>
     /// <param name="txn">The transaction.</param>
-    /// <param name="cancel">Stops the waiting. The transaction may still happen later.</param>
-    /// <exception cref="KvException">The store refused the request.</exception>
-    /// <exception cref="RequestTooLargeException">The request is larger than nodes accept; nothing was done.</exception>
-    /// <exception cref="OverloadedException">Too many requests wait already; nothing was done.</exception>
-    /// <exception cref="OutcomeUnknownException">The write may have happened or not, and nobody can find out any more.</exception>
+    /// <param name="cancel">Cancels the wait. The transaction may still be applied.</param>
+    /// <exception cref="KvException">The store rejected the request.</exception>
+    /// <exception cref="RequestTooLargeException">The request exceeds the size limit; it had no effect.</exception>
+    /// <exception cref="OverloadedException">Too many requests are pending; this one had no effect.</exception>
+    /// <exception cref="OutcomeUnknownException">The write may or may not have been applied.</exception>
     /// <exception cref="SessionsForgottenException">
-    /// The write did not happen: there are more clients than the cluster keeps sessions for.
+    /// The write was not applied: the number of clients exceeds the cluster's session limit.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the client was closed.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or the client was closed.</exception>
     public Task<TxnResponse> TxnAsync(TxnRequest txn, CancellationToken cancel = default) =>
         Ask<TxnResponse>(new Operation { Txn = txn }, cancel);
 
-    /// <summary>Compacts the revisions before one: nobody can read or watch them any more.</summary>
+    /// <summary>Compacts the history before a revision, so it can no longer be read or watched.</summary>
     /// <param name="compaction">The revision.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<CompactionResponse> CompactAsync(CompactionRequest compaction, CancellationToken cancel = default) =>
         Ask<CompactionResponse>(new Operation { Compaction = compaction }, cancel);
@@ -166,12 +166,12 @@ public sealed class PaxosClient : IStoreCalls
     // etcd's Watch service -----------------------------------------------------------------------------------------------
 
     /// <summary>
-    /// Watches keys: returns each change once, in order and without a gap, also when nodes stop. The changes of one revision come together.
-    /// The first response is <c>created</c>. With <c>progress_notify</c> there is a response without events every few seconds while nothing
-    /// happens; its header has the revision that the watch has reached.
+    /// Watches keys: returns each change once, in order and without gaps, even across node failures. Changes of one revision arrive
+    /// together. The first response is <c>created</c>. With <c>progress_notify</c>, an idle watch gets an empty response every few seconds,
+    /// whose header has the revision that the watch has reached.
     /// </summary>
     /// <param name="request">
-    /// The keys, the first revision (0: from now on), whether events have the previous version, and filters.
+    /// The keys, the start revision (0: now), whether events include the previous version, and filters.
     /// </param>
     /// <param name="cancel">Ends the watch.</param>
     /// <returns>
@@ -246,25 +246,25 @@ public sealed class PaxosClient : IStoreCalls
 
     // etcd's Lease service -----------------------------------------------------------------------------------------------
 
-    /// <summary>Grants a lease: keys that are written with it end with it.</summary>
+    /// <summary>Grants a lease. Keys attached to it are deleted when it ends.</summary>
     /// <param name="grant">The lease's TTL in seconds, and its ID; 0 chooses one.</param>
-    /// <param name="cancel">Stops the waiting. The lease may still be granted later.</param>
+    /// <param name="cancel">Cancels the wait. The lease may still be granted later.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest grant, CancellationToken cancel = default) =>
         Ask<LeaseGrantResponse>(new Operation { LeaseGrant = grant.Clone() }, cancel);
 
-    /// <summary>Ends a lease, with its keys.</summary>
+    /// <summary>Revokes a lease and deletes its keys.</summary>
     /// <param name="revocation">The lease.</param>
-    /// <param name="cancel">Stops the waiting. The lease may still end later.</param>
+    /// <param name="cancel">Cancels the wait. The lease may still be revoked.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest revocation, CancellationToken cancel = default) =>
         Ask<LeaseRevokeResponse>(new Operation { LeaseRevoke = revocation }, cancel);
 
-    /// <summary>Renews a lease while the responses are enumerated, three times in each TTL.</summary>
+    /// <summary>Renews a lease three times per TTL while the responses are enumerated.</summary>
     /// <param name="renewal">The lease.</param>
-    /// <param name="cancel">Ends the renewals; the lease then ends after its TTL.</param>
+    /// <param name="cancel">Stops renewing; the lease then expires after its TTL.</param>
     /// <returns>
-    /// A response for each renewal. Once the lease has ended there is a last one, with a <c>TTL</c> of 0.
+    /// One response per renewal. If the lease has ended, the last response has a <c>TTL</c> of 0.
     /// </returns>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public async IAsyncEnumerable<LeaseKeepAliveResponse> LeaseKeepAliveAsync(LeaseKeepAliveRequest renewal, [EnumeratorCancellation]
@@ -280,10 +280,10 @@ public sealed class PaxosClient : IStoreCalls
         }
     }
 
-    /// <summary>Renews a lease once. With access control on, the user needs the right to write all keys of the lease.</summary>
+    /// <summary>Renews a lease once. With access control enabled, the user needs write permission on all its keys.</summary>
     /// <param name="renewal">The lease.</param>
-    /// <param name="cancel">Stops the waiting. The lease may still be renewed later.</param>
-    /// <returns>The lease's TTL in seconds; 0 where the lease has ended.</returns>
+    /// <param name="cancel">Cancels the wait. The lease may still be renewed later.</param>
+    /// <returns>The lease's TTL in seconds; 0 if the lease has ended.</returns>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public async Task<LeaseKeepAliveResponse> LeaseKeepAliveOnceAsync(LeaseKeepAliveRequest renewal, CancellationToken cancel = default)
     {
@@ -309,15 +309,15 @@ public sealed class PaxosClient : IStoreCalls
         }
     }
 
-    /// <summary>The seconds that a lease has left, which a node counts, and the lease's keys if the request asks for them.</summary>
+    /// <summary>Returns a lease's remaining seconds as measured by a node, and its keys if requested.</summary>
     /// <param name="question">The lease.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest question, CancellationToken cancel = default) =>
         CallNode<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive", question, true, cancel);
 
     /// <summary>All leases.</summary>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<LeaseLeasesResponse> LeaseLeasesAsync(CancellationToken cancel = default) =>
         Ask<LeaseLeasesResponse>(new Operation { Leases = new() }, cancel);
@@ -325,24 +325,24 @@ public sealed class PaxosClient : IStoreCalls
     // etcd's Lock and Election services, with the same keys, so that all of etcd's clients and this one exclude each other 
 
     /// <summary>Waits for a lock.</summary>
-    /// <param name="request">The lock's name, and the lease with which the lock ends; 0 makes a lease of 60 seconds.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="request">The lock's name, and the lease that holds it; 0 grants a 60-second lease.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <returns>The key that exists as long as the lock is held.</returns>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<LockResponse> LockAsync(LockRequest request, CancellationToken cancel = default) => new Locks(this).Lock(request, cancel);
 
     /// <summary>Releases a lock.</summary>
-    /// <param name="request">The key of the lock's response.</param>
-    /// <param name="cancel">Stops the waiting. The lock may still be released later.</param>
+    /// <param name="request">The key returned when the lock was acquired.</param>
+    /// <param name="cancel">Cancels the wait. The lock may still be released later.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<UnlockResponse> UnlockAsync(UnlockRequest request, CancellationToken cancel = default) =>
         new Locks(this).Unlock(request, cancel);
 
     /// <summary>Waits until the caller is elected.</summary>
     /// <param name="request">
-    /// The election's name, the first value to proclaim, and the lease with which the leadership ends; 0 makes a lease of 60 seconds.
+    /// The election's name, the first value to proclaim, and the lease that holds the leadership; 0 grants a 60-second lease.
     /// </param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <returns>The leader's key, for <see cref="ProclaimAsync"/> and <see cref="ResignAsync"/>.</returns>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<CampaignResponse> CampaignAsync(CampaignRequest request, CancellationToken cancel = default) =>
@@ -350,39 +350,39 @@ public sealed class PaxosClient : IStoreCalls
 
     /// <summary>Proclaims another value as the leader.</summary>
     /// <param name="request">The value, and the leader's key.</param>
-    /// <param name="cancel">Stops the waiting. The value may still be proclaimed later.</param>
+    /// <param name="cancel">Cancels the wait. The value may still be proclaimed later.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<ProclaimResponse> ProclaimAsync(ProclaimRequest request, CancellationToken cancel = default) =>
         new Elections(this).Proclaim(request, cancel);
 
-    /// <summary>The leader and its value; refused where there is no leader.</summary>
+    /// <summary>Returns the leader and its value; fails if there is no leader.</summary>
     /// <param name="request">The election's name.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<LeaderResponse> LeaderAsync(LeaderRequest request, CancellationToken cancel = default) =>
         new Elections(this).Leader(request, cancel);
 
-    /// <summary>Returns each leader and each value that it proclaims, once each, also after a time without a leader.</summary>
+    /// <summary>Returns each leader and each value it proclaims once, continuing across leaderless periods.</summary>
     /// <param name="request">The election's name.</param>
-    /// <param name="cancel">Ends it.</param>
+    /// <param name="cancel">Stops observing.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public IAsyncEnumerable<LeaderResponse> ObserveAsync(LeaderRequest request, CancellationToken cancel = default) =>
         new Elections(this).Observe(request, cancel);
 
     /// <summary>Ends the caller's leadership. Without leadership this does nothing.</summary>
     /// <param name="request">The leader's key.</param>
-    /// <param name="cancel">Stops the waiting. The leadership may still end later.</param>
+    /// <param name="cancel">Cancels the wait. The leadership may still end later.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<ResignResponse> ResignAsync(ResignRequest request, CancellationToken cancel = default) =>
         new Elections(this).Resign(request, cancel);
 
     // etcd's Auth service ------------------------------------------------------------------------------------------------
 
-    /// <summary>Names the user for all later calls, which the store needs where access control is on.</summary>
+    /// <summary>Logs in for all later calls; required if access control is enabled.</summary>
     /// <param name="request">The name and the password.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="KvException">The password is wrong, there is no such user, or access control is off.</exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped, or the client was closed.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled, or the client was closed.</exception>
     public async Task<AuthenticateResponse> AuthenticateAsync(AuthenticateRequest request, CancellationToken cancel = default)
     {
         var response = await CallNode<AuthenticateRequest, AuthenticateResponse>("/etcdserverpb.Auth/Authenticate", request, true, cancel)
@@ -391,111 +391,111 @@ public sealed class PaxosClient : IStoreCalls
         return response;
     }
 
-    /// <summary>Turns access control on.</summary>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Enables access control.</summary>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthEnableResponse> AuthEnableAsync(CancellationToken cancel = default) =>
         Ask<AuthEnableResponse>(new Operation { AuthEnable = new() }, cancel);
 
-    /// <summary>Turns access control off.</summary>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Disables access control.</summary>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthDisableResponse> AuthDisableAsync(CancellationToken cancel = default) =>
         Ask<AuthDisableResponse>(new Operation { AuthDisable = new() }, cancel);
 
-    /// <summary>Whether access control is on.</summary>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <summary>Whether access control is enabled.</summary>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<AuthStatusResponse> AuthStatusAsync(CancellationToken cancel = default) =>
         Ask<AuthStatusResponse>(new Operation { AuthStatus = new() }, cancel);
 
     /// <summary>Adds a user.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthUserAddResponse> UserAddAsync(AuthUserAddRequest request, CancellationToken cancel = default) =>
         Ask<AuthUserAddResponse>(new Operation { UserAdd = request.Clone() }, cancel);
 
     /// <summary>The roles of a user.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<AuthUserGetResponse> UserGetAsync(AuthUserGetRequest request, CancellationToken cancel = default) =>
         Ask<AuthUserGetResponse>(new Operation { UserGet = request }, cancel);
 
     /// <summary>All users.</summary>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<AuthUserListResponse> UserListAsync(CancellationToken cancel = default) =>
         Ask<AuthUserListResponse>(new Operation { UserList = new() }, cancel);
 
     /// <summary>Deletes a user.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthUserDeleteResponse> UserDeleteAsync(AuthUserDeleteRequest request, CancellationToken cancel = default) =>
         Ask<AuthUserDeleteResponse>(new Operation { UserDelete = request }, cancel);
 
-    /// <summary>Gives a user another password.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Changes a user's password.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthUserChangePasswordResponse> UserChangePasswordAsync(AuthUserChangePasswordRequest request,
         CancellationToken cancel = default) =>
         Ask<AuthUserChangePasswordResponse>(new Operation { UserChangePassword = request.Clone() }, cancel);
 
-    /// <summary>Gives a role to a user.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Grants a role to a user.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthUserGrantRoleResponse> UserGrantRoleAsync(AuthUserGrantRoleRequest request, CancellationToken cancel = default) =>
         Ask<AuthUserGrantRoleResponse>(new Operation { UserGrantRole = request }, cancel);
 
-    /// <summary>Takes a role from a user.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Revokes a role from a user.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthUserRevokeRoleResponse> UserRevokeRoleAsync(AuthUserRevokeRoleRequest request, CancellationToken cancel = default) =>
         Ask<AuthUserRevokeRoleResponse>(new Operation { UserRevokeRole = request }, cancel);
 
     /// <summary>Adds a role.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthRoleAddResponse> RoleAddAsync(AuthRoleAddRequest request, CancellationToken cancel = default) =>
         Ask<AuthRoleAddResponse>(new Operation { RoleAdd = request }, cancel);
 
     /// <summary>The permissions of a role.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<AuthRoleGetResponse> RoleGetAsync(AuthRoleGetRequest request, CancellationToken cancel = default) =>
         Ask<AuthRoleGetResponse>(new Operation { RoleGet = request }, cancel);
 
     /// <summary>All roles.</summary>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync"/>
     public Task<AuthRoleListResponse> RoleListAsync(CancellationToken cancel = default) =>
         Ask<AuthRoleListResponse>(new Operation { RoleList = new() }, cancel);
 
     /// <summary>Deletes a role.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthRoleDeleteResponse> RoleDeleteAsync(AuthRoleDeleteRequest request, CancellationToken cancel = default) =>
         Ask<AuthRoleDeleteResponse>(new Operation { RoleDelete = request }, cancel);
 
     /// <summary>Lets a role read or write keys.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthRoleGrantPermissionResponse> RoleGrantPermissionAsync(AuthRoleGrantPermissionRequest request,
         CancellationToken cancel = default) =>
         Ask<AuthRoleGrantPermissionResponse>(new Operation { RoleGrantPermission = request }, cancel);
 
-    /// <summary>Takes a role's permission to read or write keys.</summary>
-    /// <param name="request">The user or the role, and the change.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <summary>Revokes a role's permission to read or write keys.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AuthRoleRevokePermissionResponse> RoleRevokePermissionAsync(AuthRoleRevokePermissionRequest request,
         CancellationToken cancel = default) =>
@@ -503,70 +503,70 @@ public sealed class PaxosClient : IStoreCalls
 
     // etcd's Cluster and Maintenance services: a node answers, and not the store -----------------------------------------
 
-    /// <summary>The status of the first contact point that answers.</summary>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <summary>The status of the first contact point that responds.</summary>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="KvException">
-    /// The node refused it; <see cref="KvException.Code"/> is gRPC's UNIMPLEMENTED where none of the contact points serves clients, as
-    /// nodes of the akkapaxos program do.
+    /// The node rejected the call. <see cref="KvException.Code"/> is gRPC's UNIMPLEMENTED if no contact point runs a gateway (the akkapaxos
+    /// program does).
     /// </exception>
-    /// <exception cref="InvalidOperationException">The client was made from a session, and knows no nodes.</exception>
-    /// <exception cref="OperationCanceledException">The waiting was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The client was created from a session and has no contact points.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
     public Task<StatusResponse> StatusAsync(CancellationToken cancel = default) =>
         CallNode<StatusRequest, StatusResponse>("/etcdserverpb.Maintenance/Status", new(), true, cancel);
 
-    /// <summary>A hash of all versions of the keys up to a revision, by which nodes can be compared.</summary>
+    /// <summary>Hashes all key versions up to a revision, for comparing nodes.</summary>
     /// <param name="request">The revision; 0: the latest one.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<HashKVResponse> HashKVAsync(HashKVRequest request, CancellationToken cancel = default) =>
         CallNode<HashKVRequest, HashKVResponse>("/etcdserverpb.Maintenance/HashKV", request, true, cancel);
 
-    /// <summary>Lists alarms, or turns one on or off.</summary>
+    /// <summary>Lists, activates or disarms alarms.</summary>
     /// <param name="request">The alarm, and what to do.</param>
-    /// <param name="cancel">Stops the waiting. The change may still happen later.</param>
+    /// <param name="cancel">Cancels the wait. The change may still be applied.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public Task<AlarmResponse> AlarmAsync(AlarmRequest request, CancellationToken cancel = default) =>
         Ask<AlarmResponse>(new Operation { Alarm = request }, cancel);
 
-    /// <summary>Makes another node the leader.</summary>
-    /// <param name="request">The node's number.</param>
-    /// <param name="cancel">Stops the waiting. The node may still come to lead.</param>
+    /// <summary>Transfers leadership to another node.</summary>
+    /// <param name="request">The node ID.</param>
+    /// <param name="cancel">Cancels the wait. The transfer may still complete.</param>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, CancellationToken cancel = default) =>
         CallNode<MoveLeaderRequest, MoveLeaderResponse>("/etcdserverpb.Maintenance/MoveLeader", request, true, cancel);
 
     /// <summary>The members.</summary>
-    /// <param name="request">Whether the list is linearizable; otherwise it is as the asked node knows it.</param>
-    /// <param name="cancel">Stops the waiting.</param>
+    /// <param name="request">Whether the list is linearizable; otherwise it is the node's local view.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancel = default) =>
         CallNode<MemberListRequest, MemberListResponse>("/etcdserverpb.Cluster/MemberList", request, true, cancel);
 
     /// <summary>Adds a node, as a learner.</summary>
-    /// <param name="request">The node's number (0: the next one), the address of its actor system, and <c>isLearner</c>.</param>
-    /// <param name="cancel">Stops the waiting. The members may still change.</param>
-    /// <exception cref="OutcomeUnknownException">The node failed or timed out: the members may have changed or not.</exception>
+    /// <param name="request">The node ID (0: the next one), the address of its actor system, and <c>isLearner</c>.</param>
+    /// <param name="cancel">Cancels the wait. The membership may still change.</param>
+    /// <exception cref="OutcomeUnknownException">The node failed or timed out: the membership may or may not have changed.</exception>
     /// <inheritdoc cref="StatusAsync"/>
     public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancel = default) =>
         CallNode<MemberAddRequest, MemberAddResponse>("/etcdserverpb.Cluster/MemberAdd", request, false, cancel);
 
-    /// <summary>Lets a learner vote.</summary>
-    /// <param name="request">The node's number.</param>
-    /// <param name="cancel">Stops the waiting. The members may still change.</param>
+    /// <summary>Promotes a learner to voter.</summary>
+    /// <param name="request">The node ID.</param>
+    /// <param name="cancel">Cancels the wait. The membership may still change.</param>
     /// <inheritdoc cref="MemberAddAsync"/>
     public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request, CancellationToken cancel = default) =>
         CallNode<MemberPromoteRequest, MemberPromoteResponse>("/etcdserverpb.Cluster/MemberPromote", request, false, cancel);
 
-    /// <summary>Gives a node another address.</summary>
-    /// <param name="request">The node's number and its address.</param>
-    /// <param name="cancel">Stops the waiting. The members may still change.</param>
+    /// <summary>Changes a node's address.</summary>
+    /// <param name="request">The node ID and its new address.</param>
+    /// <param name="cancel">Cancels the wait. The membership may still change.</param>
     /// <inheritdoc cref="MemberAddAsync"/>
     public Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request, CancellationToken cancel = default) =>
         CallNode<MemberUpdateRequest, MemberUpdateResponse>("/etcdserverpb.Cluster/MemberUpdate", request, false, cancel);
 
     /// <summary>Removes a node.</summary>
-    /// <param name="request">The node's number.</param>
-    /// <param name="cancel">Stops the waiting. The members may still change.</param>
+    /// <param name="request">The node ID.</param>
+    /// <param name="cancel">Cancels the wait. The membership may still change.</param>
     /// <inheritdoc cref="MemberAddAsync"/>
     public Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request, CancellationToken cancel = default) =>
         CallNode<MemberRemoveRequest, MemberRemoveResponse>("/etcdserverpb.Cluster/MemberRemove", request, false, cancel);
@@ -653,7 +653,7 @@ public sealed class PaxosClient : IStoreCalls
     {
         if (_nodes is null)
             throw new InvalidOperationException(
-                $"{method} is for a node to answer: make the client with contact points, not from a session");
+                $"{method} must be sent to a node: create the client with contact points, not from a session");
         var call = new ServiceCall { Method = method, Request = request.ToByteString() };
         for (var isAgain = false; ; isAgain = true)
         {
@@ -672,6 +672,6 @@ public sealed class PaxosClient : IStoreCalls
         }
     }
 
-    /// <summary>Closes the client; calls under way end with an exception.</summary>
+    /// <summary>Closes the client; in-flight calls fail with an exception.</summary>
     public void Close() => _session.Close();
 }

@@ -11,9 +11,9 @@ using Google.Protobuf;
 namespace AkkaPaxos.Coordination;
 
 /// <summary>
-/// A lease of Akka.Coordination that an AkkaPaxos cluster keeps. It is a key <c>akka-lease/NAME</c> with the owner's name, bound to a lease
-/// of the store. So it survives the failure of nodes, and ends when its owner has not renewed it for <c>heartbeat-timeout</c>. Akka makes
-/// the object from <see cref="ConfigPath"/>. An owner's name must belong to one actor system at a time, as <c>host:port</c> does.
+/// An Akka.Coordination lease stored in an AkkaPaxos cluster, as the key <c>akka-lease/NAME</c> with the owner's name, attached to a store
+/// lease. It survives node failures, and expires if not renewed for <c>heartbeat-timeout</c>. Akka creates it from
+/// <see cref="ConfigPath"/>. Only one actor system at a time may use an owner name, such as <c>host:port</c>.
 /// </summary>
 public sealed class PaxosLease : Lease
 {
@@ -29,10 +29,10 @@ public sealed class PaxosLease : Lease
     private readonly long _seconds;
     private volatile HeldLease? _held;
 
-    /// <summary>Akka calls this; a program asks <see cref="LeaseProvider"/>.</summary>
+    /// <summary>Called by Akka; programs use <see cref="LeaseProvider"/>.</summary>
     /// <param name="settings">The lease's name, the owner's name, and the section <see cref="ConfigPath"/>.</param>
-    /// <param name="system">The owner's actor system, with <see cref="DefaultConfig"/> behind its configuration.</param>
-    /// <exception cref="ConfigurationException">A setting is missing or wrong; one line that names it.</exception>
+    /// <param name="system">The owner's actor system, with <see cref="DefaultConfig"/> as a configuration fallback.</param>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid; the message names it.</exception>
     public PaxosLease(LeaseSettings settings, ExtendedActorSystem system) : base(settings)
     {
         var section = new Section(settings.LeaseConfig, ConfigPath);
@@ -47,15 +47,15 @@ public sealed class PaxosLease : Lease
         (_key, _owner) = (ByteString.CopyFromUtf8($"akka-lease/{settings.LeaseName}"), ByteString.CopyFromUtf8(settings.OwnerName));
     }
 
-    /// <summary>The defaults that an actor system with such leases needs behind its configuration.</summary>
+    /// <summary>The fallback configuration for an actor system that uses these leases.</summary>
     public static Config DefaultConfig() =>
         ConfigurationFactory.FromResource("AkkaPaxos.Coordination.reference.conf", typeof(PaxosLease).Assembly)
             .WithFallback(PaxosSettings.DefaultConfig());
 
     /// <summary>
-    /// A number that grows each time that any owner acquires the lease; 0 while this one does not hold it. The protected resource refuses a
-    /// request with a smaller number than it has seen, so an owner who was suspended while he lost the lease does no harm. Burrows' "The
-    /// Chubby lock service" calls such a number a sequencer.
+    /// A fencing token that increases each time any owner acquires the lease; 0 if this owner does not hold it. The protected resource
+    /// should reject tokens below the highest it has seen, so that an owner that lost the lease while paused does no harm. Burrows' "The
+    /// Chubby lock service" calls this a sequencer.
     /// </summary>
     public long Token => _held is { IsCertain: true } held ? held.Token : 0;
 
@@ -66,12 +66,12 @@ public sealed class PaxosLease : Lease
     public override Task<bool> Acquire() => Acquire(null);
 
     /// <summary>
-    /// Tries once to acquire the lease. An owner who holds it already acquires it again, also from another actor system of the same name:
-    /// the former one then loses the lease.
+    /// Tries once to acquire the lease. The current owner can reacquire it, even from another actor system with the same owner name; the
+    /// previous holder then loses it.
     /// </summary>
-    /// <param name="leaseLostCallback">Is called with the reason when the lease is lost, and not when it is released.</param>
-    /// <returns>False where another owner holds it.</returns>
-    /// <exception cref="LeaseException">There was no answer within <c>lease-operation-timeout</c>.</exception>
+    /// <param name="leaseLostCallback">Called with the reason when the lease is lost, but not when it is released.</param>
+    /// <returns>False if another owner holds it.</returns>
+    /// <exception cref="LeaseException">No response arrived within <c>lease-operation-timeout</c>.</exception>
     public override Task<bool> Acquire(Action<Exception?>? leaseLostCallback) => InTurn("acquired", async cancel =>
     {
         if (_held?.Tell(leaseLostCallback) == true) return true;
@@ -115,7 +115,7 @@ public sealed class PaxosLease : Lease
     /// <summary>Releases the lease, if it is held.</summary>
     /// <returns>True.</returns>
     /// <exception cref="LeaseException">
-    /// There was no answer within <c>lease-operation-timeout</c>. The lease is not renewed any more, and ends within
+    /// No response arrived within <c>lease-operation-timeout</c>. The lease is no longer renewed, and expires within
     /// <c>heartbeat-timeout</c>.
     /// </exception>
     public override Task<bool> Release() => InTurn("released", async cancel =>
@@ -146,7 +146,7 @@ public sealed class PaxosLease : Lease
         catch (OperationCanceledException e)
         {
             throw new LeaseException(
-                $"lease \"{Settings.LeaseName}\" could not be {what}: no answer within {limit.TotalSeconds:0.#} s from the cluster at "
+                $"lease \"{Settings.LeaseName}\" could not be {what}: no response within {limit.TotalSeconds:0.#} s from the cluster at "
                     + $"{_contactPoints}", e);
         }
         catch (Exception e)
@@ -172,7 +172,7 @@ public sealed class PaxosLease : Lease
             return; // the lease was released
         }
         var tell = held.Stop();
-        var lost = new LeaseException($"lease \"{Settings.LeaseName}\" of {Settings.OwnerName} is lost: {why}");
+        var lost = new LeaseException($"lease \"{Settings.LeaseName}\" of {Settings.OwnerName} was lost: {why}");
         _log.Warning(lost.Message);
         tell?.Invoke(lost);
     }
@@ -192,7 +192,7 @@ public sealed class PaxosLease : Lease
             // The store's lease may exist while the key is gone, or bound to another lease.
             var seen = renewed.TTL <= 0
                 ? null : (await client.RangeAsync(new() { Key = _key }, limit.Token).ConfigureAwait(false)).Kvs.SingleOrDefault();
-            if (seen?.Lease != held.Id) return "it has ended, or the same owner has taken it elsewhere";
+            if (seen?.Lease != held.Id) return "it expired or was revoked, or the same owner acquired it elsewhere";
             held.Renew(asked.Plus(renewed.TTL));
             return null;
         }
@@ -215,7 +215,7 @@ public sealed class PaxosLease : Lease
         }
         catch (Exception e)
         {
-            _log.Debug("a lease that is not needed any more ends in its time: {0}", e.Message);
+            _log.Debug("could not revoke an unused lease, so it will expire instead: {0}", e.Message);
         }
     }
 

@@ -8,7 +8,7 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace AkkaPaxos.Gateway;
 
-/// <summary>The section <c>akkapaxos.gateway</c>; reference.conf says what each key means.</summary>
+/// <summary>The section <c>akkapaxos.gateway</c>; reference.conf documents each key.</summary>
 public sealed record GatewaySettings
 {
     /// <summary>The defaults of reference.conf.</summary>
@@ -16,7 +16,7 @@ public sealed record GatewaySettings
         ConfigurationFactory.FromResource("AkkaPaxos.Gateway.reference.conf", typeof(GatewaySettings).Assembly);
 
     /// <summary>Reads the settings of a whole configuration, such as that of an actor system.</summary>
-    /// <exception cref="ConfigurationException">A value is of the wrong kind or out of range; one line that names the key.</exception>
+    /// <exception cref="ConfigurationException">A value has the wrong type or is out of range; the message names the key.</exception>
     public GatewaySettings(Config config)
     {
         var gateway = Section.Of(config.WithFallback(DefaultConfig), "akkapaxos.gateway");
@@ -33,12 +33,12 @@ public sealed record GatewaySettings
         var tls = gateway.Inner("tls");
         Certificates = CertificateFiles.Read(tls, _ => null);
         RequiresClientCertificate = tls.Switch("require-client-certificate");
-        if (Host.Length == 0) throw gateway.Wrong("host", "an address or a name");
+        if (Host.Length == 0) throw gateway.Wrong("host", "an IP address or host name");
         if (ClientUrl.Length > 0 && !Uri.TryCreate(ClientUrl, UriKind.Absolute, out _))
             throw gateway.Wrong("client-url", "a URL such as http://10.0.0.1:2379");
         if (!Version.TryParse(EtcdVersion, out var version) || version is not { Major: 3, Build: >= 0, Revision: < 0 }
-            || $"{version}" != EtcdVersion) throw gateway.Wrong("etcd-version", "a version of etcd 3 such as \"3.4.31\"");
-        if (RequestTimeout > TimeSpan.FromDays(1)) throw gateway.Wrong("request-timeout", "a duration up to a day");
+            || $"{version}" != EtcdVersion) throw gateway.Wrong("etcd-version", "an etcd 3 version such as \"3.4.31\"");
+        if (RequestTimeout > TimeSpan.FromDays(1)) throw gateway.Wrong("request-timeout", "a duration of at most one day");
     }
 
     private static SigningCredentials? KeyIn(Section gateway)
@@ -50,7 +50,7 @@ public sealed record GatewaySettings
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
-            throw gateway.Wrong("token-key", $"a file with a key: {e.Message}");
+            throw gateway.Wrong("token-key", $"a valid key file: {e.Message}");
         }
     }
 
@@ -60,7 +60,7 @@ public sealed record GatewaySettings
     /// <summary>The port to listen on; 0 takes a free one.</summary>
     public int Port { get; init; }
 
-    /// <summary>The URL that the members' list shows for the node; empty: where the gateway listens.</summary>
+    /// <summary>The URL advertised in the member list; empty: the listen address.</summary>
     public string ClientUrl { get; init; }
 
     /// <summary>The version of etcd that the gateway reports; it does not change what is served.</summary>
@@ -69,10 +69,10 @@ public sealed record GatewaySettings
     /// <summary>The version that etcd of that version reports for its data.</summary>
     internal string StorageVersion => $"{Version.Parse(EtcdVersion).ToString(2)}.0";
 
-    /// <summary>How long a request may take.</summary>
+    /// <summary>The request timeout.</summary>
     public TimeSpan RequestTimeout { get; init; }
 
-    /// <summary>After so long without events a watch with <c>progress_notify</c> gets a progress notification.</summary>
+    /// <summary>The idle time after which a watch with <c>progress_notify</c> gets a progress notification.</summary>
     public TimeSpan WatchProgressInterval { get; init; }
 
     /// <summary>How long a user's token is valid.</summary>
@@ -84,16 +84,16 @@ public sealed record GatewaySettings
     /// <summary>The gateway's certificate, and the authorities of clients' certificates; null: there is no TLS.</summary>
     internal CertificateFiles? Certificates { get; init; }
 
-    /// <summary>Whether clients without a certificate are refused, if the settings name an authority for clients.</summary>
+    /// <summary>Whether clients without a certificate are rejected, if a client CA is configured.</summary>
     public bool RequiresClientCertificate { get; init; }
 
-    /// <summary>Bytes of requests and responses that are worked on at once.</summary>
+    /// <summary>The memory budget in bytes for requests and responses in flight.</summary>
     public long MaxBytesUnderWay { get; init; }
 
-    /// <summary>Bytes of the largest operation: <c>akkapaxos.max-request-bytes</c>.</summary>
+    /// <summary>The maximum operation size in bytes: <c>akkapaxos.max-request-bytes</c>.</summary>
     public int MaxRequestBytes { get; init; }
 
-    /// <summary>Bytes of the largest value that a put can have, whatever its key. To set it sets <see cref="MaxRequestBytes"/>.</summary>
+    /// <summary>The maximum value size in bytes, for any key. Setting it sets <see cref="MaxRequestBytes"/>.</summary>
     public int MaxValueSize
     {
         get => MaxRequestBytes - AroundOperation;
@@ -102,9 +102,9 @@ public sealed record GatewaySettings
 
     private const int AroundOperation = 512 << 10;
 
-    /// <summary>Bytes of the largest message of a client: as with etcd, the largest operation and 512 KiB around it.</summary>
+    /// <summary>The maximum client message size: as in etcd, the largest operation plus 512 KiB.</summary>
     public int MaxMessageBytes => MaxRequestBytes + AroundOperation;
 
-    /// <summary>Bytes of the largest body of JSON, which has the largest operation in base64.</summary>
+    /// <summary>The maximum JSON body size, which fits the largest operation in base64.</summary>
     public long MaxBodySize => (2L * MaxRequestBytes) + (64 << 10);
 }

@@ -23,10 +23,10 @@ using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestExceptio
 namespace AkkaPaxos.Gateway;
 
 /// <summary>
-/// The port at which a node serves clients: etcd's API over gRPC and as JSON, and pages for operators. A request begins here:
-/// <see cref="GrpcServices"/> or <see cref="JsonServices"/> calls the method of etcd's service, and that asks the store.
+/// A node's client port: etcd's API over gRPC and JSON, and pages for operators. <see cref="GrpcServices"/> or <see cref="JsonServices"/>
+/// dispatches each request to the etcd service method, which calls the store.
 /// </summary>
-/// <remarks>Kestrel runs without a host, and requests are dispatched by path: only gRPC has ASP.NET's pipeline behind it.</remarks>
+/// <remarks>Kestrel runs without a host, and requests are dispatched by path: only gRPC uses the ASP.NET pipeline.</remarks>
 public sealed class HttpGateway : IAsyncDisposable
 {
     /// <summary>
@@ -106,11 +106,11 @@ public sealed class HttpGateway : IAsyncDisposable
 
     // Starting -----------------------------------------------------------------------------------------------------------
 
-    /// <summary>Takes the address; clients that connect are refused until the gateway listens.</summary>
+    /// <summary>Binds the address; connections are refused until the gateway listens.</summary>
     /// <param name="backend">The node.</param>
     /// <param name="settings">Where to listen, and limits.</param>
-    /// <param name="log">Is given each failure in the gateway itself, with the path of the request.</param>
-    /// <param name="tlsLog">Is given the clients that TLS keeps out, and the certificates that were renewed.</param>
+    /// <param name="log">Receives each internal gateway failure, with the request path.</param>
+    /// <param name="tlsLog">Logs rejected TLS clients and reloaded certificates.</param>
     /// <exception cref="IOException">The address cannot be listened on; the message names it and the settings.</exception>
     public static HttpGateway Bind(IKvBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
         ILoggingAdapter? tlsLog = null)
@@ -125,8 +125,8 @@ public sealed class HttpGateway : IAsyncDisposable
         }
     }
 
-    /// <summary>Checks that the address is free, so that a node that could serve no clients does not start.</summary>
-    /// <exception cref="IOException">The address is taken, or none of this machine; the message names it and the settings.</exception>
+    /// <summary>Checks that the address is free, so that a node that cannot serve clients does not start.</summary>
+    /// <exception cref="IOException">The address is in use or not local; the message names it and the settings.</exception>
     public static void RequireFree(GatewaySettings settings)
     {
         try
@@ -150,12 +150,12 @@ public sealed class HttpGateway : IAsyncDisposable
     }
 
     /// <summary>
-    /// Listens as soon as the store can be read through the node. Until then connections are refused. That is the one failure after which
-    /// every client and every load balancer tries another node, as no part of a request can have been sent. A node that still cannot serve
-    /// after a request's time-out listens to say why. One that only needs time, for a large state or on a slow disk, gets a minute.
+    /// Starts listening once the store is readable through the node. Until then connections are refused, so clients and load balancers can
+    /// safely fail over. A node that still cannot serve after the request timeout listens anyway, to report why. A node that only needs
+    /// time, for a large state or a slow disk, gets a minute.
     /// </summary>
-    /// <param name="cancel">Gives up: the gateway then does not listen.</param>
-    /// <exception cref="IOException">The address cannot be listened on any more; the message names it and the settings.</exception>
+    /// <param name="cancel">Cancels the wait; the gateway then does not listen.</param>
+    /// <exception cref="IOException">The address is no longer available; the message names it and the settings.</exception>
     public async Task ListenOnceServing(CancellationToken cancel)
     {
         for (var clock = Stopwatch.StartNew(); !await IsReadInTime(cancel) && clock.Elapsed < StartsWithin;)
@@ -204,16 +204,16 @@ public sealed class HttpGateway : IAsyncDisposable
         }
     }
 
-    /// <summary>Also answers clients that come by Akka's remoting, for what a node alone can answer.</summary>
+    /// <summary>Also serves node-level calls from clients that connect via Akka.Remote.</summary>
     /// <param name="system">The node's actor system.</param>
-    /// <param name="group">The log's name.</param>
+    /// <param name="group">The group name.</param>
     public void ServeIn(ActorSystem system, string group)
     {
         var name = ServiceCall.ActorName(group);
         system.ActorOf(Props.Create(typeof(AkkaServices), _services, _log), name);
         _node.Authenticator.CallOtherNode = (node, call) => _backend.Members.Find(new NodeId(node)) is { } other
             ? system.ActorSelection($"{other.Address}/user/{name}").Ask<ServiceAnswer>(call, OtherNodeAnswersIn)
-            : throw new ArgumentException($"node {node} is no member");
+            : throw new ArgumentException($"node {node} is not a member");
     }
 
     // As in etcd, 0.0.0.0 includes the machine's IPv6 addresses.
@@ -295,19 +295,19 @@ public sealed class HttpGateway : IAsyncDisposable
             ?? _answers.Refuse(context, Refusal.Of(StatusCode.NotFound, "Not Found"));
     }
 
-    /// <summary>Why the next node must not be stopped yet, as <c>GET /readyz</c> says; null where it may be.</summary>
-    /// <param name="cancel">Gives up.</param>
+    /// <summary>Why it is not yet safe to stop the next node, as in <c>GET /readyz</c>; null if it is safe.</summary>
+    /// <param name="cancel">Cancels the call.</param>
     public async Task<string?> WhyNotReady(CancellationToken cancel) => (await _checks.Ready(cancel)).Status.NotReady;
 
     // Stopping -----------------------------------------------------------------------------------------------------------
 
     /// <summary>
-    /// Takes no new connections, and makes clients leave the open ones: each answer there says that it is the last. Closing a connection
-    /// could hit a request on its way, and its client could not know what became of it; an unused connection closes without harm. Call
-    /// this before <see cref="DisposeAsync"/> where other nodes go on serving.
+    /// Stops accepting connections, and asks clients to close the open ones with each response. Closing them here could interrupt a request
+    /// and leave its outcome unknown; idle connections are safe to close. Call this before <see cref="DisposeAsync"/> if other nodes keep
+    /// serving.
     /// </summary>
-    /// <param name="quiet">The gateway stops waiting for clients that stay once it has answered nobody for so long.</param>
-    /// <param name="patience">How long the gateway waits at most.</param>
+    /// <param name="quiet">Stops waiting for the remaining clients after this long without a response.</param>
+    /// <param name="patience">The maximum time to wait.</param>
     public async Task Drain(TimeSpan quiet, TimeSpan patience)
     {
         _answers.IsDraining = true;
@@ -318,7 +318,7 @@ public sealed class HttpGateway : IAsyncDisposable
             if (_answers.MillisecondsSinceLast >= quiet.TotalMilliseconds) return;
     }
 
-    /// <summary>Stops listening; requests under way get a second to finish.</summary>
+    /// <summary>Stops listening; in-flight requests get a second to finish.</summary>
     public async ValueTask DisposeAsync()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(1));

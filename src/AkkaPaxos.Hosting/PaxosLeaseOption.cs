@@ -6,18 +6,18 @@ using AkkaPaxos.Coordination;
 namespace AkkaPaxos.Hosting;
 
 /// <summary>
-/// Lets an AkkaPaxos cluster keep the leases of the split brain resolver, singletons and shards: it is the <c>LeaseImplementation</c> of
-/// their options in Akka.Hosting. Give the same option to <see cref="PaxosHosting.WithPaxosLease"/>. Settings that are left out here come
-/// from <c>akka.coordination.lease.paxos</c> in the configuration.
+/// Stores the leases of the split brain resolver, singletons and shards in an AkkaPaxos cluster. Use it as <c>LeaseImplementation</c> in
+/// their Akka.Hosting options, and also pass it to <see cref="PaxosHosting.WithPaxosLease"/>. Unset values come from
+/// <c>akka.coordination.lease.paxos</c> in the configuration.
 /// </summary>
 public sealed class PaxosLeaseOption : LeaseOptionBase
 {
     /// <summary>
-    /// Nodes of the cluster that keeps the leases, each like <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>: <c>contact-points</c>.
+    /// Nodes of the cluster that stores the leases, such as <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>: <c>contact-points</c>.
     /// </summary>
     public string[] ContactPoints { get; set; } = [];
 
-    /// <summary>The name of that cluster's log: <c>group</c>.</summary>
+    /// <summary>That cluster's group name: <c>group</c>.</summary>
     public string? Group { get; set; }
 
     /// <inheritdoc/>

@@ -4,41 +4,40 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Hosting;
 
 /// <summary>
-/// The settings that every node needs. Those that are left out here, and all others, come from the section <c>akkapaxos</c> of the
-/// configuration.
+/// The settings that every node needs. Unset values, and all other settings, come from the <c>akkapaxos</c> configuration section.
 /// </summary>
 public sealed class PaxosOptions
 {
-    /// <summary>This node's number among <see cref="Members"/>: <c>akkapaxos.node-id</c>.</summary>
+    /// <summary>This node's ID in <see cref="Members"/>: <c>akkapaxos.node-id</c>.</summary>
     public int? NodeId { get; set; }
 
     /// <summary>
-    /// The addresses of all nodes, this one among them, by their numbers: <c>akkapaxos.members</c>. Each is like
-    /// <c>akka.tcp://my-app@10.0.0.1:4053</c>, with the name that <c>AddAkka</c> is given.
+    /// The addresses of all nodes, including this one, by ID: <c>akkapaxos.members</c>. For example <c>akka.tcp://my-app@10.0.0.1:4053</c>,
+    /// with the name passed to <c>AddAkka</c>.
     /// </summary>
     public IDictionary<int, string> Members { get; } = new SortedDictionary<int, string>();
 
     /// <summary>
-    /// The replicated application, an <see cref="IStateMachine"/> with a constructor without parameters: <c>akkapaxos.state-machine</c>.
+    /// The replicated application, an <see cref="IStateMachine"/> with a parameterless constructor: <c>akkapaxos.state-machine</c>.
     /// </summary>
     public Type? StateMachine { get; set; }
 
     /// <summary>
-    /// Further logs in this node, each with a leader and a state machine of its own: <c>akkapaxos.groups</c>. Names have letters, digits,
-    /// <c>-</c> and <c>_</c>. <see cref="StateMachine"/> may be left out beside them.
+    /// Additional groups, each with its own log, leader and state machine: <c>akkapaxos.groups</c>. Names consist of letters, digits,
+    /// <c>-</c> and <c>_</c>. With groups, <see cref="StateMachine"/> is optional.
     /// </summary>
     public IDictionary<string, Type> Groups { get; } = new SortedDictionary<string, Type>(StringComparer.Ordinal);
 
     /// <summary>
-    /// Many small states, for <see cref="Node.PaxosEntities"/>, by their name: an <see cref="EntityStateMachine{T}"/>, and over how many
-    /// groups they are spread. That number is set once.
+    /// Entity sets for <see cref="Node.PaxosEntities"/>, by name: an <see cref="EntityStateMachine{T}"/>, and the number of groups to
+    /// spread it over. That number cannot change later.
     /// </summary>
     public IDictionary<string, (Type StateMachine, int Groups)> Entities { get; } =
         new SortedDictionary<string, (Type StateMachine, int Groups)>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The folder of the node's journal and snapshots: <c>akkapaxos.data-directory</c>. By default it is <c>data/node-ID</c> in the working
-    /// directory. Each node needs a folder of its own.
+    /// The directory for the node's journal and snapshots: <c>akkapaxos.data-directory</c>. Defaults to <c>data/node-ID</c> in the working
+    /// directory. Each node needs its own.
     /// </summary>
     public string? DataDirectory { get; set; }
 

@@ -84,7 +84,7 @@ internal sealed class Tokens(SigningCredentials? key, TimeSpan goodFor)
         var text = Encoding.Latin1.GetString(file);
         if (!text.Contains("-----BEGIN ", StringComparison.Ordinal))
             return file.Length >= 32 ? Secret(file)
-                : throw new FormatException($"a secret has 32 bytes or more, and this one has {file.Length}");
+                : throw new FormatException($"a secret must have at least 32 bytes, found {file.Length}");
         try
         {
             if (text.Contains("RSA PRIVATE KEY", StringComparison.Ordinal)) return Rsa(text);

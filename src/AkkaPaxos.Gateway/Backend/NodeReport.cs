@@ -5,31 +5,31 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Gateway;
 
 /// <summary>
-/// The answer of <c>GET /status</c>: the node's <see cref="NodeStatus"/> in the form of its JSON, with what the gateway knows beside it.
+/// The response of <c>GET /status</c>: the node's <see cref="NodeStatus"/> as JSON, plus information from the gateway.
 /// </summary>
-/// <param name="Node">The node's number.</param>
+/// <param name="Node">The node's ID.</param>
 /// <param name="Address">The address of its actor system.</param>
-/// <param name="Group">The log's name.</param>
+/// <param name="Group">The group name.</param>
 /// <param name="Roles">The roles that the node runs.</param>
 /// <param name="Ballot">The highest ballot that the node knows, as <c>round.leader</c>.</param>
-/// <param name="Leader">The node whose leader is known to be active; 0 where none is.</param>
+/// <param name="Leader">The active leader's node; 0 if none is known.</param>
 /// <param name="SlotIn">The next slot for which the node's replica would propose.</param>
 /// <param name="SlotOut">The lowest slot that the replica has not executed.</param>
 /// <param name="Checksum">The state's checksum at <paramref name="SlotOut"/>, 16 hexadecimal digits.</param>
-/// <param name="SnapshotSlot">Every slot below is in the node's snapshot on disk.</param>
-/// <param name="Peers">All members, this node among them.</param>
-/// <param name="Problem">Why the node cannot serve; null where it can.</param>
-/// <param name="Durability">What an acknowledged write survives on this node; null from a node that does not say.</param>
-/// <param name="Links">How messages travel between nodes: <c>akka</c> or <c>direct</c>; null from a node that does not say.</param>
+/// <param name="SnapshotSlot">The node's snapshot on disk covers all slots below this one.</param>
+/// <param name="Peers">All members, including this node.</param>
+/// <param name="Problem">Why the node cannot serve; null if it can.</param>
+/// <param name="Durability">What an acknowledged write survives on this node; null if not reported.</param>
+/// <param name="Links">The transport between nodes: <c>akka</c> or <c>direct</c>; null if not reported.</param>
 /// <param name="Disk">
-/// The id of the node's disk, 16 hexadecimal digits; null before that is known, and from a node that does not say.
+/// The node's disk ID, 16 hexadecimal digits; null if not yet known or not reported.
 /// </param>
-/// <param name="Configuration">How many changes have led to the members that <paramref name="Peers"/> lists.</param>
-/// <param name="Quorums">Whose votes suffice, as <c>akkapaxos.quorums</c> has it.</param>
+/// <param name="Configuration">The number of membership changes that led to <paramref name="Peers"/>.</param>
+/// <param name="Quorums">The quorum system, in the syntax of <c>akkapaxos.quorums</c>.</param>
 /// <param name="NotReady">
-/// Why the next node must not be stopped yet, as <c>GET /readyz</c> says; null where it may be, and from a node that does not say.
+/// Why it is not yet safe to stop the next node, as in <c>GET /readyz</c>; null if it is safe, or not reported.
 /// </param>
-/// <param name="Alarms">The store's alarms that are on, by etcd's names; null from a node that does not say.</param>
+/// <param name="Alarms">The store's active alarms, by their etcd names; null if not reported.</param>
 public sealed record NodeReport(
     int Node,
     string Address,
@@ -51,7 +51,7 @@ public sealed record NodeReport(
     string? NotReady = null,
     IReadOnlyList<string>? Alarms = null)
 {
-    /// <summary>How the node is in each of its other groups; null where it has none.</summary>
+    /// <summary>The node's status in each of its other groups; null if it has none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<NodeReport>? Groups { get; init; }
 
@@ -99,32 +99,32 @@ public sealed record NodeReport(
 
 /// <summary>What an acknowledged write survives on a node.</summary>
 /// <param name="Level"><c>full</c>, <c>relaxed</c>, <c>unverified</c> or <c>in memory</c>.</param>
-/// <param name="Detail">In one line: the journal and the snapshots, and why they are as durable as that.</param>
+/// <param name="Detail">One line that describes the durability of the journal and snapshots.</param>
 public sealed record DurabilityReport(string Level, string Detail);
 
 /// <summary>A role of a node.</summary>
 /// <param name="Name">Its name in the role registry.</param>
 /// <param name="Running">Whether the role runs.</param>
-/// <param name="Problem">Why the role last failed; null where it did not.</param>
+/// <param name="Problem">Why the role last failed; null if it has not.</param>
 public sealed record RoleReport(string Name, bool Running, string? Problem)
 {
-    /// <summary>The role's class if it is not AkkaPaxos' own; null where it is, and from a node that does not say.</summary>
+    /// <summary>The class of a custom role; null if the role is built in, or not reported.</summary>
     public string? Class { get; init; }
 }
 
 /// <summary>A member, as a node sees it.</summary>
 /// <param name="Node">The member's number.</param>
 /// <param name="Address">The address of its actor system.</param>
-/// <param name="Reachable">Whether the node heard of the member within the last two seconds.</param>
-/// <param name="InCluster">Whether the gossip of the node's Akka cluster has the member as one that can be reached.</param>
-/// <param name="SlotOut">How far the member's replica last said it was; 0 where it has not said.</param>
+/// <param name="Reachable">Whether the node received a message from the member in the last two seconds.</param>
+/// <param name="InCluster">Whether Akka.Cluster's gossip lists the member as reachable.</param>
+/// <param name="SlotOut">The progress last reported by the member's replica; 0 if none.</param>
 /// <param name="Problem">
-/// What keeps the member from its work, as it last said itself; null where it said nothing, and for the node that is asked.
+/// The problem last reported by the member; null if none, and for the queried node itself.
 /// </param>
 /// <param name="Linked">Whether messages go to the member by direct links.</param>
 /// <param name="Votes">Whether the member votes and may lead; false for a learner.</param>
-/// <param name="Disk">The disk that the log knows the member by, 16 hexadecimal digits; null where the log knows none.</param>
-/// <param name="ClientUrl">Where the member serves clients, as it last said; null where it has not said.</param>
+/// <param name="Disk">The member's disk ID in the log, 16 hexadecimal digits; null if none is recorded.</param>
+/// <param name="ClientUrl">The member's last advertised client URL; null if none.</param>
 public sealed record PeerReport(
     int Node, string Address, bool Reachable, bool InCluster, long SlotOut, string? Problem = null, bool Linked = false,
     bool Votes = true, string? Disk = null, string? ClientUrl = null);

@@ -9,7 +9,7 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Gateway;
 
-/// <summary>The gateway's way to the Paxos node of an actor system: writes and reads go from here to the node's session.</summary>
+/// <summary>Connects the gateway to an actor system's Paxos node, and passes writes and reads to its session.</summary>
 public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 {
     private const long ProblemsAreGoodForMs = 200;
@@ -25,10 +25,10 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     private sealed record KnownCluster(ConfigurationHistory Of, ulong Id);
 
-    /// <summary>Puts a gateway in front of a node.</summary>
+    /// <summary>Creates a backend for a node.</summary>
     /// <param name="paxos">The node, whose state machine must be <see cref="KvStateMachine"/>.</param>
-    /// <param name="settings">What the store keeps; null: what the actor system's configuration says.</param>
-    /// <param name="log">Is given what fails in an upkeep that the backend runs itself; the upkeep tries again.</param>
+    /// <param name="settings">The store's limits; null uses the actor system's configuration.</param>
+    /// <param name="log">Receives failures of background maintenance run by the backend, which is retried.</param>
     public PaxosBackend(Paxos paxos, UpkeepSettings? settings = null, Action<Exception>? log = null)
     {
         _paxos = paxos;
@@ -38,7 +38,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         if (_own is null && settings is not null) _upkeep.Keep(settings);
     }
 
-    /// <summary>Ends the upkeep, unless the node runs it.</summary>
+    /// <summary>Stops background maintenance, unless the node runs it.</summary>
     public ValueTask DisposeAsync() => _own?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <inheritdoc/>
@@ -102,7 +102,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     /// <inheritdoc/>
     public async Task Snapshot(Func<string, StateSnapshot, Task> send, CancellationToken cancel)
     {
-        if (Interlocked.Exchange(ref _isSendingSnapshot, 1) == 1) throw new OverloadedException($"node {Node} is making another snapshot");
+        if (Interlocked.Exchange(ref _isSendingSnapshot, 1) == 1)
+            throw new OverloadedException($"node {Node} is already sending a snapshot");
         try
         {
             await send(_paxos.Settings.Group, await _paxos.Snapshot(cancel));
@@ -141,7 +142,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>Each request that fails asks, which may be many at a time: they share an answer.</remarks>
+    /// <remarks>Every failed request calls this, so concurrent calls share one result.</remarks>
     public Task<string?> Problems()
     {
         lock (_problemsLock)

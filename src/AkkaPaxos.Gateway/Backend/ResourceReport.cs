@@ -1,26 +1,26 @@
 namespace AkkaPaxos.Gateway;
 
 /// <summary>
-/// The answer of <c>GET /resources</c>: what the node's process has used since it started. The difference of two answers is the use between
-/// them.
+/// The response of <c>GET /resources</c>: the cumulative resource usage of the node's process. Subtract two responses to get the usage
+/// between them.
 /// </summary>
 /// <param name="Node">The node.</param>
-/// <param name="CpuSeconds">Processor time, of all processors together.</param>
+/// <param name="CpuSeconds">CPU time, summed over all cores.</param>
 /// <param name="AllocatedBytes">Bytes of managed memory that were allocated.</param>
-/// <param name="ContextSwitches">Context switches of the threads that run now; 0 where the system does not say (Linux does).</param>
+/// <param name="ContextSwitches">Context switches of the live threads; 0 if the system does not report them (Linux does).</param>
 /// <param name="LinkMessages">Messages that the node sent by direct links.</param>
 /// <param name="LinkBytes">Bytes of these messages.</param>
 /// <param name="JournalCommits">
-/// How often the node's journal has synced to disk; null where the journal does not say: only <c>akkapaxos.journal = log</c> does.
+/// The number of journal syncs; null unless <c>akkapaxos.journal = log</c>.
 /// </param>
-/// <param name="Collections">How often garbage was collected: up to generation 0, 1 and 2.</param>
+/// <param name="Collections">The number of garbage collections of generations 0, 1 and 2.</param>
 /// <param name="PausedSeconds">How long garbage collection paused all threads.</param>
 public sealed record ResourceReport(
     int Node, double CpuSeconds, long AllocatedBytes, long ContextSwitches, long LinkMessages, long LinkBytes,
     long? JournalCommits, IReadOnlyList<long> Collections,
     double PausedSeconds)
 {
-    /// <summary>What this process has used.</summary>
+    /// <summary>This process's resource usage.</summary>
     /// <param name="node">The node that the process runs; 0: none.</param>
     /// <param name="linkMessages">Messages by direct links.</param>
     /// <param name="linkBytes">Bytes of these messages.</param>

@@ -6,12 +6,12 @@ using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Gateway;
 
-/// <summary>The first line of a snapshot that was taken out of a cluster, as JSON.</summary>
-/// <param name="Format">The form of the bytes behind the line: 2.</param>
-/// <param name="Group">The log's name.</param>
-/// <param name="Slot">The snapshot has all slots below executed.</param>
+/// <summary>The JSON header line of an exported snapshot.</summary>
+/// <param name="Format">The format version of the bytes after the line: 2.</param>
+/// <param name="Group">The group name.</param>
+/// <param name="Slot">The snapshot covers all slots below this one.</param>
 /// <param name="Bytes">Always null.</param>
-/// <param name="Checksum">Always null: the checksum stands behind the state, which is written while it is made.</param>
+/// <param name="Checksum">Always null: the state is streamed, so its checksum follows it.</param>
 public sealed record SnapshotHead(
     int Format,
     string Group,
@@ -19,17 +19,16 @@ public sealed record SnapshotHead(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Bytes = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Checksum = null);
 
-/// <summary>A snapshot whose checksum is right.</summary>
+/// <summary>A snapshot with a valid checksum.</summary>
 /// <param name="Head">The first line.</param>
-/// <param name="Start">Where the state begins behind the first line.</param>
+/// <param name="Start">The offset of the state, after the first line.</param>
 /// <param name="Bytes">Bytes of the state.</param>
-/// <param name="Checksum">The state's, 32 hexadecimal digits.</param>
+/// <param name="Checksum">The state's checksum, 32 hexadecimal digits.</param>
 public sealed record VerifiedSnapshot(SnapshotHead Head, long Start, long Bytes, string Checksum);
 
 /// <summary>
-/// The format of a backup: a line of JSON, which <c>head -1</c> shows, and behind it the state of a replica's snapshot (StateStream.cs).
-/// <c>GET /snapshot</c> answers with it. etcd's method Snapshot sends the same with a seal, which etcdctl checks. A snapshot is written and
-/// read piece by piece, and is never in memory as a whole.
+/// The backup format: a line of JSON, which <c>head -1</c> shows, followed by the state from a replica's snapshot. <c>GET /snapshot</c>
+/// returns it. etcd's Snapshot method adds a trailer, which etcdctl verifies. Snapshots are streamed, and never held in memory whole.
 /// </summary>
 public static class SnapshotForm
 {
@@ -39,12 +38,12 @@ public static class SnapshotForm
     private const int Page = 512; // etcd's clients expect whole pages, and the SHA-256 of these behind them
 
     /// <summary>The first line, with its line break.</summary>
-    /// <param name="group">The log's name.</param>
-    /// <param name="slot">The snapshot has all slots below executed.</param>
+    /// <param name="group">The group name.</param>
+    /// <param name="slot">The snapshot covers all slots below this one.</param>
     public static byte[] Head(string group, long slot) =>
         [.. JsonSerializer.SerializeToUtf8Bytes(new SnapshotHead(Format, group, slot), GatewayJson.Default.SnapshotHead), (byte)'\n'];
 
-    /// <summary>A snapshot with its seal: zeros and their number, which fill the last page, and the SHA-256 of all that.</summary>
+    /// <summary>Appends the trailer: zero padding and its length, which fill the last page, then the SHA-256 of everything.</summary>
     /// <param name="snapshot">The snapshot's bytes, which must not change.</param>
     public static IEnumerable<ReadOnlyMemory<byte>> Sealed(IEnumerable<ReadOnlyMemory<byte>> snapshot)
     {
@@ -76,9 +75,9 @@ public static class SnapshotForm
             ? end - BinaryPrimitives.ReadInt16LittleEndian(last) : snapshot.Length;
     }
 
-    /// <summary>Reads a snapshot to its end, and compares it with its checksum.</summary>
+    /// <summary>Reads a whole snapshot and verifies its checksum.</summary>
     /// <exception cref="FormatException">
-    /// The stream is no snapshot, or not whole, or damaged. The message continues a sentence that begins with the file's name.
+    /// The stream is not a snapshot, or is truncated or corrupt. The message is meant to follow the file name.
     /// </exception>
     public static VerifiedSnapshot Verify(Stream snapshot)
     {
@@ -87,7 +86,7 @@ public static class SnapshotForm
         var check = new StateStreamCheck(size);
         Read(snapshot, start, size, bytes => check.Add(bytes.Span));
         if (!check.IsRight)
-            throw new FormatException("is not whole, or not as it was written: its bytes have another checksum than stands at their end");
+            throw new FormatException("is truncated or corrupt: checksum mismatch");
         return new VerifiedSnapshot(head, start, size, Convert.ToHexStringLower(check.Checksum));
     }
 
@@ -97,7 +96,7 @@ public static class SnapshotForm
     {
         var reader = new StateStreamReader(verified.Bytes, part);
         Read(snapshot, verified.Start, verified.Bytes, reader.Add);
-        if (!reader.IsWhole) throw new FormatException("its last part is not whole");
+        if (!reader.IsWhole) throw new FormatException("its last part is truncated");
     }
 
     private static void Read(Stream snapshot, long from, long size, Action<ReadOnlyMemory<byte>> take)
@@ -115,8 +114,8 @@ public static class SnapshotForm
         snapshot.ReadExactly(bytes);
         var end = Array.IndexOf(bytes, (byte)'\n');
         var head = end < 0 ? null : ParseHead(bytes.AsSpan(0, end));
-        if (head is null) throw new FormatException("is no snapshot: it does not begin with a line that says so");
-        if (head.Format != Format) throw new FormatException($"is a snapshot in form {head.Format}; this program reads form {Format}");
+        if (head is null) throw new FormatException("is not a snapshot: the header line is missing or invalid");
+        if (head.Format != Format) throw new FormatException($"has unsupported snapshot format {head.Format}; expected format {Format}");
         return (head, end + 1);
     }
 

@@ -4,8 +4,8 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Gateway;
 
-/// <summary>The answer of <c>GET /trace</c>.</summary>
-/// <param name="Node">The node that was asked.</param>
+/// <summary>The response of <c>GET /trace</c>.</summary>
+/// <param name="Node">The queried node.</param>
 /// <param name="Events">The messages that its roles sent.</param>
 public sealed record TraceReport(int Node, IReadOnlyList<TraceEntry> Events);
 

@@ -66,9 +66,9 @@ internal sealed class TlsListener : IAsyncDisposable
 
     private string? Problem(Certificates certificates, X509Certificate2? shown, X509Chain? chain) =>
         !certificates.HasAuthorities ? null
-        : shown is null ? _isCertificateRequired ? "it shows no certificate" : null
+        : shown is null ? _isCertificateRequired ? "it presented no certificate" : null
         : certificates.Authorities.Distrust(shown, chain, Certificates.ClientUse) is { } why
-        ? $"its certificate, {Certificates.SubjectOf(shown)}, is not good here: {why}" : null;
+        ? $"its certificate, {Certificates.SubjectOf(shown)}, was rejected: {why}" : null;
 
     private bool Refuse(IPAddress client, string problem)
     {

@@ -24,16 +24,16 @@ internal sealed class GatewayMeter : IDisposable
         _node = node.Backend.Node;
         _meter = new Meter(PaxosMeter.Name, null, [new("node", _node)]);
         _requests = _meter.CreateHistogram<double>("akkapaxos.requests.duration", "s",
-            "requests with one answer, over gRPC and as JSON, by method and by gRPC's code", advice: PaxosMeter.SecondsAdvice);
-        _meter.CreateObservableGauge("akkapaxos.watchers", watchers, "{watch}", "watches that are told of changes");
+            "duration of unary gRPC and JSON requests, by method and gRPC status code", advice: PaxosMeter.SecondsAdvice);
+        _meter.CreateObservableGauge("akkapaxos.watchers", watchers, "{watch}", "active watches");
 
         var size = new CachedReading<SizeResponse>(cancel => node.AskHere<SizeResponse>(new Operation { Size = new() }, cancel));
-        Store("akkapaxos.store.revision", null, "the store's revision, as this node has it", s => s.Header.Revision);
-        Store("akkapaxos.store.keys", "{key}", "keys", s => s.Keys);
-        Store("akkapaxos.store.used", "By", "bytes of the keys as they are; akkapaxos.kv.quota bounds them", s => s.BytesInUse);
-        Store("akkapaxos.store.size", "By", "bytes of the keys with what they were; akkapaxos.kv.max-history bounds the difference",
+        Store("akkapaxos.store.revision", null, "current store revision on this node", s => s.Header.Revision);
+        Store("akkapaxos.store.keys", "{key}", "number of keys", s => s.Keys);
+        Store("akkapaxos.store.used", "By", "size of the current key versions, limited by akkapaxos.kv.quota", s => s.BytesInUse);
+        Store("akkapaxos.store.size", "By", "size of the keys including history, which is limited by akkapaxos.kv.max-history",
             s => s.Bytes);
-        Store("akkapaxos.store.nospace", null, "1 where the alarm NOSPACE is on: nothing is written until there is room and it is disarmed",
+        Store("akkapaxos.store.nospace", null, "1 if the NOSPACE alarm is active: writes fail until space is freed and it is disarmed",
             s => s.HasNoSpace ? 1 : 0);
 
         void Store(string name, string? unit, string description, Func<SizeResponse, long?> read) =>

@@ -50,7 +50,7 @@ internal sealed class NodeChecks(ServedNode node)
         [
             new("vote", status.NotReady ?? status.Problem),
             new("linearizable_read", unread),
-            new("serializable_read", alarms is null ? "the store of this node does not answer" : null),
+            new("serializable_read", alarms is null ? "the local store is not responding" : null),
             new("data_corruption", alarms?.Contains(Corrupt) == true ? $"alarm activated: {Corrupt}" : null),
         ];
         var notReady = checks.Select(c => c.Failure).FirstOrDefault(f => f is not null);
@@ -68,7 +68,7 @@ internal sealed class NodeChecks(ServedNode node)
     {
         var examined = serializable ? null : node.Examine(aborted);
         var alarms = await Alarms(aborted);
-        var (status, reason) = examined is null ? (null, alarms is null ? "the store of this node does not answer" : null) : await examined;
+        var (status, reason) = examined is null ? (null, alarms is null ? "the local store is not responding" : null) : await examined;
         if (alarms?.FirstOrDefault(a => !excluded.Contains(a)) is { } alarm) return $"ALARM {alarm}";
         if (reason is null) return null;
         if (await node.Backend.Problems() is { } problems) reason += $"; {problems}";

@@ -109,7 +109,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         var query = context.Request.Query;
         if (!long.TryParse(query["from"], out var from) || !long.TryParse(query["to"], out var to) || from < 1 || to < from)
         {
-            await answers.Refuse(context, Refusal.Invalid("akkapaxos: /trace?from=A&to=B needs two slots, 1 <= A <= B"));
+            await answers.Refuse(context, Refusal.Invalid("akkapaxos: /trace?from=A&to=B requires slot numbers with 1 <= A <= B"));
             return;
         }
         var events = await node.Backend.Trace(from, to, context.RequestAborted);

@@ -42,7 +42,7 @@ internal sealed class PrometheusPage : IDisposable
         _listener.Start();
         // `etcdctl check datascale` reads this gauge, which Prometheus' clients for other languages have, too.
         var memory = Metrics.WithCustomRegistry(_counted)
-            .CreateGauge("process_resident_memory_bytes", "the process's memory that is not swapped out");
+            .CreateGauge("process_resident_memory_bytes", "resident memory size in bytes");
         _counted.AddBeforeCollectCallback(() => memory.Set(Environment.WorkingSet));
     }
 

@@ -28,7 +28,7 @@ internal sealed class AkkaServices : ReceiveActor
         try
         {
             if (!methods.ByName.TryGetValue(call.Method, out var method))
-                throw Refusal.Of(StatusCode.Unimplemented, $"akkapaxos: there is no method {call.Method} for clients that come by Akka");
+                throw Refusal.Of(StatusCode.Unimplemented, $"akkapaxos: method {call.Method} is not available over Akka.Remote");
             return new ServiceAnswer
             {
                 Response = (await method(call.Request, new PlainCallContext(call.Method, call.Token, CancellationToken.None)))
@@ -57,7 +57,7 @@ internal sealed class AkkaServices : ReceiveActor
                 }
                 catch (InvalidProtocolBufferException e)
                 {
-                    throw Refusal.Invalid($"akkapaxos: not a request of {method.FullName}: {e.Message}");
+                    throw Refusal.Invalid($"akkapaxos: invalid request for {method.FullName}: {e.Message}");
                 }
                 return (IMessage)await handler!(request, call);
             });

@@ -66,7 +66,7 @@ internal sealed class CallBudget(long limit)
         {
             _large = new BudgetShare(budget._large);
             if (!_large.TryTake(Math.Min(LargeResponse.Retained(response, length), budget._maxLargeShare)))
-                throw new OverloadedException($"{budget._large.Taken} bytes of large answers are in flight, and this one has {length}");
+                throw new OverloadedException($"{budget._large.Taken} bytes of large responses are in flight; this one needs {length}");
         }
 
         /// <inheritdoc/>
@@ -78,6 +78,6 @@ internal sealed class CallBudget(long limit)
         }
 
         private string NoRoom(long bytes) =>
-            $"{budget._shared.Taken} bytes of requests and answers are in flight, and this one takes {bytes}";
+            $"{budget._shared.Taken} bytes of requests and responses are in flight; this one needs {bytes}";
     }
 }

@@ -363,7 +363,7 @@ internal sealed class JsonServices
     private static Task OverWebSocket(HttpContext http, Func<HttpContext, Task> stream) => new WebSocketMiddleware(
         async upgraded =>
         {
-            if (!upgraded.WebSockets.IsWebSocketRequest) throw Refusal.Invalid("this is no handshake of a WebSocket");
+            if (!upgraded.WebSockets.IsWebSocketRequest) throw Refusal.Invalid("invalid WebSocket handshake");
             using var socket = await upgraded.WebSockets.AcceptWebSocketAsync(TakeBearerProtocol(upgraded));
             using var left = CancellationTokenSource.CreateLinkedTokenSource(upgraded.RequestAborted);
             var requests = new Pipe();

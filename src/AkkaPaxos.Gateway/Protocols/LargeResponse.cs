@@ -152,7 +152,7 @@ internal sealed class LargeResponse(HttpContext http, CancellationToken ended)
         catch (Exception e) when (e is OperationCanceledException or TimeoutException)
         {
             Abort(http);
-            throw new OperationCanceledException("the client has left, or does not read the response", e);
+            throw new OperationCanceledException("the client disconnected or is not reading the response", e);
         }
     }
 }

@@ -172,7 +172,7 @@ internal sealed class UnaryCalls
         return ended;
 
         static RpcException Malformed(string timeout) =>
-            Refusal.Of(StatusCode.Internal, $"malformed grpc-timeout: \"{timeout}\" is not up to 8 digits and one of H, M, S, m, u, n");
+            Refusal.Of(StatusCode.Internal, $"malformed grpc-timeout: \"{timeout}\" must be 1 to 8 digits and one of H, M, S, m, u, n");
     }
 
     // Messages -----------------------------------------------------------------------------------------------------------
@@ -208,7 +208,7 @@ internal sealed class UnaryCalls
         if (length > _mostBytes) throw Refusal.TooLarge($"{length}", _mostBytes);
         if (length > room.Taken) room.TakeForRequest(length - room.Taken);
         if (read.Buffer.Length > Head + length || (read.IsCompleted && read.Buffer.Length < Head + length))
-            throw Refusal.Of(StatusCode.Internal, "akkapaxos: a call of this kind has one whole message");
+            throw Refusal.Of(StatusCode.Internal, "akkapaxos: a unary call requires exactly one complete message");
         return read.IsCompleted ? Parse(parser, read.Buffer.Slice(Head), isCompressed, room) : null;
     }
 

@@ -27,7 +27,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)
     {
         if (!request.IsLearner)
-            throw Refusal.Invalid("isLearner: a member is added as a learner, with isLearner true, and promoted once it has caught up");
+            throw Refusal.Invalid("isLearner: must be true; add the member as a learner, and promote it once it has caught up");
         var added = request.ID == 0 ? new NodeId(node.Backend.Members.Ids[^1].Value + 1) : Number(request.ID, "ID");
         var members = await Change([new MemberChange(MemberChangeKind.Add, added, One(request.PeerURLs))], force: false, context);
         return new MemberAddResponse
@@ -93,7 +93,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
             }
             return await Members(changed, cancel);
         },
-        "the members may still change",
+        "the membership may still change",
         context.CancellationToken);
 
     private RpcException Refused(IReadOnlyList<MemberChange> changes, string why)
@@ -118,12 +118,12 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
     private static NodeId Number(ulong number, string field) => number is > 0 and <= int.MaxValue
         ? new NodeId((int)number)
         : throw Refusal.Of(StatusCode.NotFound, "etcdserver: member not found",
-            $"{field}: a node's number is 1 to {int.MaxValue}, not {number}");
+            $"{field}: expected a node ID from 1 to {int.MaxValue}, found {number}");
 
     private string One(IReadOnlyList<string> peerURLs) => peerURLs.Count == 1
         ? Address(peerURLs[0])
         : throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid",
-            $"a member has one, the address of its actor system, not {peerURLs.Count}");
+            $"expected one peer URL (the address of the member's actor system), found {peerURLs.Count}");
 
     // etcd's clients for Go accept only URLs with http and https. Such a URL gives the host and the port, and the rest of the address is
     // taken from another member.

@@ -95,7 +95,7 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
         throw request.Action == DowngradeRequest.Types.DowngradeAction.Cancel
             ? Refusal.Of(StatusCode.FailedPrecondition, "etcdserver: no inflight downgrade job")
             : Refusal.Of(StatusCode.InvalidArgument, "etcdserver: invalid downgrade target version",
-                "AkkaPaxos has no downgrade; set akkapaxos.gateway.etcd-version to report another version");
+                "AkkaPaxos does not support downgrades; set akkapaxos.gateway.etcd-version to report another version");
     }
 
     // Any node accepts this request, while etcd's leader alone does.

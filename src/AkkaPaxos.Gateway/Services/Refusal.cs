@@ -43,7 +43,7 @@ internal static class Refusal
     {
         RpcException refusal => refusal,
         OverloadedException =>
-            Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{e.Message}; nothing was done, try again later"),
+            Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{e.Message}; nothing was done, retry later"),
         RequestTooLargeException => Of(StatusCode.InvalidArgument, "etcdserver: request is too large", e.Message),
         EpochOverException => Of(StatusCode.FailedPrecondition, "akkapaxos: the epoch is over", e.Message),
         OutcomeUnknownException or SessionsForgottenException or NodeFailedException =>

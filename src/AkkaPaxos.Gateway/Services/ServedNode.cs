@@ -123,7 +123,7 @@ internal sealed class ServedNode
         if (epoch > 0 || KvRules.Writes(op))
         {
             var answer = await Within(cancel => epoch > 0 ? Backend.Submit(bytes, epoch, cancel) : Backend.Submit(bytes, cancel),
-                "the write may still happen later", aborted);
+                "the write may still be applied", aborted);
             try
             {
                 return Answer<T>(answer);
@@ -213,7 +213,7 @@ internal sealed class ServedNode
         var limit = TimeSpan.FromSeconds(1) < RequestTimeout ? TimeSpan.FromSeconds(1) : RequestTimeout;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         var status = await Backend.Status(aborted);
-        if (!status.HasReplica) return (status, status.Problem ?? "it runs no replica, and serves no clients: ask another node");
+        if (!status.HasReplica) return (status, status.Problem ?? "this node has no replica and serves no clients: use another node");
         if (status.Leader == 0) return (status, status.Problem ?? "no leader is known");
         patience.CancelAfter(limit);
         try
@@ -232,7 +232,7 @@ internal sealed class ServedNode
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
             return (status, status.Problem
-                ?? $"no majority answers: a read through this node was not answered within {limit.TotalSeconds:0.#} s");
+                ?? $"no majority is reachable: a read through this node timed out after {limit.TotalSeconds:0.#} s");
         }
     }
 }

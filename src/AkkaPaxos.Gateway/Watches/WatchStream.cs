@@ -43,7 +43,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     public async Task Take(WatchRequest request, CancellationToken cancel)
     {
         if (Volatile.Read(ref _unanswered) > MaxUnanswered)
-            throw Refusal.Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{MaxUnanswered} answers wait to be read");
+            throw Refusal.Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{MaxUnanswered} responses are unread");
         switch (request.RequestUnionCase)
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest: await Create(request.CreateRequest, cancel); break;
@@ -57,7 +57,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
         var cost = request.CalculateSize() + PerWatcher;
         if (Volatile.Read(ref _watched) + cost > MaxWatched)
             throw Refusal.Of(StatusCode.ResourceExhausted, "etcdserver: too many requests",
-                $"the watches of one stream may take {MaxWatched} bytes; open another one");
+                $"the watches of one stream are limited to {MaxWatched} bytes; open another stream");
         var (present, denied) = await MayRead(request, cancel);
         var id = request.WatchId;
         lock (_watchers)

@@ -11,8 +11,8 @@ internal static class KvEpochs
 
     /// <summary>Why an operation's epochs are refused, or null. One that nobody would compare must not pass as a guard.</summary>
     public static Error? Check(Operation op) =>
-        Of(op) < 0 ? Invalid("an epoch is a positive number, as a range with_epoch tells it")
-        : op.Txn is { } txn && HasInner(txn) ? Invalid("the operations of a transaction take no epoch: give it to the transaction")
+        Of(op) < 0 ? Invalid("epoch must be a positive number, as returned by a range with_epoch")
+        : op.Txn is { } txn && HasInner(txn) ? Invalid("epoch must be set on the transaction, not on its operations")
         : null;
 
     /// <summary>The response to a range, with the epoch in its header.</summary>

@@ -39,31 +39,31 @@ public static class KvErrors
     /// <summary>A request, a compare or an operation of a transaction has no key.</summary>
     public static Error EmptyKey() => Invalid("etcdserver: key is not provided");
 
-    /// <summary>ignore_value or ignore_lease on a key that does not exist; an operation of a transaction that is none.</summary>
+    /// <summary>ignore_value or ignore_lease on a key that does not exist, or an empty operation in a transaction.</summary>
     public static Error KeyNotFound() => Invalid("etcdserver: key not found");
 
-    /// <summary>A value beside ignore_value.</summary>
+    /// <summary>A value is given together with ignore_value.</summary>
     public static Error ValueProvided() => Invalid("etcdserver: value is provided");
 
-    /// <summary>A lease beside ignore_lease.</summary>
+    /// <summary>A lease is given together with ignore_lease.</summary>
     public static Error LeaseProvided() => Invalid("etcdserver: lease is provided");
 
     /// <summary>A lease that was not granted, or has ended.</summary>
     public static Error LeaseNotFound() => new() { Code = NotFound, Message = "etcdserver: requested lease not found" };
 
-    /// <summary>A lease is granted under the ID of another one.</summary>
+    /// <summary>A lease with this ID already exists.</summary>
     public static Error LeaseExists() => Precondition("etcdserver: lease already exists");
 
-    /// <summary>A lease beyond <see cref="KvRules.MaxLeaseTtl"/>.</summary>
+    /// <summary>A TTL over <see cref="KvRules.MaxLeaseTtl"/>.</summary>
     public static Error LeaseTtlTooLarge() => OutOf("etcdserver: too large lease TTL");
 
-    /// <summary>A write while the alarm NOSPACE is on.</summary>
+    /// <summary>A write while the NOSPACE alarm is active.</summary>
     public static Error NoSpace() => new() { Code = ResourceExhausted, Message = "etcdserver: mvcc: database space exceeded" };
 
-    /// <summary>A change while the alarm CORRUPT is on.</summary>
+    /// <summary>A change while the CORRUPT alarm is active.</summary>
     public static Error Corrupt() => new() { Code = DataLoss, Message = "etcdserver: corrupt cluster" };
 
-    /// <summary>An answer beyond <see cref="KvRules.MaxAnswerBytes"/> or <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
+    /// <summary>A response over <see cref="KvRules.MaxAnswerBytes"/> or <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
     public static Error AnswerTooLarge(long bytes, long limit) =>
         OutOf($"{AnswerWouldHave}{bytes} bytes, and the limit is {limit}: ask for fewer keys, or with limit, keys_only "
             + "or count_only");
@@ -86,7 +86,7 @@ public static class KvErrors
         error.StartsWith(AnswerWouldHave, StringComparison.Ordinal) && KvRules.Writes(op)
             ? AnswerDropped($"it has more than {KvRules.MaxAnswerBytes} bytes") : null;
 
-    /// <summary>The answer of a request that writes, which was not executed, beyond <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
+    /// <summary>A write was not executed because its response could exceed <see cref="KvRules.MaxWriteAnswerBytes"/>.</summary>
     public static Error WriteAnswerTooLarge(long bytes, long limit) =>
         OutOf(
             $"akkapaxos: nothing was written, as the answer could have {bytes} bytes, and the limit where something is written is {limit}: "
@@ -105,13 +105,13 @@ public static class KvErrors
     public static Error FutureRevision() =>
         new() { Code = OutOfRange, Message = "etcdserver: mvcc: required revision is a future revision" };
 
-    /// <summary>The bytes of a command or a read are no operation.</summary>
+    /// <summary>The bytes of a command or read are not a valid operation.</summary>
     public static Error NotAnOperation(string why) => Invalid($"akkapaxos: not an operation: {why}");
 
     /// <summary>A write was sent as a read.</summary>
     public static Error WriteAsQuery() => Invalid("akkapaxos: a query cannot write");
 
-    /// <summary>A read that is no range was sent as a command.</summary>
+    /// <summary>A read other than a range was sent as a command.</summary>
     public static Error QueryAsWrite() => Invalid("akkapaxos: that is a question, and not for the log");
 
     // Locks and elections ------------------------------------------------------------------------------------------------
@@ -119,24 +119,24 @@ public static class KvErrors
     /// <summary>A lease ended while its client waited for a lock.</summary>
     public static Error LockLeaseEnded() => new() { Code = Unknown, Message = "mutex: session is expired" };
 
-    /// <summary>A request for the leader's key comes from a client that does not lead.</summary>
+    /// <summary>A leader-only request comes from a client that is not the leader.</summary>
     public static Error NotLeader() => new() { Code = Unknown, Message = "election: not leader" };
 
     /// <summary>An election has no leader.</summary>
     public static Error NoLeader() => new() { Code = Unknown, Message = "election: no leader" };
 
-    /// <summary>A leader's request is without the leader's key.</summary>
+    /// <summary>A leader-only request lacks the leader's key.</summary>
     public static Error NoLeaderGiven() => new() { Code = Unknown, Message = "\"leader\" field must be provided" };
 
     // Users and roles ----------------------------------------------------------------------------------------------------
 
-    /// <summary>A request is without a user while access control is on, or a user is added without a name.</summary>
+    /// <summary>A request has no user while access control is enabled, or a new user has no name.</summary>
     public static Error NoUserName() => Invalid("etcdserver: user name is empty");
 
     /// <summary>A user does not exist.</summary>
     public static Error UserNotFound() => Precondition("etcdserver: user name not found");
 
-    /// <summary>A user is added who exists already.</summary>
+    /// <summary>The user already exists.</summary>
     public static Error UserExists() => Precondition("etcdserver: user name already exists");
 
     /// <summary>A role is added without a name.</summary>
@@ -145,43 +145,43 @@ public static class KvErrors
     /// <summary>A role does not exist.</summary>
     public static Error RoleNotFound() => Precondition("etcdserver: role name not found");
 
-    /// <summary>A role is added that exists already.</summary>
+    /// <summary>The role already exists.</summary>
     public static Error RoleExists() => Precondition("etcdserver: role name already exists");
 
-    /// <summary>A role is taken from a user who does not have it.</summary>
+    /// <summary>A role is revoked from a user who does not have it.</summary>
     public static Error RoleNotGranted() => Precondition("etcdserver: role is not granted to the user");
 
-    /// <summary>A permission is taken from a role that does not have it.</summary>
+    /// <summary>A permission is revoked from a role that does not have it.</summary>
     public static Error PermissionNotGranted() => Precondition("etcdserver: permission is not granted to the role");
 
     /// <summary>A role is granted an empty permission.</summary>
     public static Error NoPermissionGiven() => Invalid("etcdserver: permission not given");
 
-    /// <summary>The user has no right to do this.</summary>
+    /// <summary>The user lacks the required permission.</summary>
     public static Error PermissionDenied() => new() { Code = NotPermitted, Message = "etcdserver: permission denied" };
 
     /// <summary>Access control is enabled without a user <c>root</c>.</summary>
     public static Error NoRootUser() => Precondition("etcdserver: root user does not exist");
 
-    /// <summary>Access control is enabled while the user <c>root</c> is without the role <c>root</c>.</summary>
+    /// <summary>Access control is enabled while the user <c>root</c> lacks the role <c>root</c>.</summary>
     public static Error NoRootRole() => Precondition("etcdserver: root user does not have root role");
 
-    /// <summary>The user or the role <c>root</c> is taken away while access control is enabled.</summary>
+    /// <summary>The user or role <c>root</c> is removed while access control is enabled.</summary>
     public static Error RootIsNeeded() => Invalid("etcdserver: invalid auth management");
 
-    /// <summary>Users or roles have changed since the user was identified.</summary>
+    /// <summary>Users or roles have changed since the user authenticated.</summary>
     public static Error OldAuthority() => Invalid("etcdserver: revision of auth store is old");
 
     /// <summary>A user logs in while access control is off.</summary>
     public static Error AccessControlIsOff() => Precondition("etcdserver: authentication is not enabled");
 
-    /// <summary>A token is not from this cluster, or has ended.</summary>
+    /// <summary>A token is not from this cluster, or has expired.</summary>
     public static Error InvalidToken() => new() { Code = Unauthenticated, Message = "etcdserver: invalid auth token" };
 
     /// <summary>A password is wrong, or the user does not exist.</summary>
     public static Error WrongPassword() => Invalid("etcdserver: authentication failed, invalid user ID or password");
 
-    /// <summary>A password comes for a user who has only a certificate.</summary>
+    /// <summary>A password is given for a certificate-only user.</summary>
     public static Error HasNoPassword() =>
         new() { Code = Unknown, Message = "auth: authentication failed, password was given for no password user" };
 
@@ -192,8 +192,8 @@ public static class KvErrors
     private static Error Invalid(string message) => new() { Code = InvalidArgument, Message = message };
 }
 
-/// <summary>The key-value store refused a request.</summary>
-/// <param name="error">Why.</param>
+/// <summary>The key-value store rejected a request.</summary>
+/// <param name="error">The reason.</param>
 public sealed class KvException(Error error) : Exception(error.Message)
 {
     /// <summary>gRPC's status code.</summary>

@@ -11,8 +11,8 @@ using Google.Protobuf.Reflection;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// etcd's messages as the JSON of etcd's gateway: protobuf's own JSON, with the field names of the .proto files, without fields at their
-/// defaults, and without blanks. A reader skips fields that it does not know.
+/// Converts etcd's messages to and from its gateway's JSON: protobuf JSON with the .proto field names, without default values or
+/// whitespace. Parsing ignores unknown fields.
 /// </summary>
 public static class KvJson
 {
@@ -43,7 +43,7 @@ public static class KvJson
     }
 
     /// <summary>
-    /// The same with numbers of 64 bits as numbers, not as texts: etcdctl prints it so.
+    /// Formats 64-bit integers as numbers instead of strings, as etcdctl does.
     /// </summary>
     public static string FormatNumbers(IMessage message)
     {
@@ -73,24 +73,24 @@ public static class KvJson
         }
     }
 
-    /// <summary>The message whose JSON this is; field names in snake_case or camelCase.</summary>
-    /// <exception cref="FormatException">It is not JSON, or has a value that its field cannot hold; one line that says what.</exception>
+    /// <summary>Parses a message from JSON, with field names in snake_case or camelCase.</summary>
+    /// <exception cref="FormatException">The JSON is malformed, or a value is invalid for its field.</exception>
     public static T Parse<T>(string json) where T : IMessage, new() => (T)Parse(json, new T().Descriptor);
 
-    /// <summary>The message whose JSON this is; an empty text is an empty message.</summary>
-    /// <exception cref="FormatException">It is not JSON, or has a value that its field cannot hold; one line that says what.</exception>
+    /// <summary>Parses a message from JSON; an empty string is an empty message.</summary>
+    /// <exception cref="FormatException">The JSON is malformed, or a value is invalid for its field.</exception>
     public static IMessage Parse(string json, MessageDescriptor type) =>
         Parse(new ReadOnlySequence<byte>(Encoding.UTF8.GetBytes(json)), type);
 
-    /// <summary>The same, of JSON in UTF-8.</summary>
-    /// <exception cref="FormatException">It is not JSON, or has a value that its field cannot hold; one line that says what.</exception>
+    /// <summary>Parses a message from UTF-8 JSON.</summary>
+    /// <exception cref="FormatException">The JSON is malformed, or a value is invalid for its field.</exception>
     public static IMessage Parse(in ReadOnlySequence<byte> json, MessageDescriptor type)
     {
         var reader = new Utf8JsonReader(json, Options);
         try
         {
             var message = reader.Read() ? ReadMessage(ref reader, type) : type.Parser.ParseFrom(ByteString.Empty);
-            return reader.Read() ? throw new FormatException("there is something behind the message") : message;
+            return reader.Read() ? throw new FormatException("unexpected data after the message") : message;
         }
         // InvalidOperationException means a value of another kind, or a text that is not UTF-8.
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -103,7 +103,8 @@ public static class KvJson
     // unknown fields also skips unknown values of enums.
     private static IMessage ReadMessage(ref Utf8JsonReader reader, MessageDescriptor type)
     {
-        if (reader.TokenType != JsonTokenType.StartObject) throw new FormatException($"{type.Name} is an object, not {reader.TokenType}");
+        if (reader.TokenType != JsonTokenType.StartObject)
+            throw new FormatException($"{type.Name} must be an object, not {reader.TokenType}");
         var message = type.Parser.ParseFrom(ByteString.Empty);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
@@ -119,13 +120,14 @@ public static class KvJson
     private static void ReadField(ref Utf8JsonReader reader, FieldDescriptor field, IMessage message)
     {
         if (field.ContainingOneof?.Accessor.GetCaseFieldDescriptor(message) is { } other && other != field)
-            throw new FormatException($"{other.Name} and {field.Name} are there, and only one of them can be");
+            throw new FormatException($"{other.Name} and {field.Name} are mutually exclusive");
         if (!field.IsRepeated)
         {
             field.Accessor.SetValue(message, ReadValue(ref reader, field));
             return;
         }
-        if (reader.TokenType != JsonTokenType.StartArray) throw new FormatException($"{field.Name} is an array, not {reader.TokenType}");
+        if (reader.TokenType != JsonTokenType.StartArray)
+            throw new FormatException($"{field.Name} must be an array, not {reader.TokenType}");
         var all = (IList)field.Accessor.GetValue(message);
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray) all.Add(ReadValue(ref reader, field));
     }
@@ -134,7 +136,7 @@ public static class KvJson
     {
         FieldType.Message => ReadMessage(ref reader, field.MessageType),
         FieldType.Bytes => UnsafeByteOperations.UnsafeWrap(reader.GetBytesFromBase64()),
-        FieldType.String => reader.GetString() ?? throw new FormatException($"{field.Name} cannot have a null"),
+        FieldType.String => reader.GetString() ?? throw new FormatException($"{field.Name} cannot contain null"),
         FieldType.Bool => reader.GetBoolean(),
         FieldType.Enum when reader.TokenType == JsonTokenType.String =>
             field.EnumType.FindValueByName(reader.GetString()!)?.Number
@@ -143,7 +145,7 @@ public static class KvJson
         FieldType.UInt32 => (uint)ReadWhole(ref reader, field, 0, uint.MaxValue),
         FieldType.UInt64 => (ulong)ReadWhole(ref reader, field, 0, ulong.MaxValue),
         FieldType.Int64 => (long)ReadWhole(ref reader, field, long.MinValue, long.MaxValue),
-        _ => throw new NotSupportedException($"{field.FullName} is of a type that no message of etcd's API has"),
+        _ => throw new NotSupportedException($"{field.FullName} has an unsupported field type"),
     };
 
     // A decimal has room for all numbers of 64 bits. They may come as texts, as JavaScript cannot write all of them otherwise.
@@ -157,6 +159,6 @@ public static class KvJson
             _ => false,
         } && value == decimal.Truncate(value);
         return isWhole && value >= least && value <= most
-            ? value : throw new FormatException($"{field.Name} is a whole number from {least} to {most}");
+            ? value : throw new FormatException($"{field.Name} must be an integer from {least} to {most}");
     }
 }

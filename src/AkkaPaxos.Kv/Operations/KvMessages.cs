@@ -11,7 +11,7 @@ public sealed partial class Operation
     /// <summary>The <see cref="Rules"/> of this release.</summary>
     public const int PresentRules = 1;
 
-    /// <summary>The operation that does what <paramref name="request"/> does in a transaction.</summary>
+    /// <summary>The standalone equivalent of the transaction operation <paramref name="request"/>.</summary>
     public static Operation Of(RequestOp request) => request.RequestCase switch
     {
         RequestOp.RequestOneofCase.RequestRange => new() { Range = request.RequestRange },
@@ -78,10 +78,10 @@ public sealed partial class WatchCreateRequest
         new() { StartRevision = next, Key = Keys.Start, RangeEnd = RangeEnd, PrevKv = PrevKv, MaxBytes = maxBytes };
 }
 
-/// <summary>A call of one of etcd's services that goes by Akka's remoting.</summary>
+/// <summary>A call to an etcd service via Akka.Remote.</summary>
 public sealed partial class ServiceCall
 {
     /// <summary>The name of the actor that answers such calls, under <c>/user</c>.</summary>
-    /// <param name="group">The log's name.</param>
+    /// <param name="group">The group name.</param>
     public static string ActorName(string group) => $"akkapaxos-services-{group}";
 }

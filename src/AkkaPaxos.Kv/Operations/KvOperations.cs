@@ -5,14 +5,14 @@ using Google.Protobuf.Reflection;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// Turns a request into the bytes of a command or a read, and the store's answer into a response. The gateway, the client, and a program
-/// that embeds a node use this to talk to the store.
+/// Encodes requests as commands or reads, and decodes the store's responses. The gateway, the client and programs that embed a node use it
+/// to call the store.
 /// </summary>
 public static class KvOperations
 {
     /// <summary>
-    /// The bytes of an operation. Random choices are made here and added to <paramref name="operation"/>, as all replicas must execute the
-    /// same: a new lease's ID, the key that signs tokens, and the hash of a password, which takes some 50 ms.
+    /// Encodes an operation. Replicas must be deterministic, so random values are added to <paramref name="operation"/> here: a new lease's
+    /// ID, the token signing key, and a password hash, which takes about 50 ms.
     /// </summary>
     public static ReadOnlyMemory<byte> Encode(Operation operation)
     {
@@ -29,52 +29,52 @@ public static class KvOperations
         return operation.ToByteArray();
     }
 
-    /// <summary>The bytes of an operation that a transaction can have, too.</summary>
+    /// <summary>Encodes a transaction operation.</summary>
     public static ReadOnlyMemory<byte> Encode(RequestOp operation) => Encode(Operation.Of(operation));
 
-    /// <summary>The bytes of a put.</summary>
+    /// <summary>Encodes a put.</summary>
     public static ReadOnlyMemory<byte> Encode(PutRequest put) => Encode(new Operation { Put = put });
 
-    /// <summary>The bytes of a range.</summary>
+    /// <summary>Encodes a range.</summary>
     public static ReadOnlyMemory<byte> Encode(RangeRequest range) => Encode(new Operation { Range = range });
 
-    /// <summary>The bytes of a delete.</summary>
+    /// <summary>Encodes a delete.</summary>
     public static ReadOnlyMemory<byte> Encode(DeleteRangeRequest delete) => Encode(new Operation { DeleteRange = delete });
 
-    /// <summary>The bytes of a transaction.</summary>
+    /// <summary>Encodes a transaction.</summary>
     public static ReadOnlyMemory<byte> Encode(TxnRequest txn) => Encode(new Operation { Txn = txn });
 
-    /// <summary>The store's answer.</summary>
-    /// <exception cref="FormatException">The bytes are no answer of the store.</exception>
+    /// <summary>Decodes the store's result.</summary>
+    /// <exception cref="FormatException">The bytes are not a valid result.</exception>
     public static Result Decode(ReadOnlyMemory<byte> result)
     {
         try
         {
             var decoded = Result.Parser.ParseFrom(result.Span);
             if (decoded.OutcomeCase != Result.OutcomeOneofCase.None) return decoded;
-            throw new FormatException($"an answer of the key-value store ({result.Length} bytes) says nothing");
+            throw new FormatException($"the key-value store's response ({result.Length} bytes) has no result");
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new FormatException($"an answer of the key-value store ({result.Length} bytes) does not parse: {e.Message}", e);
+            throw new FormatException($"cannot parse the key-value store's response ({result.Length} bytes): {e.Message}", e);
         }
     }
 
-    /// <summary>The answer to a put.</summary>
-    /// <exception cref="KvException">The store refused it.</exception>
+    /// <summary>Decodes a put response.</summary>
+    /// <exception cref="KvException">The store rejected the request.</exception>
     public static PutResponse DecodePut(ReadOnlyMemory<byte> result) => Granted(result).ResponsePut ?? throw Other("put");
 
-    /// <summary>The answer to a range.</summary>
-    /// <exception cref="KvException">The store refused it.</exception>
+    /// <summary>Decodes a range response.</summary>
+    /// <exception cref="KvException">The store rejected the request.</exception>
     public static RangeResponse DecodeRange(ReadOnlyMemory<byte> result) => Granted(result).ResponseRange ?? throw Other("range");
 
-    /// <summary>The answer to a delete.</summary>
-    /// <exception cref="KvException">The store refused it.</exception>
+    /// <summary>Decodes a delete response.</summary>
+    /// <exception cref="KvException">The store rejected the request.</exception>
     public static DeleteRangeResponse DecodeDeleteRange(ReadOnlyMemory<byte> result) =>
         Granted(result).ResponseDeleteRange ?? throw Other("delete");
 
-    /// <summary>The answer to a transaction.</summary>
-    /// <exception cref="KvException">The store refused it.</exception>
+    /// <summary>Decodes a transaction response.</summary>
+    /// <exception cref="KvException">The store rejected the request.</exception>
     public static TxnResponse DecodeTxn(ReadOnlyMemory<byte> result) => Granted(result).ResponseTxn ?? throw Other("transaction");
 
     /// <summary>The range_end for all keys that start with <paramref name="prefix"/>.</summary>
@@ -83,8 +83,8 @@ public static class KvOperations
     /// <summary>The range_end for all keys from the given one on.</summary>
     public static ByteString FromKey { get; } = ByteString.CopyFrom(0);
 
-    /// <summary>The answer to any operation, as its response.</summary>
-    /// <exception cref="KvException">The store refused it.</exception>
+    /// <summary>Decodes the response to any operation.</summary>
+    /// <exception cref="KvException">The store rejected the request.</exception>
     public static T Decode<T>(ReadOnlyMemory<byte> result) where T : class, IMessage => Response<T>(Granted(result));
 
     internal static T Response<T>(Result result) where T : class, IMessage =>
@@ -99,5 +99,5 @@ public static class KvOperations
     }
 
     private static FormatException Other(string asked) =>
-        new($"the key-value store answered what asks for a {asked} with the answer to something else");
+        new($"the key-value store returned the wrong response type for a {asked} request");
 }

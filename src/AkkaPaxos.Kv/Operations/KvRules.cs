@@ -4,16 +4,16 @@ using Google.Protobuf.Collections;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// The limits of requests, and the checks that need no look at the store. The gateway checks a request before it sends it, and the store
-/// checks it again before it executes it.
+/// Request limits, and the checks that do not depend on the store's state. The gateway checks a request before sending it, and the store
+/// checks it again before executing it.
 /// </summary>
 public static class KvRules
 {
-    /// <summary>etcd's <c>--max-txn-ops</c>: compares, operations of a branch, each; nested transactions have what is left.</summary>
+    /// <summary>etcd's <c>--max-txn-ops</c>: the limit on compares and on each branch; nested transactions get the remainder.</summary>
     public const int MaxTxnOps = 128;
 
     /// <summary>
-    /// Bytes of the largest encoded answer to a request that cannot write. A range with a limit, in key order, ends there with <c>more</c>.
+    /// The maximum encoded response size of a read-only request. A range with a limit, in key order, is cut off there with <c>more</c>.
     /// </summary>
     public const long MaxAnswerBytes = 64 << 20;
 
@@ -21,15 +21,15 @@ public static class KvRules
     internal const long MaxSharedAnswerBytes = 2000 << 20;
 
     /// <summary>
-    /// Bytes of the largest answer to a request that can write. The answer is one message, and replicas keep it in case the client asks
-    /// again. No setting changes the limit: it decides whether a request is executed, so all nodes must have the same.
+    /// The maximum response size of a request that can write. The response is one message, which replicas keep for retries. The limit is
+    /// not configurable: it decides whether a request is executed, so all nodes must agree on it.
     /// </summary>
     public const long MaxWriteAnswerBytes = 2 << 20;
 
-    /// <summary>Seconds of the shortest lease, as with etcd's default settings. A shorter request gets this.</summary>
+    /// <summary>The minimum lease TTL in seconds, as in etcd by default. Shorter TTLs are raised to it.</summary>
     public const long MinLeaseTtl = 2;
 
-    /// <summary>Seconds of the longest lease; etcd's.</summary>
+    /// <summary>The maximum lease TTL in seconds, as in etcd.</summary>
     public const long MaxLeaseTtl = 9_000_000_000;
 
     /// <summary>
@@ -38,7 +38,7 @@ public static class KvRules
     /// </summary>
     public const ulong ByCertificate = ulong.MaxValue;
 
-    /// <summary>Why <paramref name="request"/> is refused, or null.</summary>
+    /// <summary>Why <paramref name="request"/> is invalid, or null.</summary>
     public static Error? Check(RequestOp request) => Check(request, MaxTxnOps);
 
     /// <summary>Whether <paramref name="request"/> can write, and so must go through the log.</summary>

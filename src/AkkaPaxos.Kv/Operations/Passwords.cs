@@ -1,8 +1,8 @@
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// Hashes and checks passwords at the node that a client asks. So no command in the log has a password, and no replica spends the time of a
-/// hash.
+/// Hashes and verifies passwords on the node that receives the request, so that the log contains no passwords and replicas spend no time
+/// hashing.
 /// </summary>
 public static class Passwords
 {
@@ -11,7 +11,7 @@ public static class Passwords
     /// <summary>The hash of a password, which the store keeps.</summary>
     public static string Hash(string password) => BCrypt.Net.BCrypt.HashPassword(password, Cost);
 
-    /// <summary>Whether <paramref name="hash"/> is that of a password. The check takes some 50 ms.</summary>
+    /// <summary>Whether a password matches <paramref name="hash"/>. The check takes about 50 ms.</summary>
     public static bool Matches(string password, string hash)
     {
         try

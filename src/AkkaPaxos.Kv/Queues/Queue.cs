@@ -70,8 +70,8 @@ internal sealed class Queue(IStoreCalls store)
             await Abandon(place).ConfigureAwait(false);
             // "Overloaded" tells the caller that nothing was done, but the key has been written.
             if (e is OverloadedException or RpcException { StatusCode: StatusCode.ResourceExhausted })
-                throw new OutcomeUnknownException($"the node was overloaded after the key {place.Key.ToStringUtf8()} was written, which "
-                    + $"may still exist: call again with lease {place.Lease:x}, or revoke that lease");
+                throw new OutcomeUnknownException($"the node was overloaded after writing the key {place.Key.ToStringUtf8()}, which "
+                    + $"may still exist: retry with lease {place.Lease:x}, or revoke that lease");
             throw;
         }
     }

@@ -55,7 +55,7 @@ internal sealed class KeyIndex
     public int Count { get; private set; }
 
     private Dictionary<ByteString, VersionedKey> Live =>
-        _byKey ?? throw new InvalidOperationException("a frozen copy of an index does not change");
+        _byKey ?? throw new InvalidOperationException("a frozen index cannot be modified");
 
     /// <summary>The item of <paramref name="key"/>, or null.</summary>
     public VersionedKey? Find(ByteString key)

@@ -11,9 +11,9 @@ using static AkkaPaxos.Kv.RangeRequest.Types;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// The key-value store that each replica executes the log on, with the data model of etcd v3. The store has one revision, which grows by
-/// one with each request that writes. A key has the revisions of its creation and of its last write, and the number of its writes. A client
-/// can read a key at each revision since the last compaction.
+/// The key-value state machine, with the etcd v3 data model. The store's revision increases by one with each request that writes. Each key
+/// records its create revision, last modified revision and number of writes. Clients can read a key at any revision since the last
+/// compaction.
 /// </summary>
 public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
 {
@@ -60,13 +60,13 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnap
     /// <summary>The store's revision.</summary>
     public long Revision => _revision;
 
-    /// <summary>How many keys there are.</summary>
+    /// <summary>The number of keys.</summary>
     public int Count => _keys.Count;
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The nodes compare it, also while a cluster is upgraded. So a store on which no new kind of operation was executed has the checksum
-    /// of earlier releases, and the history is no part of it: a node that was upgraded later has less of that.
+    /// Nodes compare it even during a rolling upgrade. It therefore matches earlier releases until a new kind of operation is executed, and
+    /// excludes the history, of which a node upgraded later has less.
     /// </remarks>
     public ulong Checksum =>
         unchecked(_keys.Digest + ((ulong)_revision * 0x9E3779B97F4A7C15) + _leases.Digest + _access.Digest + AlarmsDigest);
@@ -452,7 +452,7 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnap
     // Reads beside the log -----------------------------------------------------------------------------------------------
 
     /// <inheritdoc/>
-    /// <remarks>Such a read has a frozen copy of the keys, so that the replica goes on to execute the log meanwhile.</remarks>
+    /// <remarks>A long read uses a frozen copy of the keys, so the replica keeps applying the log.</remarks>
     public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => AsWork(query, TryParse(query));
 
     private Func<CancellationToken, ReadOnlyMemory<byte>>? AsWork(ReadOnlyMemory<byte> query, Operation? op)
@@ -532,7 +532,7 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnap
     }
 
     /// <inheritdoc/>
-    /// <remarks>A read of changes waits until there are some, and goes on behind each answer: so watches get each change once.</remarks>
+    /// <remarks>A read of changes waits for some, and resumes after each response, so watches get each change once.</remarks>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query)
     {
         if (TryParse(query) is not { } op) return null;
@@ -764,10 +764,10 @@ public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnap
     }
 
     /// <summary>
-    /// Goes on at a higher revision, and forgets the history. This is for a cluster that starts from a backup or from another store's keys:
-    /// clients may have seen later revisions than it has, and a watch from there is told that they are compacted.
+    /// Bumps the revision and discards the history. Use it for a cluster that starts from a backup or imported keys: clients may have seen
+    /// later revisions, and watches from those revisions then fail as compacted.
     /// </summary>
-    /// <param name="by">How much higher, above 0; the same on every node.</param>
+    /// <param name="by">The increment, above 0; the same on every node.</param>
     public void GoOnAbove(long by)
     {
         _revision = checked(_revision + by);

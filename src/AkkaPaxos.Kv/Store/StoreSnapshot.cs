@@ -77,7 +77,7 @@ internal static class StoreSnapshot
         if (parsed.IsPast.Count > 0
             && (parsed.IsPast.Count != parsed.Kvs.Count + parsed.Past.Count || parsed.IsPast.Count(past => past) != parsed.Past.Count))
             throw new FormatException(
-                $"not a snapshot of the key-value store ({part.Length} bytes): it does not say in which order its versions come");
+                $"not a snapshot of the key-value store ({part.Length} bytes): it does not specify the order of its versions");
         return parsed;
     }
 }

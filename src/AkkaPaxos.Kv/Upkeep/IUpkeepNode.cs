@@ -3,14 +3,14 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Kv.Upkeep;
 
-/// <summary>The node that <see cref="StoreUpkeep"/> runs beside.</summary>
+/// <summary>The node that <see cref="StoreUpkeep"/> runs on.</summary>
 public interface IUpkeepNode
 {
-    /// <summary>The node's number.</summary>
+    /// <summary>The node's ID.</summary>
     ulong Id { get; }
 
     /// <summary>
-    /// Whether the node leads, as far as it knows. Only such a node sends commands, as one is enough; two do no harm.
+    /// Whether the node believes it is the leader. Only such a node sends commands; two at once are harmless.
     /// </summary>
     Task<bool> Leads(CancellationToken cancel);
 
@@ -20,9 +20,9 @@ public interface IUpkeepNode
     /// <summary>Reads from the store.</summary>
     /// <param name="query">What to read.</param>
     /// <param name="serializable">
-    /// Whether the node answers from its own state. A linearizable read has no answer while the cluster decides nothing.
+    /// Whether the node reads its local state. A linearizable read waits while the cluster is unavailable.
     /// </param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="cancel">Cancels the call.</param>
     Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
     /// <summary>Logs a warning about the node's store.</summary>

@@ -1,21 +1,21 @@
 namespace AkkaPaxos.Kv.Upkeep;
 
 /// <summary>
-/// Ends leases that have run out. Every node notes by its own monotonic clock when it first saw a lease's last renewal. The node that leads
-/// then proposes to revoke the lease, unless it was renewed since. No lease ends early: a new leader has seen the renewals itself, and an
-/// expiry in the log does nothing if a renewal that its proposer had not seen was decided before it. Time passes for leases only while the
-/// cluster answers, as no client can renew one while the process pauses, or without a leader or a majority.
+/// Revokes expired leases. Every node records on its own monotonic clock when it first saw a lease's last renewal. The leader proposes to
+/// revoke the lease unless it was renewed since. No lease expires early: a new leader has seen the renewals itself, and an expiry has no
+/// effect if a renewal unknown to its proposer was decided first. Lease time advances only while the cluster is available, because clients
+/// cannot renew during a process pause or without a leader or majority.
 /// </summary>
-/// <param name="node">The node that it runs beside.</param>
+/// <param name="node">The local node.</param>
 /// <param name="time">The clock.</param>
 public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
 {
-    /// <summary>The time between two calls of <see cref="Look"/>; a longer one counts as this.</summary>
+    /// <summary>The interval between calls to <see cref="Look"/>; longer gaps count as this long.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How often the log gets the time that leases have left. A node that starts and comes to lead counts from there, so that a lease lasts
-    /// at most so much longer than it should.
+    /// How often the remaining lease times are written to the log. A restarted node that becomes leader counts from there, so a lease is
+    /// extended by at most this interval.
     /// </summary>
     public static readonly TimeSpan CheckpointInterval = TimeSpan.FromMinutes(5);
 
@@ -33,10 +33,10 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
     private long _lastChange;
 
     /// <summary>
-    /// Seconds that a lease has left, as this node sees it, 0 where its time has passed; null where it has not seen the lease.
+    /// A lease's remaining seconds as seen by this node; 0 if it has expired, null if it is unknown.
     /// </summary>
     /// <param name="id">The lease.</param>
-    /// <param name="change">The number of the lease's last renewal; null: whichever it is.</param>
+    /// <param name="change">The number of the lease's last renewal; null: any.</param>
     public long? SecondsLeft(long id, long? change = null)
     {
         lock (_lock)
@@ -47,8 +47,7 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
     }
 
     /// <summary>
-    /// Reads which leases were granted or renewed, and ends those that have run out. Call it again and again, every <see cref="Interval"/>,
-    /// and never twice at once.
+    /// Reads lease grants and renewals, and revokes expired leases. Call it every <see cref="Interval"/>, never concurrently.
     /// </summary>
     public async Task Look(CancellationToken cancel)
     {

@@ -1,11 +1,11 @@
 namespace AkkaPaxos.Kv.Upkeep;
 
 /// <summary>
-/// Compacts revisions that are older than the settings say, and raises the alarm NOSPACE when the keys exceed the quota. Every node looks,
-/// so that each knows how old revisions are when it comes to lead. The leading node acts, by commands in the log. Any node raises
-/// the alarm if its quota was derived from its own heap.
+/// Compacts revisions older than the retention, and raises the NOSPACE alarm when the keys exceed the quota. Every node tracks the age of
+/// revisions in case it becomes leader. The leader acts, via commands in the log. Any node raises the alarm if its quota was derived from
+/// its own heap.
 /// </summary>
-/// <param name="node">The node that it runs beside.</param>
+/// <param name="node">The local node.</param>
 /// <param name="settings">How much history is kept, and the quota.</param>
 /// <param name="time">The clock.</param>
 public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeProvider time)
@@ -32,8 +32,7 @@ public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeP
     internal TimeSpan NextInterval { get; private set; } = settings.IsLimitedByHeap ? BulkInterval : Interval;
 
     /// <summary>
-    /// Reads the store's size, and compacts or raises the alarm if needed. Call it again and again, every <see cref="Interval"/>, and never
-    /// twice at once.
+    /// Reads the store's size, and compacts or raises the alarm if needed. Call it every <see cref="Interval"/>, never concurrently.
     /// </summary>
     public async Task Look(CancellationToken cancel)
     {
@@ -61,7 +60,7 @@ public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeP
         if (!protectsOwnHeap && !await node.Leads(cancel).ConfigureAwait(false)) return;
         if (protectsOwnHeap)
             node.Warn($"the store has reached the {_settings.Quota >> 20} MiB that fit in a heap of {_settings.HeapLimit >> 20} MiB, so "
-                + "this node raises the alarm NOSPACE; delete keys, give the node more memory, or set akkapaxos.kv.quota");
+                + "this node is raising the NOSPACE alarm; delete keys, give the node more memory, or set akkapaxos.kv.quota");
         command.User = AccessControl.Root;
         // The store refuses the command if another node was faster.
         await node.Submit(KvOperations.Encode(command), cancel).ConfigureAwait(false);

@@ -4,8 +4,8 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Kv.Upkeep;
 
 /// <summary>
-/// The store's work that depends on time, on every node: <see cref="LeaseExpirer"/> ends leases, and <see cref="SpaceKeeper"/> compacts and
-/// watches the quota. The store itself knows no clock, so that all replicas execute alike.
+/// The store's background maintenance, on every node: <see cref="LeaseExpirer"/> expires leases, and <see cref="SpaceKeeper"/> compacts and
+/// enforces the quota. The store itself has no clock, so that replicas are deterministic.
 /// </summary>
 public sealed class StoreUpkeep : IAsyncDisposable
 {
@@ -19,10 +19,10 @@ public sealed class StoreUpkeep : IAsyncDisposable
     private volatile SpaceKeeper _space;
     private readonly Task _running;
 
-    /// <summary>Starts the upkeep.</summary>
-    /// <param name="node">The node that it runs beside.</param>
+    /// <summary>Starts background maintenance.</summary>
+    /// <param name="node">The local node.</param>
     /// <param name="settings">How much history is kept, and the quota.</param>
-    /// <param name="failed">Is given each failure; the upkeep tries again.</param>
+    /// <param name="failed">Receives each failure; the work is retried.</param>
     /// <param name="time">The clock; null: the system's.</param>
     public StoreUpkeep(IUpkeepNode node, UpkeepSettings settings, Action<Exception> failed, TimeProvider? time = null)
     {
@@ -33,7 +33,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
             Repeat(cancel => _space.Look(cancel), () => _space.NextInterval));
     }
 
-    /// <summary>Ends leases, and knows how long each has left.</summary>
+    /// <summary>Expires leases and tracks their remaining time.</summary>
     public LeaseExpirer Leases { get; }
 
     /// <summary>The settings in effect, whose quota may be above the default if the store was larger at startup.</summary>
@@ -84,7 +84,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the upkeep, and waits for its end.</summary>
+    /// <summary>Stops background maintenance and waits for it.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);

@@ -5,7 +5,7 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Kv.Upkeep;
 
-/// <summary>The section <c>akkapaxos.kv</c>; reference.conf says what each key means.</summary>
+/// <summary>The section <c>akkapaxos.kv</c>; reference.conf documents each key.</summary>
 public sealed record UpkeepSettings
 {
     /// <summary>The defaults of reference.conf.</summary>
@@ -18,7 +18,7 @@ public sealed record UpkeepSettings
     }
 
     /// <summary>Reads the settings of a whole configuration, such as that of an actor system.</summary>
-    /// <exception cref="ConfigurationException">A value is of the wrong kind or out of range; one line that names the key.</exception>
+    /// <exception cref="ConfigurationException">A value has the wrong type or is out of range; the message names the key.</exception>
     public UpkeepSettings(Config config) : this(config, Heap.Limit)
     {
     }
@@ -41,7 +41,7 @@ public sealed record UpkeepSettings
                 RetentionRevisions = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revisions)
                     && revisions > 0
                     ? revisions
-                    : throw kv.Wrong("auto-compaction-retention", "a number of revisions, where auto-compaction-mode is revision");
+                    : throw kv.Wrong("auto-compaction-retention", "a number of revisions, when auto-compaction-mode is revision");
                 break;
             case "off":
                 break;
@@ -50,16 +50,16 @@ public sealed record UpkeepSettings
         }
     }
 
-    /// <summary>How long revisions are kept before they are compacted; null: without a limit in time.</summary>
+    /// <summary>How long revisions are kept before compaction; null: no time limit.</summary>
     public TimeSpan? RetentionTime { get; init; }
 
-    /// <summary>How many revisions are kept before they are compacted; null: without a limit in number.</summary>
+    /// <summary>How many revisions are kept before compaction; null: no limit.</summary>
     public long? RetentionRevisions { get; init; }
 
-    /// <summary>Bytes that the keys' earlier versions may take.</summary>
+    /// <summary>The maximum size of earlier key versions, in bytes.</summary>
     public long MaxHistory { get; init; }
 
-    /// <summary>Bytes that the keys' latest versions may take. By default, as many as fit in this process's heap, up to 2 GiB.</summary>
+    /// <summary>The maximum size of current key versions, in bytes. Defaults to what fits in this process's heap, up to 2 GiB.</summary>
     public long Quota
     {
         get;
