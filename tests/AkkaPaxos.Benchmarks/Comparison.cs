@@ -100,7 +100,7 @@ internal static class Comparison
         say("idle");
         await Task.Delay(TimeSpan.FromSeconds(options.IdleSeconds / 4), cancel); // what the load left to do is done
         var idle = await contender.IdleShare(TimeSpan.FromSeconds(options.IdleSeconds), cancel);
-        say("its leader is killed");
+        say("killing the leader");
         var gap = await contender.LongestGap(Of(options, "put", GapClients, options.GapSeconds, 0), cancel);
         return new Round(warm, cold, idle, gap?.TotalMilliseconds);
     }

@@ -17,19 +17,19 @@ internal static class GroupBenches
     /// <summary>Adds the commands.</summary>
     public static void AddTo(Command root)
     {
-        var rounds = Options.Number("--rounds", "Rounds; figures are medians.", 3, 1, 1000);
-        var simulate = new Option<bool>("--simulate") { Description = "3, 9 and 30 machines in virtual time, with 20 µs a message." };
-        var groups = new Command("groups", "Writes a second of 1, 4 and 16 groups, and what an idle node costs.") { rounds, simulate };
+        var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
+        var simulate = new Option<bool>("--simulate") { Description = "Simulates 3, 9 and 30 machines, at 20 µs per message." };
+        var groups = new Command("groups", "Measures writes per second and idle CPU usage with 1, 4 and 16 groups.") { rounds, simulate };
         groups.SetAction((parsed, cancel) =>
             parsed.GetValue(simulate) ? Task.Run(() => Machines(cancel), cancel) : Groups(parsed.GetValue(rounds), cancel));
 
-        var count = Options.Number("--count", "Entities.", 100_000, 1, 10_000_000);
-        var entities = new Command("entities", "Entities while a node is killed, beside Akka.Cluster.Sharding where AKKAPAXOS_POSTGRES has "
-            + "the connection string of a database that may be filled.") { count };
+        var count = Options.Number("--count", "Number of entities.", 100_000, 1, 10_000_000);
+        var entities = new Command("entities", "Measures entities while a node is killed. Compares with Akka.Cluster.Sharding if "
+            + "AKKAPAXOS_POSTGRES is the connection string of a scratch database.") { count };
         entities.SetAction((parsed, cancel) => Entities(parsed.GetValue(count), cancel));
 
         var size = Options.Number("--mib", "The size of the state.", 10_240, 1, 1_000_000);
-        var state = new Command("state", "The restart and the memory of a node whose entities are on disk.") { size };
+        var state = new Command("state", "Measures restart time and memory of a node whose entities are on disk.") { size };
         state.SetAction((parsed, cancel) => State(parsed.GetValue(size), cancel));
         foreach (var command in (Command[])[groups, entities, state]) root.Add(command);
     }
@@ -46,7 +46,7 @@ internal static class GroupBenches
                 await Task.Delay(TimeSpan.FromSeconds(6), cancel); // what the load left to do is done, and groups rest
                 runs.Add((groups, load, await cluster.IdleShare(TimeSpan.FromSeconds(4), cancel)));
             }
-        Console.WriteLine("| groups | writes a second | p99, ms | idle node, % of a core |\n|---:|---:|---:|---:|");
+        Console.WriteLine("| groups | writes per second | p99, ms | idle node, % of a core |\n|---:|---:|---:|---:|");
         foreach (var same in runs.GroupBy(r => r.Groups))
             Console.WriteLine($"| {same.Key} | {Spread.Of(same.Select(r => r.Load.PerSecond))!.Median:N0} | "
                 + $"{Spread.Of(same.Select(r => r.Load.P99Ms))!.Median:N0} | {Spread.Of(same.Select(r => 100 * r.Idle))!.Median:N1} |");
@@ -55,7 +55,7 @@ internal static class GroupBenches
 
     private static void Machines(CancellationToken cancel)
     {
-        Console.WriteLine("| machines | one group of three | a group for each, on three | a group for each, on all |");
+        Console.WriteLine("| machines | one group of three | a group per machine, on three | a group per machine, on all |");
         Console.WriteLine("|---:|---:|---:|---:|");
         var one = VirtualWrites(3, 1, 3, cancel);
         foreach (var n in (int[])[3, 9, 30])
@@ -98,10 +98,11 @@ internal static class GroupBenches
 
     private static async Task Entities(int count, CancellationToken cancel)
     {
-        Console.WriteLine("| | writes a second | p99, ms | in 30 s with a node killed | longest wait then, s |\n|---|---:|---:|---:|---:|");
+        Console.WriteLine("| | writes per second | p99, ms | writes per second, node killed (30 s) | longest wait, s |");
+        Console.WriteLine("|---|---:|---:|---:|---:|");
         await Row("`PaxosEntities`, 3 groups", "memory");
         if (ShardingNode.Database is not null) await Row("Akka.Cluster.Sharding", "sharding");
-        else Console.Error.WriteLine("scripts/bench: AKKAPAXOS_POSTGRES names no database: no figures of Akka.Cluster.Sharding");
+        else Console.Error.WriteLine("scripts/bench: AKKAPAXOS_POSTGRES is not set: skipping Akka.Cluster.Sharding");
         EmptyFolder();
 
         async Task Row(string name, string kind)
@@ -112,7 +113,7 @@ internal static class GroupBenches
             var work = new Work("put", Callers, 5, 5, ValueBytes, count);
             var calm = Faultless(await cluster.Measure(work, cancel));
             var killed = await cluster.MeasureOverKill(work with { Seconds = 30 }, cancel);
-            var wait = killed.Errors == 0 ? $"{killed.MaxMs / 1000:N2}" : $"{killed.Errors} writes had no answer in the end";
+            var wait = killed.Errors == 0 ? $"{killed.MaxMs / 1000:N2}" : $"{killed.Errors} writes never completed";
             Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {wait} |");
         }
     }
@@ -120,7 +121,7 @@ internal static class GroupBenches
     private static async Task State(int mebibytes, CancellationToken cancel)
     {
         const int EntityBytes = 16 << 10;
-        Console.WriteLine("| state, MiB | peak memory while written, MiB | restart, s | memory then, MiB |\n|---:|---:|---:|---:|");
+        Console.WriteLine("| state, MiB | peak memory while writing, MiB | restart, s | memory after, MiB |\n|---:|---:|---:|---:|");
         foreach (var size in (int[])[1, mebibytes])
         {
             var (folder, entities) = (EmptyFolder(), size * ((1 << 20) / EntityBytes));
@@ -139,5 +140,5 @@ internal static class GroupBenches
     }
 
     private static Figures Faultless(Figures run) =>
-        run.Errors == 0 ? run : throw new InvalidOperationException($"{run.Errors} writes failed, the first: {run.FirstError}");
+        run.Errors == 0 ? run : throw new InvalidOperationException($"{run.Errors} writes failed; first error: {run.FirstError}");
 }

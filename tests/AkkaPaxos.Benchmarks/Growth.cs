@@ -21,7 +21,7 @@ internal static class Growth
     private static readonly Thing[] Things =
     [
         new("nodes", "nodes", o => ((int[])[3, 5, 7]).Select(n => ($"{n}", o with { Nodes = n, Clients = [Clients] }))),
-        new("value-size", "bytes of a value", o => ((int[])[16, 256, 4 << 10, 64 << 10, 1_000_000]).Select(
+        new("value-size", "value size in bytes", o => ((int[])[16, 256, 4 << 10, 64 << 10, 1_000_000]).Select(
             bytes => (Text(bytes), o with { ValueSize = bytes, Clients = [Math.Min(Clients, ValueBytesAtOnce / bytes)] }))),
         new("keys", "keys", o => ((int[])[1_000, 10_000, 100_000, 1_000_000])
             .Select(keys => (Text(keys), o with { Keys = keys, Clients = [Clients] }))),
@@ -38,7 +38,7 @@ internal static class Growth
     public static async Task Run(Options options, Func<Options, IReadOnlyList<Entry>> entries, string folder,
         TextWriter to, CancellationToken cancel)
     {
-        var table = new Table().Border(TableBorder.Ascii).AddColumns("of", "", "", "puts/s", "p50 ms", "p99 ms", "errors");
+        var table = new Table().Border(TableBorder.Ascii).AddColumns("parameter", "", "", "puts/s", "p50 ms", "p99 ms", "errors");
         foreach (var thing in Things)
         {
             var points = new List<Point>();

@@ -76,7 +76,7 @@ internal static partial class H2Load
                 CultureInfo.InvariantCulture);
             var done = work.Op == "get" ? bytes / (FrameHead + before.CalculateSize()) : after.Header.Revision - before.Header.Revision;
             var refused = Math.Max(0, latencies.Count - done);
-            return new ClosedLoop.Outcome(latencies, refused, refused > 0 ? "refused by the node; h2load does not say why" : null, took);
+            return new ClosedLoop.Outcome(latencies, refused, refused > 0 ? "rejected by the node; h2load reports no reason" : null, took);
         }
         finally
         {

@@ -30,7 +30,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
 
     private readonly LocalCluster _cluster = new(Hosts, options.Directory, options.Set);
     private readonly Table _memory = new Table().Border(TableBorder.Ascii)
-        .AddColumns("peak memory, MiB", "node 1", "node 2", "node 3", "node 4", "greatest, times the state");
+        .AddColumns("peak memory, MiB", "node 1", "node 2", "node 3", "node 4", "maximum / state size");
     private readonly Lock _lock = new();
     private Latencies _latencies = new(); // of the writes since they were last taken
     private PaxosClient _client = null!; // Run starts it
@@ -54,7 +54,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
         _client = new PaxosClient(system, [.. Nodes.Take(3).Select(n => n.Address)]);
         await Fill(cancel);
         await Task.Delay(TimeSpan.FromSeconds(3), cancel); // the last snapshots of it
-        Remember("it is there", reset: true);
+        Remember("state loaded", reset: true);
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var writing = Write(over.Token);
@@ -67,7 +67,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
         var clock = Stopwatch.StartNew();
         await UntilNear(Added, writing, cancel);
         var (took, meanwhile) = (clock.Elapsed, Take());
-        Remember("a fourth node fetches it", reset: true);
+        Remember("a fourth node fetches the state", reset: true);
         await Task.Delay(TimeSpan.FromSeconds(options.Seconds), cancel);
         var after = Take();
 
@@ -75,23 +75,23 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
         var slot = (await Nodes[0].Status(cancel))!.SlotOut;
         while (await SnapshotSlots(cancel) is var saved && saved.Any(s => s < slot)) await Task.Delay(100, cancel);
         var saving = Take();
-        Remember("each node saves it, at once", reset: true);
+        Remember("all nodes save a snapshot", reset: true);
         var bytes = await TakeOut(cancel);
-        Remember("node 1 hands it out, GET /snapshot", reset: true);
+        Remember("node 1 serves GET /snapshot", reset: true);
         Started.Kill(Nodes[1].Process!);
         Start(Nodes[1]);
         await UntilNear(Nodes[1], writing, cancel);
-        Remember("node 2 reads it back from disk", reset: false);
+        Remember("node 2 restores from disk", reset: false);
         await over.CancelAsync();
         await writing;
 
         to.WriteLine(
             $"a state of {Number(bytes / 1048576.0)} MiB; {Writers} writers with {Think.TotalMilliseconds:0} ms between their writes");
-        to.WriteLine("a fourth node was started, with the lowest priority as it shares their machine, and had caught up after "
+        to.WriteLine("a fourth node was started (at the lowest priority, because it shares the machine) and caught up in "
             + $"{took.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s");
-        to.WriteLine($"p99 of a write: {Ms(before)} ms before, {Ms(meanwhile)} ms meanwhile "
+        to.WriteLine($"p99 of a write: {Ms(before)} ms before, {Ms(meanwhile)} ms during catch-up "
             + $"({Number(meanwhile.Quantile(0.99) / before.Quantile(0.99))} times), {Ms(after)} ms afterwards, {Ms(saving)} ms while all "
-            + "nodes save it");
+            + "nodes save a snapshot");
         Report.Console(to).Write(_memory);
 
         void Remember(string what, bool reset)
@@ -162,7 +162,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
         while (await node.Status(cancel) is not { } status
             || await Nodes[0].Status(cancel) is not { } others || status.SlotOut < others.SlotOut - Near)
         {
-            if (!node.IsRunning) throw new InvalidOperationException($"node {node.Id} ended: {node.LastLogLine()}");
+            if (!node.IsRunning) throw new InvalidOperationException($"node {node.Id} exited: {node.LastLogLine()}");
             if (writing.IsCompleted) await writing; // a write failed
             await Task.Delay(100, cancel);
         }

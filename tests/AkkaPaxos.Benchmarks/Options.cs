@@ -18,43 +18,43 @@ internal sealed record Options(
     /// <summary>The options of scripts/bench, on a command that hands them over.</summary>
     public static void AddTo(Command command, Func<Options, CancellationToken, Task<int>> run)
     {
-        var rounds = Number("--rounds", "Rounds, in each of which every contender has its turn; figures are medians.", 5, 1, 1000);
-        var clients = List("--clients", "Closed-loop clients at once, with commas between.", "1,64,256");
+        var rounds = Number("--rounds", "Number of rounds, each of which runs every system; results are medians.", 5, 1, 1000);
+        var clients = List("--clients", "Numbers of concurrent closed-loop clients, comma-separated.", "1,64,256");
         clients.Validators.Add(r => Each(r, clients, s => int.TryParse(s, out var n) && n is >= 1 and <= 100_000,
-            "whole numbers from 1 to 100000 with commas between"));
+            "a comma-separated list of integers from 1 to 100000"));
         var grpc = new Option<bool>("--grpc")
         {
-            Description = "Compares with etcd by way of its API alone: one and the same client, so that only the servers differ. "
-                + "--clients is 1,256 then unless given, and --op put,get,put-watched,put-idle.",
+            Description = "Compares with etcd via its API, using the same client, so that only the servers differ. "
+                + "Defaults to --clients 1,256 and --op put,get,put-watched,put-idle.",
         };
         var h2load = new Option<bool>("--h2load")
         {
-            Description = "The same, with nghttp2's h2load as the client, which takes an eighth of the processor time that it shares "
-                + "with the nodes; all callers use one key.",
+            Description = "Like --grpc, but with nghttp2's h2load as the client, which needs an eighth of the CPU time and leaves more "
+                + "for the nodes. All clients use one key.",
         };
         h2load.Validators.Add(r =>
         {
             if (r.GetValue(h2load) && H2Load.Missing is { } missing) r.AddError($"--h2load: {missing}");
         });
         var ops = List("--op",
-            "put, get (linearizable), or both with a comma between. With --grpc also put-watched, while 1,000 watch one of the keys; "
-                + "put-idle, while 10,000 watch others; put-told, until the writer's own watch has told of it. With --grpc or --h2load "
-                + "also get-follower, at a node that does not lead.", "put,get");
+            "Operations, comma-separated: put, get (linearizable). With --grpc also put-watched (1,000 watchers on one of the keys), "
+                + "put-idle (10,000 watchers on other keys) and put-told (until the writer's own watch delivers the event). With --grpc "
+                + "or --h2load also get-follower (reads at a follower).", "put,get");
         ops.Validators.Add(r => Each(r, ops,
             op => Operations.Contains(op) || (r.GetValue(grpc) && OfGrpc.Contains(op)) || (r.GetValue(h2load) && op == "get-follower"),
             "put, get or put,get"));
-        var seconds = Number("--seconds", "Length of a measurement.", 5, 1, 3600);
+        var seconds = Number("--seconds", "Duration of each measurement.", 5, 1, 3600);
         var warmUp = Number("--warm-up",
-            "Seconds of the same load before a measurement; with --grpc, --h2load, --against, --embedded, --plot and --grow, where all "
-                + "run at once, before the first of its kind.", 3, 0, 3600);
-        var valueSize = Number("--value-size", "Bytes of a value.", 256, 0, 1 << 20);
-        var keys = Number("--keys", "Different keys.", 10_000, 1, 10_000_000);
-        var nodes = Number("--nodes", "Nodes of each cluster.", 3, 1, 15);
-        var only = List("--only", "Contenders by name, with commas between; all that are installed without it.", null);
-        var set = new Option<string[]>("--set") { Description = "key=value: a HOCON setting for every node of ours; may be given again." };
+            "Seconds of warm-up load before each measurement. With --grpc, --h2load, --against, --embedded, --plot and --grow, all "
+                + "systems stay running and warm up only before the first measurement of each kind.", 3, 0, 3600);
+        var valueSize = Number("--value-size", "Value size in bytes.", 256, 0, 1 << 20);
+        var keys = Number("--keys", "Number of distinct keys.", 10_000, 1, 10_000_000);
+        var nodes = Number("--nodes", "Number of nodes in each cluster.", 3, 1, 15);
+        var only = List("--only", "Systems to run, comma-separated. Defaults to all installed systems.", null);
+        var set = new Option<string[]>("--set") { Description = "key=value: a HOCON setting for every AkkaPaxos node. Repeatable." };
         var embedded = new Option<bool>("--embedded")
         {
-            Description = "Compares callers in a node's own process: ours with DotNext's Raft. --clients is 256 then unless given.",
+            Description = "Compares AkkaPaxos with DotNext's Raft, using in-process clients. Defaults to --clients 256.",
         };
         var against = new Option<string?>("--against")
         {
@@ -62,47 +62,47 @@ internal sealed record Options(
                 + "akkapaxos bench.",
             HelpName = "REV",
         };
-        var json = new Option<bool>("--json") { Description = "Prints every figure of every round as JSON." };
+        var json = new Option<bool>("--json") { Description = "Prints all results of every round as JSON." };
         var plot = new Option<string?>("--plot")
         {
-            Description = "Draws throughput against latency as an SVG. --clients is 1,2,4,... to 1024 then, and --op put, unless given.",
+            Description = "Draws throughput against latency as an SVG. Defaults to --clients 1,2,4,...,1024 and --op put.",
             HelpName = "FILE.svg",
         };
         plot.Validators.Add(r =>
         {
             // Before the rounds, not after them.
             if (r.Tokens is [var given] && !System.IO.Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(given.Value))))
-                r.AddError($"--plot: the folder of {given.Value} does not exist");
+                r.AddError($"--plot: the directory of {given.Value} does not exist");
         });
         var grow = new Option<string?>("--grow")
         {
-            Description = "Measures puts as one thing grows: 3 to 7 nodes, values of 16 bytes to 1 MB, 1,000 to 1,000,000 keys, 1 to "
+            Description = "Measures puts as one parameter grows: 3 to 7 nodes, values of 16 bytes to 1 MB, 1,000 to 1,000,000 keys, 1 to "
                 + "1,024 clients; draws an SVG of each.",
-            HelpName = "FOLDER",
+            HelpName = "DIRECTORY",
         };
         var join = new Option<int?>("--join")
         {
-            Description = "Adds a node to three of ours with a state of so many MiB, while writes go on: what that costs these, and how "
-                + "much memory it takes to fetch, save and read back.",
+            Description = "Adds a fourth node to a cluster with this many MiB of state, under load. Measures write latency, and how "
+                + "much memory it takes to fetch, save and restore the state.",
             HelpName = "MIB",
         };
         join.Validators.Add(r =>
         {
             if (r.Tokens is [var given] && !(int.TryParse(given.Value, out var n) && n is >= 1 and <= 100_000))
-                r.AddError($"--join: {given.Value} is not a whole number from 1 to 100000");
+                r.AddError($"--join: {given.Value} is not an integer from 1 to 100000");
         });
         var smoke = new Option<bool>("--smoke")
         {
-            Description = "One short round of everything that is installed, embedded ones too: whether it runs. Its figures say nothing.",
+            Description = "Runs one short round of every installed or embedded system as a smoke test. The results are not meaningful.",
         };
         var directory = new Option<string>("--directory")
         {
-            Description = "Folder for data and logs of all contenders; emptied before each.",
+            Description = "Directory for the data and logs of all systems; emptied before each run.",
             DefaultValueFactory = _ => ".run/bench",
         };
         var micro = new Option<string?>("--micro")
         {
-            Description = "Measures parts of the data path alone, with what they allocate: those whose name has FILTER in it, or all.",
+            Description = "Runs microbenchmarks of the data path, with allocations: all, or those whose name contains FILTER.",
             HelpName = "FILTER",
             Arity = ArgumentArity.ZeroOrOne,
         };
@@ -113,13 +113,13 @@ internal sealed record Options(
         {
             string[] besides = [.. ((Option[])[embedded, grpc, h2load, against]).Where(o => result.GetResult(o) is { Implicit: false })
                 .Select(o => o.Name)];
-            if (besides.Length > 1) result.AddError($"{string.Join(" and ", besides)} cannot be given together");
+            if (besides.Length > 1) result.AddError($"{string.Join(" and ", besides)} cannot be combined");
             if (result.GetResult(nodes)?.Tokens is [{ Value: "1" }] && result.GetResult(ops)?.Tokens is [var named]
                 && named.Value.Contains("get-follower", StringComparison.Ordinal))
-                result.AddError("--op get-follower needs a node that does not lead: give --nodes 2 or more");
+                result.AddError("--op get-follower requires a follower: use --nodes 2 or more");
             if (result.GetValue(grow) is null) return;
             foreach (var option in (Option[])[clients, ops, valueSize, keys, nodes, embedded, grpc, h2load, against, json, plot, smoke])
-                if (result.GetResult(option) is { Implicit: false }) result.AddError($"--grow and {option.Name} cannot be given together");
+                if (result.GetResult(option) is { Implicit: false }) result.AddError($"--grow and {option.Name} cannot be combined");
         });
         command.SetAction((parsed, cancel) =>
         {
@@ -164,7 +164,7 @@ internal sealed record Options(
         option.Validators.Add(r =>
         {
             if (r.Tokens is [var given] && !(int.TryParse(given.Value, out var n) && n >= min && n <= max))
-                r.AddError($"{name}: {given.Value} is not a whole number from {min} to {max}");
+                r.AddError($"{name}: {given.Value} is not an integer from {min} to {max}");
         });
         return option;
     }

@@ -23,7 +23,7 @@ internal sealed class OtherRevision : IDisposable
     public static async Task<OtherRevision> Build(string revision, CancellationToken cancel)
     {
         var commit = await Run(null, "git", ["rev-parse", "--verify", "--quiet", "--end-of-options", $"{revision}^{{commit}}"],
-            $"--against {revision}: there is no such commit here", cancel);
+            $"--against {revision}: no such commit in this repository", cancel);
         var name = await Run(null, "git", ["rev-parse", "--short", commit], $"--against {revision}", cancel);
         var folder = Directory.CreateTempSubdirectory("akkapaxos-against-").FullName;
         var other = new OtherRevision(name, folder);

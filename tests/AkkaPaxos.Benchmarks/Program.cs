@@ -10,7 +10,7 @@ var called = args is ["soak", ..] ? "scripts/soak" : "scripts/bench";
 using var signals = new Signals(TimeSpan.FromSeconds(20));
 var root = new Command(
     "scripts/bench",
-    "Compares AkkaPaxos with etcd and ZooKeeper where they are installed (Debian: etcd-server, zookeeper), with DotNext's Raft, or with "
+    "Compares AkkaPaxos with etcd and ZooKeeper if they are installed (Debian: etcd-server, zookeeper), with DotNext's Raft, or with "
         + "an earlier commit.")
 {
     new HelpOption(),
@@ -76,7 +76,7 @@ static async Task<int> Run(Options options, CancellationToken cancel)
 static async Task Compare(Options options, (IReadOnlyList<Entry> Entries, string Beside) contenders, CancellationToken cancel)
 {
     foreach (var missing in contenders.Entries.Select(e => e.Missing).OfType<string>())
-        Console.Error.WriteLine($"scripts/bench: {missing}: no figures beside ours");
+        Console.Error.WriteLine($"scripts/bench: {missing}: skipping it");
     var results = await Comparison.Run(Present(contenders.Entries), options, line => Console.Error.WriteLine(line), cancel);
     if (options.Json) Console.WriteLine(Report.Json(results, contenders.Beside, options));
     else Report.Print(results, contenders.Beside, options.Directory, Console.Out);
@@ -86,5 +86,5 @@ static async Task Compare(Options options, (IReadOnlyList<Entry> Entries, string
 static IReadOnlyList<Entry> Present(IReadOnlyList<Entry> entries)
 {
     List<Entry> present = [.. entries.Where(e => e.Missing is null)];
-    return present.Count > 0 ? present : throw new CliException("nothing that --only names is installed", 2);
+    return present.Count > 0 ? present : throw new CliException("none of the systems in --only is installed", 2);
 }

@@ -18,18 +18,18 @@ internal static class Report
     public static void Print(IReadOnlyList<Result> results, string beside, string folder, TextWriter to)
     {
         to.WriteLine(string.Join("; ", results.Select(r => r.Durability + (r.Evidence is null ? "" : $" ({r.Evidence})"))));
-        var ratios = results.Count > 1 && results.Any(r => r.Name == beside) ? $", times {beside}'s" : "";
-        to.WriteLine($"{Environment.ProcessorCount} cores, all on this machine, data of all in {folder}; medians of "
-            + $"{results[0].Rounds.Count} rounds, (least-greatest){ratios}");
+        var ratios = results.Count > 1 && results.Any(r => r.Name == beside) ? $", ratios relative to {beside}" : "";
+        to.WriteLine($"{Environment.ProcessorCount} cores, all on this machine, data in {folder}; medians of "
+            + $"{results[0].Rounds.Count} rounds, (min-max){ratios}");
         var console = Console(to);
         console.Write(Warm(results, beside));
-        to.WriteLine($"kB/op: allocated for an operation; {string.Join("; ", results.Select(r => $"{r.Name}: {r.Allocations}"))}; node "
-            + "µs/op: processor time of all nodes for an operation");
+        to.WriteLine($"kB/op: allocated per operation; {string.Join("; ", results.Select(r => $"{r.Name}: {r.Allocations}"))}; node "
+            + "µs/op: CPU time of all nodes per operation");
         if (results.Any(r => r.Rounds[0].Cold is not null)) console.Write(Rest(results, beside));
         foreach (var line in results.SelectMany(BesideWatchers)) to.WriteLine(line);
         foreach (var error in results.SelectMany(r => r.Rounds.SelectMany(round => round.Warm)
             .Where(f => f.FirstError is not null).Take(1).Select(f => $"{r.Name}: {f.FirstError}")))
-            to.WriteLine($"of the errors, one of {error}");
+            to.WriteLine($"first error of {error}");
     }
 
     /// <summary>Where tables are written: without colours, and as wide as they are.</summary>
@@ -79,7 +79,7 @@ internal static class Report
 
     private static Table Warm(IReadOnlyList<Result> results, string beside)
     {
-        var table = Table("warm", "clients", "", "per second", "times", "p50 ms", "times", "p99 ms", "times",
+        var table = Table("warm", "clients", "", "per second", "ratio", "p50 ms", "ratio", "p99 ms", "ratio",
             "errors", "kB/op", "node µs/op");
         foreach (var (i, cell) in Cells(results[0]).Index())
             foreach (var r in results)
@@ -107,14 +107,14 @@ internal static class Report
                 .FirstOrDefault() is not { } alone) continue;
             var ratio = Spread.OfRatios(result.Rounds.Select(r => (double?)r.Warm[i].PerSecond),
                 result.Rounds.Select(r => (double?)r.Warm[alone].PerSecond));
-            yield return $"{result.Name}, {cell.Clients} clients: {cell.Op} does {Text(ratio, "0.00")} of the puts";
+            yield return $"{result.Name}, {cell.Clients} clients: {cell.Op} reaches {Text(ratio, "0.00")} of put throughput";
         }
     }
 
     private static Table Rest(IReadOnlyList<Result> results, string beside)
     {
-        var table = Table("", "cold puts/s, 64 clients", "of warm", "idle node, % of a core",
-            "longest gap ms, 16 writers, leader killed", "times");
+        var table = Table("", "cold puts/s, 64 clients", "cold/warm", "idle node, % of a core",
+            "longest gap ms, 16 writers, leader killed", "ratio");
         foreach (var r in results)
         {
             var warm = Cells(r).Index().Where(c => c.Item is { Op: "put", Clients: 64 }).Select(c => (int?)c.Index).FirstOrDefault();

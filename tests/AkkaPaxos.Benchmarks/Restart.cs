@@ -17,8 +17,8 @@ internal static class Restart
     /// <summary>Adds the command.</summary>
     public static void AddTo(Command root)
     {
-        var keys = Options.Number("--keys", $"Keys, with values of {ValueBytes} bytes.", 1_000_000, 1, 10_000_000);
-        var restart = new Command("restart", "How long a node with many keys takes to be ready after a kill, and what it fetches.")
+        var keys = Options.Number("--keys", $"Number of keys, with values of {ValueBytes} bytes.", 1_000_000, 1, 10_000_000);
+        var restart = new Command("restart", "Measures the restart time of a killed node with many keys, and the data it fetches.")
         {
             keys,
         };
@@ -33,7 +33,7 @@ internal static class Restart
         {
             await nodes.Start(folder, 3, cancel);
             await nodes.Measure(new Work("get", Callers, 1, 0, ValueBytes, keys), cancel); // writes each key first
-            Console.WriteLine("| keys | node | slots behind its snapshot | ready after, s | sent by the others, MB |");
+            Console.WriteLine("| keys | node | slots since its snapshot | ready after, s | sent by its peers, MB |");
             Console.WriteLine("|---:|---:|---:|---:|---:|");
             foreach (var node in nodes.Cluster.Nodes)
             {

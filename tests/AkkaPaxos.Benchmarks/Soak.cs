@@ -50,7 +50,7 @@ internal sealed class Soak
                 ("restart", Math.Min(Restart / before.Restart, RestartWork / before.RestartWork)),
             ]
             where part.Times > limit
-            select $"a node's {part.Name}: {part.Times.ToString("0.0", CultureInfo.InvariantCulture)} times what it was after "
+            select $"a node's {part.Name}: {part.Times.ToString("0.0", CultureInfo.InvariantCulture)} times its value after "
                 + $"{Text(before.Commands)} puts";
     }
 
@@ -74,25 +74,25 @@ internal sealed class Soak
     /// <summary>Adds the command.</summary>
     public static void AddTo(Command root)
     {
-        var commands = Options.Number("--commands", "Puts in all.", 2_000_000, 10, int.MaxValue);
-        var keys = Options.Number("--keys", "Different keys.", 1000, 1, 10_000_000);
-        var clients = Options.Number("--clients", "Callers at once, each of whom writes when the last write is answered.", 256, 1, 100_000);
-        var valueSize = Options.Number("--value-size", "Bytes of a value.", 256, 0, 1 << 20);
+        var commands = Options.Number("--commands", "Total number of puts.", 2_000_000, 10, int.MaxValue);
+        var keys = Options.Number("--keys", "Number of distinct keys.", 1000, 1, 10_000_000);
+        var clients = Options.Number("--clients", "Number of concurrent closed-loop clients.", 256, 1, 100_000);
+        var valueSize = Options.Number("--value-size", "Value size in bytes.", 256, 0, 1 << 20);
         var only = new Option<string?>("--only")
         {
             Description =
-                "fast: only nodes as they come; sql: only with the settings of hocon/sql.conf. Both, one after the other, without it."
+                "fast: only default settings; sql: only the settings of hocon/sql.conf. By default, runs both in turn."
         };
         only.AcceptOnlyFromAmong("sql", "fast");
-        var set = new Option<string[]>("--set") { Description = "key=value: a HOCON setting for every node; may be given again." };
+        var set = new Option<string[]>("--set") { Description = "key=value: a HOCON setting for every node. Repeatable." };
         var directory = new Option<string>("--directory")
         {
-            Description = "Folder for data and logs of the nodes; emptied before.",
+            Description = "Directory for the nodes' data and logs; emptied first.",
             DefaultValueFactory = _ => ".run/soak"
         };
         var soak = new Command("soak",
-            "Writes the same keys very often, and exits with 1 where a node's journal and snapshots, memory or restart take more than "
-                + "1.5 times at the end what they took after a tenth.")
+            "Writes the same keys repeatedly, and exits with 1 if a node's disk usage, memory or restart time ends at more than "
+                + "1.5 times its value after the first tenth of the run.")
         {
             commands, keys, clients, valueSize, only, set, directory,
         };
@@ -102,7 +102,7 @@ internal sealed class Soak
                 parsed.GetValue(commands), parsed.GetValue(keys), parsed.GetValue(clients), parsed.GetValue(valueSize),
                 1.5, Path.GetFullPath(parsed.GetRequiredValue(directory)));
             var table = new Table().Border(TableBorder.Ascii)
-                .AddColumns("nodes", "puts", "puts/s", "disk MiB", "memory MiB", "restart s", "its work s");
+                .AddColumns("nodes", "puts", "puts/s", "disk MiB", "memory MiB", "restart s", "restart CPU s");
             List<string> grown = [];
             foreach (var (kind, settings) in ((string, IReadOnlyList<string>)[])[("sql", LocalCluster.Sql), ("fast", [])])
             {
@@ -139,7 +139,7 @@ internal sealed class Soak
             .WithFallback(PaxosClient.DefaultConfig()));
         var client = new PaxosClient(system, cluster.Nodes.Select(n => n.Address));
         var tenth = await soak.WriteAndMeasure(client, 0, plan.Commands / 10, cancel);
-        Console.Error.WriteLine($"{kind}: {Text(tenth.Commands)} of {Text(plan.Commands)} puts, {Text(tenth.PerSecond)} a second");
+        Console.Error.WriteLine($"{kind}: {Text(tenth.Commands)} of {Text(plan.Commands)} puts, {Text(tenth.PerSecond)} per second");
         var end = await soak.WriteAndMeasure(client, tenth.Commands, plan.Commands, cancel);
         await system.Terminate();
         cluster.StopAll(Patience);
@@ -180,7 +180,7 @@ internal sealed class Soak
         {
             if (clock.Elapsed > Patience)
                 throw new TimeoutException(
-                    $"node {node.Id} does not serve {Patience.TotalSeconds:0} s after its start: {node.LastLogLine()}");
+                    $"node {node.Id} is not serving {Patience.TotalSeconds:0} s after startup: {node.LastLogLine()}");
             await Task.Delay(20, cancel);
         }
         var seconds = clock.Elapsed.TotalSeconds;

@@ -23,7 +23,7 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
     private string[] _addresses = [];
 
     /// <summary>The nodes.</summary>
-    public LocalCluster Cluster => _cluster ?? throw new InvalidOperationException("it has not been started");
+    public LocalCluster Cluster => _cluster ?? throw new InvalidOperationException("the cluster has not been started");
 
     /// <inheritdoc/>
     public override async Task Start(string folder, int nodes, CancellationToken cancel)
@@ -35,7 +35,7 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
             ConfigurationFactory.ParseString($"akka {{ loglevel = OFF, stdout-loglevel = OFF }}\nakkapaxos.links = {report.Links}")
             .WithFallback(PaxosClient.DefaultConfig()));
         await Connect(1, cancel);
-        await UntilDone("AkkaPaxos took no write", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop), cancel);
+        await UntilDone("AkkaPaxos accepted no write", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop), cancel);
     }
 
     /// <summary>Starts a node that was killed.</summary>

@@ -72,7 +72,7 @@ internal abstract class Contender : IAsyncDisposable
         }
         var leader = await cluster.WaitForLeader(Patience, cancel);
         var reports = await Task.WhenAll(cluster.Nodes.Select(async n => (await n.Http.GetFromJsonAsync<NodeReport>("/status", cancel))!));
-        return (leader, reports[0], $"AkkaPaxos: {BenchDurability.Of(reports).Text} (its /status: {reports[0].Durability?.Detail})");
+        return (leader, reports[0], $"AkkaPaxos: {BenchDurability.Of(reports).Text} (from /status: {reports[0].Durability?.Detail})");
     }
 
     /// <summary>The share of a core that a node takes while nobody asks for anything: the mean of the nodes.</summary>
@@ -117,7 +117,7 @@ internal abstract class ClientContender : Contender
 
     /// <summary>Has each key watched, until what is returned is disposed.</summary>
     protected virtual Task<IAsyncDisposable> Watch(IReadOnlyList<ByteString> keys, CancellationToken cancel) =>
-        throw new NotSupportedException("only --grpc has watchers");
+        throw new NotSupportedException("watchers require --grpc");
 
     /// <summary>Bytes that the nodes have allocated, where they tell.</summary>
     protected virtual Task<long> AllocatedByNodes(CancellationToken cancel) => Task.FromResult(0L);

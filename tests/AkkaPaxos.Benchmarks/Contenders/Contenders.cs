@@ -14,7 +14,7 @@ internal static class Contenders
     {
         var (all, beside) = All(options, other);
         if (options.Only.FirstOrDefault(name => all.All(e => e.Name != name)) is { } unknown)
-            throw new CliException($"--only: there is no {unknown}; there are {string.Join(", ", all.Select(e => e.Name))}", 2);
+            throw new CliException($"--only: unknown system {unknown}; expected one of {string.Join(", ", all.Select(e => e.Name))}", 2);
         return ([.. all.Where(e => options.Only.Length == 0 || options.Only.Contains(e.Name))], beside);
     }
 

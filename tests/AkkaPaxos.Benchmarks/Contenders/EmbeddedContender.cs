@@ -19,7 +19,7 @@ internal sealed class EmbeddedContender : Contender
 
     /// <summary>Ours.</summary>
     public static EmbeddedContender AkkaPaxos(string name, IReadOnlyList<string> settings) => new(
-        name, "durable: each node verifies at its start that its stores sync each write, and does not start otherwise",
+        name, "durable: each node verifies at startup that its stores sync each write, and otherwise refuses to start",
         (folder, nodes) =>
         {
             using var files = new LocalCluster(nodes, folder);
@@ -30,9 +30,9 @@ internal sealed class EmbeddedContender : Contender
     public static EmbeddedContender DotNext(bool flush) => new(
         flush ? "dotnext-flushed" : "dotnext",
         flush
-            ? "DotNext.AspNetCore.Cluster 6.12.0, durable: a follower flushes its log before it answers, by what we add, and the leader "
+            ? "DotNext.AspNetCore.Cluster 6.12.0, durable: a follower flushes its log before it replies (our addition), and the leader "
                 + "before it commits"
-            : "DotNext.AspNetCore.Cluster 6.12.0 as it comes, durable on the leader only: a follower answers before it flushes its log",
+            : "DotNext.AspNetCore.Cluster 6.12.0 with defaults, durable on the leader only: a follower replies before flushing its log",
         (folder, nodes) =>
         {
             var ports = string.Join(',', LocalPorts.Free(nodes));
@@ -113,7 +113,7 @@ internal sealed class EmbeddedContender : Contender
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < TimeSpan.FromSeconds(60); await Task.Delay(50, cancel))
             foreach (var (i, process) in Processes.Index())
             {
-                if (process.HasExited) throw new InvalidOperationException($"{_name}: node {i + 1} ended: {Started.LastLine(Log(i))}");
+                if (process.HasExited) throw new InvalidOperationException($"{_name}: node {i + 1} exited: {Started.LastLine(Log(i))}");
                 if (await Ask<bool>(process, "leads", cancel)) return process;
             }
         throw new TimeoutException($"{_name}: no leader within 60 s; logs are in {_folder}");
@@ -131,7 +131,7 @@ internal sealed class EmbeddedContender : Contender
         await process.StandardInput.WriteLineAsync(question.AsMemory(), cancel);
         await process.StandardInput.FlushAsync(cancel);
         var answer = await process.StandardOutput.ReadLineAsync(cancel)
-            ?? throw new InvalidOperationException($"{_name}: a node ended while it was asked");
+            ?? throw new InvalidOperationException($"{_name}: a node exited during a request");
         return JsonSerializer.Deserialize<T>(answer)!;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class EtcdContender : GrpcContender
             ];
             return (clients[i], Own(Started.Start(Path.Combine(folder, $"etcd{i}.log"), "etcd", arguments)));
         })], cancel);
-        Durability = $"etcd {status.Version}: durable by its default, it syncs its log before it answers (no option against it is given)";
+        Durability = $"etcd {status.Version}: durable by default, it syncs its log before it replies (no option disables this)";
     }
 
     /// <inheritdoc/>
@@ -40,8 +40,8 @@ internal sealed class EtcdContender : GrpcContender
         const string Metric = "etcd_disk_wal_fsync_duration_seconds_count";
         var lines = (await _http.GetStringAsync($"{Leader}/metrics", cancel)).Split('\n');
         Evidence = lines.FirstOrDefault(l => l.StartsWith(Metric, StringComparison.Ordinal)) is { } line
-            ? $"{double.Parse(line.AsSpan(Metric.Length), CultureInfo.InvariantCulture):N0} syncs of the leader's log in a round, as its "
-                + "/metrics say"
+            ? $"{double.Parse(line.AsSpan(Metric.Length), CultureInfo.InvariantCulture):N0} syncs of the leader's log per round, from "
+                + "/metrics"
             : null;
     }
 

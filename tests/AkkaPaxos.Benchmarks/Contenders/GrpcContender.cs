@@ -30,7 +30,7 @@ internal abstract class GrpcContender : ClientContender
         _nodes = nodes;
         _clients = [.. nodes.Select(_ => Array.Empty<KVClient>())];
         await Connect(1, cancel);
-        await UntilDone($"{GetType().Name}: no node took a write", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop),
+        await UntilDone($"{GetType().Name}: no write succeeded", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop),
             cancel);
         (_target, var status) = await FindLeader(cancel);
         return status;
@@ -102,7 +102,7 @@ internal abstract class GrpcContender : ClientContender
             var ((key, told), kv) = (callers[client], _clients[_target][client % _clients[_target].Length]);
             var put = await kv.PutAsync(new PutRequest { Key = key, Value = value }, cancellationToken: stop);
             while (told.Current.Events is not [.., var last] || last.Kv.ModRevision < put.Header.Revision)
-                if (!await told.MoveNext(cancel)) throw new IOException($"{Leader} has ended a watch");
+                if (!await told.MoveNext(cancel)) throw new IOException($"{Leader} closed a watch");
         }
     }
 

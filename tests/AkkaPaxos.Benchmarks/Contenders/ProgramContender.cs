@@ -26,7 +26,7 @@ internal sealed class ProgramContender(string name, string program, IReadOnlyLis
             Own(node.Process!);
         }
         await _cluster.WaitForLeader(TimeSpan.FromSeconds(60), cancel);
-        Durability = $"{name}: does not say";
+        Durability = $"{name}: durability not reported";
     }
 
     /// <inheritdoc/>

@@ -7,7 +7,7 @@ using System.Threading.Channels;
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>ZooKeeper refused a request.</summary>
-internal sealed class ZooKeeperException(int code) : Exception($"ZooKeeper's error {code}")
+internal sealed class ZooKeeperException(int code) : Exception($"ZooKeeper error {code}")
 {
     /// <summary>ZooKeeper's number of it.</summary>
     public int Code { get; } = code;
@@ -126,7 +126,7 @@ internal sealed class ZooKeeperClient : IAsyncDisposable
                 lock (_order)
                 {
                     (var expected, answer) = _waiting.Dequeue();
-                    if (xid != expected) throw new InvalidDataException($"ZooKeeper answered request {xid} where {expected} was due");
+                    if (xid != expected) throw new InvalidDataException($"ZooKeeper answered request {xid} instead of {expected}");
                 }
                 if (error == 0) answer.SetResult(frame);
                 else answer.SetException(new ZooKeeperException(error));

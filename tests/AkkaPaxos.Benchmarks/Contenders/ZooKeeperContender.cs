@@ -54,13 +54,13 @@ internal sealed class ZooKeeperContender : ClientContender
             }),
         ];
         await UntilDone("ZooKeeper had no leader", async stop => _leader = await Leader(stop), cancel);
-        await UntilDone("ZooKeeper took no write", async stop =>
+        await UntilDone("ZooKeeper accepted no write", async stop =>
         {
             await Connect(1, stop);
             await _sessions[0].Create("/ready", default, stop);
         }, cancel);
         var version = (await Say(_leader, "srvr", cancel)).Split('\n')[0].Split(':')[1].Split('-', ',')[0].Trim();
-        Durability = $"ZooKeeper {version}: durable by its default forceSync=yes, it syncs its log before it answers";
+        Durability = $"ZooKeeper {version}: durable by default (forceSync=yes), it syncs its log before it replies";
     }
 
     /// <inheritdoc/>
@@ -68,7 +68,7 @@ internal sealed class ZooKeeperContender : ClientContender
     {
         var lines = (await Say(_leader, "mntr", cancel)).Split('\n');
         Evidence = lines.FirstOrDefault(l => l.StartsWith("zk_cnt_fsynctime\t", StringComparison.Ordinal)) is { } line
-            ? $"{long.Parse(line.Split('\t')[1]):N0} syncs of the leader's log in a round, as its mntr says"
+            ? $"{long.Parse(line.Split('\t')[1]):N0} syncs of the leader's log per round, according to mntr"
             : null;
     }
 
@@ -111,7 +111,7 @@ internal sealed class ZooKeeperContender : ClientContender
     {
         foreach (var (endpoint, _) in _servers)
             if ((await Say(endpoint, "srvr", cancel)).Contains("Mode: leader", StringComparison.Ordinal)) return endpoint;
-        throw new InvalidOperationException("no server says that it leads");
+        throw new InvalidOperationException("no server reports being the leader");
     }
 
     /// <summary>One of ZooKeeper's commands of four letters.</summary>

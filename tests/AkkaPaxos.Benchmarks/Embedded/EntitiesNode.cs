@@ -78,6 +78,6 @@ internal sealed class EntitiesNode : EmbeddedNode
     /// <inheritdoc/>
     protected override async Task Get(string key, CancellationToken cancel)
     {
-        if ((await _entities.Query(key, default, cancellation: cancel)).IsEmpty) throw new InvalidOperationException($"{key} is not there");
+        if ((await _entities.Query(key, default, cancellation: cancel)).IsEmpty) throw new InvalidOperationException($"{key} not found");
     }
 }
