@@ -85,7 +85,7 @@ internal static class Program
             return Task.FromResult(2);
         }
         if (!ByteCommands.Contains(parsed.CommandResult.Command.Name) && arguments.FirstOrDefault(a => !IsText(a)) is { } bytes)
-            throw new CliException($"the argument \"{bytes}\" is not UTF-8: only keys and values may be any bytes", 2);
+            throw new CliException($"the argument \"{bytes}\" is not valid UTF-8: only keys and values may contain arbitrary bytes", 2);
         // Main hears the signals, and exceptions are caught by Run.
         var invocation = new InvocationConfiguration
         {
@@ -141,7 +141,7 @@ internal static class Program
             ]),
         ];
         // A RootCommand would be called what the dll is called.
-        var root = new Command("akkapaxos", "Runs nodes of AkkaPaxos, a replicated key-value store, and speaks to them.")
+        var root = new Command("akkapaxos", "Runs and manages AkkaPaxos, a replicated key-value store.")
         {
             new HelpOption { Action = new Help(groups) },
             new VersionOption(),
@@ -160,7 +160,7 @@ internal static class Program
             .SelectMany(o => o.Aliases.Prepend(o.Name)).ToHashSet();
         var unknown = arguments.TakeWhile(a => a != "--")
             .Where(a => a.StartsWith("--", StringComparison.Ordinal) && !known.Contains(a.Split('=', ':')[0])).ToList();
-        return unknown.Count > 0 ? [.. unknown.Select(u => $"there is no option {u}")] : [.. parsed.Errors.Select(e => OneLine(e.Message))];
+        return unknown.Count > 0 ? [.. unknown.Select(u => $"no such option {u}")] : [.. parsed.Errors.Select(e => OneLine(e.Message))];
     }
 
     private static bool IsText(string argument)

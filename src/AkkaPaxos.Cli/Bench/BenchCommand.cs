@@ -44,26 +44,26 @@ internal static class BenchCommand
         var contacts = new Option<string?>("--contact-points")
         {
             Description =
-                "Send operations to the first of these Akka addresses, with commas between. Default: the addresses of --endpoints' nodes.",
+                "Comma-separated Akka addresses; operations are sent to the first. Default: the addresses of the nodes in --endpoints.",
             HelpName = "akka.tcp://akkapaxos@host:port,...",
         };
         var targetLeader = new Option<bool>("--target-leader")
         {
-            Description = "Send operations to the leader, and not to the first of --endpoints."
+            Description = "Send operations to the leader instead of the first of --endpoints."
         };
         var group = new Option<string>("--group")
         {
-            Description = "The name of the nodes' log, akkapaxos.group.",
+            Description = "The group name (the nodes' akkapaxos.group setting).",
             DefaultValueFactory = _ => "default"
         };
-        var clients = Number("--clients", "How many clients there are.", "N", 64, 1, 100_000);
+        var clients = Number("--clients", "The number of concurrent clients.", "N", 64, 1, 100_000);
         var seconds = Number("--seconds", "How many seconds to measure.", "S", 10, 1, 86_400);
         var warmUp = Number("--warm-up", "How many seconds to run before measuring.", "S", 2, 0, 3_600);
-        var valueSize = Number("--value-size", "How many bytes a value has.", "B", 256, 0, 512 << 20);
-        var keys = Number("--keys", "How many different keys are used.", "N", 10_000, 1, 10_000_000);
+        var valueSize = Number("--value-size", "The size of each value in bytes.", "B", 256, 0, 512 << 20);
+        var keys = Number("--keys", "The number of distinct keys.", "N", 10_000, 1, 10_000_000);
         var linksOption = new Option<string>("--links")
         {
-            Description = "The nodes' setting akkapaxos.links, where --contact-points is given.",
+            Description = "The nodes' akkapaxos.links setting. Used only with --contact-points.",
             DefaultValueFactory = _ => "direct"
         };
         linksOption.AcceptOnlyFromAmong("akka", "direct");
@@ -76,14 +76,14 @@ internal static class BenchCommand
         var json = new Option<bool>("--json") { Description = "Print the results as JSON." };
         var profile = new Option<bool>("--profile")
         {
-            Description = "Also print where the time of a write goes and what it costs. --endpoints must name all nodes, which run with "
-                + "akkapaxos.trace-slots=4096; tracing itself takes some time.",
+            Description = "Also print a breakdown of write latency and resource usage. --endpoints must list all nodes, and they must run "
+                + "with akkapaxos.trace-slots=4096. Tracing adds some overhead.",
         };
         var command = new Command("bench", """
             Measures operations per second and latencies.
 
-            It writes the keys bench-00000000 and on through AkkaPaxos.Client, and
-            leaves them in the store.
+            Writes the keys bench-00000000, bench-00000001 and so on through
+            AkkaPaxos.Client, and leaves them in the store.
             """)
         {
             contacts, linksOption, targetLeader, group, clients, seconds, warmUp, valueSize, keys, op, json, profile,
@@ -93,11 +93,11 @@ internal static class BenchCommand
         {
             if (result.GetValue(contacts) is not null && (result.GetValue(targetLeader) || endpointOptions.AreGiven(result)))
                 result.AddError(
-                    "--contact-points can be given with neither --endpoints nor --target-leader: those are to find the contact points");
+                    "--contact-points cannot be combined with --endpoints or --target-leader, which discover the contact points");
             if (result.GetValue(profile)
                 && (result.GetValue(json) || result.GetValue(op) is "get" || result.GetValue(contacts) is not null))
-                result.AddError("--profile is of puts, asks --endpoints, and prints tables: it goes with neither --op get, "
-                    + "--contact-points nor --json");
+                result.AddError("--profile cannot be combined with --op get, --contact-points or --json: it profiles puts, "
+                    + "queries --endpoints and prints tables");
         });
         command.SetAction(async (parsed, cancel) =>
         {
@@ -116,7 +116,7 @@ internal static class BenchCommand
             if (endpoints is not null)
                 foreach (var table in await BenchProfile.Tables(endpoints, before!, after!, figures.Operations, cancel))
                     terminal.Write(table);
-            if (figures.Operations == 0) throw new CliException($"no operation was done: {figures.FirstError ?? "no answer"}");
+            if (figures.Operations == 0) throw new CliException($"no operation succeeded: {figures.FirstError ?? "no answer"}");
             return 0;
         });
         return command;
@@ -223,7 +223,7 @@ internal static class BenchCommand
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new CliException($"the cluster did not take the first writes within {patience.TotalSeconds:0.###} s (--command-timeout)");
+            throw new CliException($"the first writes were not acknowledged within {patience.TotalSeconds:0.###} s (--command-timeout)");
         }
         catch (Exception e) when (e is OutcomeUnknownException or SessionsForgottenException or RequestTooLargeException)
         {
@@ -248,7 +248,7 @@ internal static class BenchCommand
         FormattableString.Invariant($"""
         {f.OperationsPerSecond:0} {f.Op}s/s: {f.Operations} in {f.Seconds:0.0} s, {f.Clients} clients, values of {f.ValueSize} bytes
         p50 {f.P50Ms} ms, p99 {f.P99Ms} ms, p99.9 {f.P999Ms} ms, max {f.MaxMs} ms
-        errors {f.Errors}{(f.FirstError is null ? "" : $", the first: {f.FirstError}")}
+        errors {f.Errors}{(f.FirstError is null ? "" : $", first error: {f.FirstError}")}
         {f.Durability}
         """);
 }
@@ -261,19 +261,19 @@ public sealed record BenchDurability(bool IsDurable, string Text)
     private const string NotDurable = "NOT KNOWN TO BE DURABLE";
 
     /// <summary>The line where no node was asked.</summary>
-    public static BenchDurability Unknown { get; } = new(false, $"{NotDurable}: the nodes were not asked; name all of them by --endpoints");
+    public static BenchDurability Unknown { get; } = new(false, $"{NotDurable}: the nodes were not queried; list them all in --endpoints");
 
     /// <summary>Makes the line from what the nodes say, and from the members that were not asked.</summary>
     /// <param name="nodes">The nodes' answers to <c>GET /status</c>.</param>
     public static BenchDurability Of(IReadOnlyCollection<Gateway.NodeReport> nodes)
     {
         var weak = nodes.Where(n => n.Durability?.Level != "full").OrderBy(n => n.Node)
-            .Select(n => n.Durability is { } d ? $"node {n.Node} is {d.Level}, {d.Detail}" : $"node {n.Node} does not say").ToList();
+            .Select(n => n.Durability is { } d ? $"node {n.Node} is {d.Level}, {d.Detail}" : $"node {n.Node} reports no level").ToList();
         if (weak.Count > 0) return new(false,
             $"{(nodes.Any(n => n.Durability?.Level is "relaxed" or "in memory") ? "NOT DURABLE" : NotDurable)}: {string.Join("; ", weak)}");
         var missing = nodes.SelectMany(n => n.Peers).Select(p => p.Node).Except(nodes.Select(n => n.Node)).Distinct().Order().ToList();
         return missing.Count > 0
-            ? new(false, $"{NotDurable}: node {string.Join(", ", missing)} was not asked; name all of them by --endpoints")
+            ? new(false, $"{NotDurable}: node {string.Join(", ", missing)} was not queried; list all nodes in --endpoints")
             : new(nodes.Count > 0, nodes.Count > 0 ? "durable: every node has verified that it syncs each write" : Unknown.Text);
     }
 }

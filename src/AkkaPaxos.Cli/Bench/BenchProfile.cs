@@ -50,8 +50,8 @@ internal static class BenchProfile
         var slots = answers.SelectMany(a => a.Answer?.Events ?? []).GroupBy(e => e.Slot).Where(g => g.Key > 0)
             .Select(g => g.OrderBy(e => e.At).ToList()).ToList();
         if (slots.Count == 0)
-            throw new CliException("--profile: no node remembers what its roles sent: start them with --set akkapaxos.trace-slots=4096", 2);
-        var legs = new Table().Border(TableBorder.Ascii).AddColumns("leg of a write", "p50", "p99").AddColumn("slots");
+            throw new CliException("--profile: no node has trace data: start the nodes with --set akkapaxos.trace-slots=4096", 2);
+        var legs = new Table().Border(TableBorder.Ascii).AddColumns("write stage", "p50", "p99").AddColumn("slots");
         foreach (var leg in Legs(slots))
             legs.AddRow(leg.Name, Ms(leg.Took.Quantile(0.5)), Ms(leg.Took.Quantile(0.99)), $"{leg.Took.Count}");
         return [legs, Costs(before, after, operations), Collections(before, after)];
@@ -60,13 +60,13 @@ internal static class BenchProfile
     /// <summary>The table of what one command cost.</summary>
     internal static Table Costs(Used before, Used after, long operations)
     {
-        var costs = new Table().Border(TableBorder.Ascii).AddColumns("per command", "nodes together", "client");
-        AddCost(costs, "processor time, µs", r => r.CpuSeconds * 1e6, before, after, operations);
+        var costs = new Table().Border(TableBorder.Ascii).AddColumns("per command", "all nodes", "client");
+        AddCost(costs, "CPU time, µs", r => r.CpuSeconds * 1e6, before, after, operations);
         AddCost(costs, "allocated, bytes", r => r.AllocatedBytes, before, after, operations);
         AddCost(costs, "context switches", r => r.ContextSwitches, before, after, operations);
-        AddCost(costs, "messages between nodes and to clients, by direct links", r => r.LinkMessages, before,
+        AddCost(costs, "direct link messages, between nodes and to clients", r => r.LinkMessages, before,
             after, operations, isNodesOnly: true);
-        AddCost(costs, "their bytes", r => r.LinkBytes, before, after, operations, isNodesOnly: true);
+        AddCost(costs, "direct link bytes", r => r.LinkBytes, before, after, operations, isNodesOnly: true);
         if (after.Nodes.All(n => n.JournalCommits is not null))
             AddCost(costs, "journal commits", r => r.JournalCommits ?? 0, before, after, operations, isNodesOnly: true);
         else
@@ -77,14 +77,14 @@ internal static class BenchProfile
     /// <summary>The table of garbage collections, with the share of the time that threads stood still for them.</summary>
     internal static Table Collections(Used before, Used after)
     {
-        var collections = new Table().Border(TableBorder.Ascii).AddColumns("garbage collections", "nodes together", "client");
+        var collections = new Table().Border(TableBorder.Ascii).AddColumns("garbage collections", "all nodes", "client");
         for (var generation = 0; generation <= GC.MaxGeneration; generation++)
         {
             var g = generation;
             collections.AddRow($"up to generation {g}", $"{Nodes(r => r.Collections[g])}", $"{Own(r => r.Collections[g])}");
         }
         var seconds = (after.At - before.At).TotalSeconds;
-        return collections.AddRow("stood still, % of the time", Percent(Nodes(r => r.PausedSeconds) / after.Nodes.Count),
+        return collections.AddRow("paused, % of the time", Percent(Nodes(r => r.PausedSeconds) / after.Nodes.Count),
             Percent(Own(r => r.PausedSeconds)));
 
         double Nodes(Func<ResourceReport, double> of) => after.Nodes.Sum(of) - before.Nodes.Sum(of);
@@ -104,11 +104,11 @@ internal static class BenchProfile
     /// <summary>The parts of a write's way in the order of the protocol. Each slot adds one time to each part.</summary>
     internal static List<Leg> Legs(IReadOnlyList<List<TraceEntry>> slots)
     {
-        Leg gathered = new("request → proposed: gathers at the replica, is passed on", new()),
-            proposed = new("proposed → accept: waits at the leader", new()),
+        Leg gathered = new("request → proposed: batched at the replica, forwarded", new()),
+            proposed = new("proposed → accept: queued at the leader", new()),
             ownVote = new("accept → accepted, on the leader's node: mailboxes, journal", new()),
             quorum = new("accept → accepted, by a quorum: links, mailboxes, journal", new()),
-            decided = new("accepted by a quorum → decision", new()), answered = new("decision → response: executed, answered", new()),
+            decided = new("accepted by a quorum → decision", new()), answered = new("decision → response: applied, reply sent", new()),
             all = new("request → response", new());
         foreach (var events in slots)
         {

@@ -13,18 +13,18 @@ internal static partial class CertificatesCommand
     {
         var folder = new Argument<string>("folder")
         {
-            Description = "The folder for the certificates, each as NAME.crt and NAME.key. It is created when missing.",
+            Description = "The output directory, created if missing. Each certificate is written as NAME.crt and NAME.key.",
             HelpName = "FOLDER"
         };
         var nodes = new Option<string[]>("--node")
         {
-            Description = "Make a certificate for a node, with the names and IP addresses that others reach it at. May be repeated. "
-                + $"Default without --client: node={ThisMachine}, and a client root.",
+            Description = "Create a node certificate for these host names and IP addresses. May be repeated. "
+                + $"Default without --client: node={ThisMachine}, and a client certificate for root.",
             HelpName = "NAME=host,...",
         };
         var users = new Option<string[]>("--client")
         {
-            Description = "Make a certificate that identifies this user to nodes. May be repeated.",
+            Description = "Create a certificate that identifies this user to nodes. May be repeated.",
             HelpName = "USER"
         };
         var days = new Option<int>("--days")
@@ -40,14 +40,14 @@ internal static partial class CertificatesCommand
         });
         var overwrite = new Option<bool>("--overwrite")
         {
-            Description = "Replace existing certificates, but not the authority. Running nodes take the new ones."
+            Description = "Replace existing certificates, but not the CA. Running nodes reload them."
         };
         var command = new Command("certificates", """
-            Makes certificates for nodes and users, to try TLS with.
+            Creates node and user certificates for testing TLS.
 
-            They are signed by the authority in the folder (ca.crt, ca.key), which is
-            made when missing. Whoever has ca.key can make more of them: use an
-            authority of your own where it matters.
+            They are signed by the certificate authority (CA) in the directory (ca.crt,
+            ca.key), which is created if missing. Anyone who has ca.key can issue more
+            certificates, so use your own CA in production.
             """)
         {
             folder, nodes, users, days, overwrite,
@@ -68,31 +68,30 @@ internal static partial class CertificatesCommand
     {
         List<string> names = [.. nodes.Select(n => n.Name), .. users];
         if (names.Find(n => !FileName().IsMatch(n)) is { } wrong)
-            throw new CliException($"\"{wrong}\" cannot be the name of a file here: letters, digits, dots, hyphens, underscores and @ can",
-                2);
+            throw new CliException($"\"{wrong}\" is not a valid name: use only letters, digits, dots, hyphens, underscores and @", 2);
         if (names.Find(n => n == CertificateAuthority.Name || names.Count(other => other == n) > 1) is { } twice)
-            throw new CliException($"{twice}: each certificate needs its own name, and {CertificateAuthority.Name} is the authority's", 2);
+            throw new CliException($"{twice}: each certificate needs a unique name; {CertificateAuthority.Name} is reserved for the CA", 2);
         if (!overwrite
             && names.SelectMany(n => new[] { CertificateAuthority.CertificateIn(folder, n), CertificateAuthority.KeyIn(folder, n) })
             .FirstOrDefault(File.Exists) is { } there)
-            throw new CliException($"{there} is there already, and nothing was written: --overwrite replaces it", 2);
+            throw new CliException($"{there} already exists, so nothing was written: use --overwrite to replace it", 2);
         try
         {
             var (authority, isNew) = CertificateAuthority.In(folder);
             using (authority)
             {
-                Say(CertificateAuthority.Name, isNew ? "the authority" : "the authority, as it was", authority.End);
+                Say(CertificateAuthority.Name, isNew ? "certificate authority" : "certificate authority (unchanged)", authority.End);
                 var end = DateTimeOffset.UtcNow + time;
                 if (end > authority.End) end = authority.End;
                 foreach (var (name, hosts) in nodes)
                 {
                     authority.IssueNode(name, hosts, end);
-                    Say(name, $"a node at {string.Join(", ", hosts)}", end);
+                    Say(name, $"node at {string.Join(", ", hosts)}", end);
                 }
                 foreach (var user in users)
                 {
                     authority.IssueUser(user, end);
-                    Say(user, $"the user {user}", end);
+                    Say(user, $"user {user}", end);
                 }
             }
         }
@@ -103,7 +102,7 @@ internal static partial class CertificatesCommand
 
         void Say(string name, string whose, DateTimeOffset end) =>
             terminal.Text.WriteLine($"{CertificateAuthority.CertificateIn(folder, name)}, "
-                + $"{Path.GetFileName(CertificateAuthority.KeyIn(folder, name))}: {whose}, until {end.UtcDateTime:yyyy-MM-dd}");
+                + $"{Path.GetFileName(CertificateAuthority.KeyIn(folder, name))}: {whose}, valid until {end.UtcDateTime:yyyy-MM-dd}");
     }
 
     private static (string Name, string[] Hosts) Node(string text)
@@ -112,7 +111,7 @@ internal static partial class CertificatesCommand
         string[] hosts = parts.Length == 2
             ? parts[1].Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) : [];
         if (hosts.Length == 0 || hosts.Any(host => Uri.CheckHostName(host) == UriHostNameType.Unknown))
-            throw new CliException($"--node: \"{text}\" is not like node1=db1.example.com,10.0.0.1", 2);
+            throw new CliException($"--node: \"{text}\" must have the form node1=db1.example.com,10.0.0.1", 2);
         return (parts[0], hosts);
     }
 

@@ -20,7 +20,7 @@ internal static class ClusterCommands
 
     private static readonly Option<string> DirectoryOption = new("--directory")
     {
-        Description = "The folder for the nodes' configuration, data and logs. What an earlier cluster left there is deleted.",
+        Description = "The directory for the nodes' configuration, data and logs. Files of a previous cluster in it are deleted.",
         DefaultValueFactory = _ => ".run",
     };
 
@@ -33,19 +33,19 @@ internal static class ClusterCommands
 
     private static readonly Option<bool> TlsOption = new("--tls")
     {
-        Description = "Use TLS between nodes and for clients, with certificates that the command makes."
+        Description = "Use TLS between nodes and for clients, with generated certificates."
     };
 
     private static readonly Option<string[]> SetOption = new("--set")
     {
-        Description = "Change a setting of every node: akkapaxos.window=128. May be repeated.",
+        Description = "Override a setting on every node, such as akkapaxos.window=128. May be repeated.",
         HelpName = "key=value"
     };
 
     /// <summary><c>akkapaxos cluster</c>.</summary>
     public static Command Cluster()
     {
-        var size = new Argument<int>("nodes") { Description = "How many nodes the cluster has.", DefaultValueFactory = _ => 3 };
+        var size = new Argument<int>("nodes") { Description = "The number of nodes.", DefaultValueFactory = _ => 3 };
         size.Validators.Add(r =>
         {
             if (r.Tokens is [var given] && !(int.TryParse(given.Value, out var n) && n is >= 1 and <= 15))
@@ -54,7 +54,7 @@ internal static class ClusterCommands
         var command = new Command("cluster", """
             Runs a whole cluster on this machine until Ctrl-C.
 
-            Each node is a process of its own, at free ports.
+            Each node runs as a separate process on free ports.
             """) { size, FastOption, TlsOption, DirectoryOption, SetOption, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -65,7 +65,7 @@ internal static class ClusterCommands
             {
                 var leader = await OrSay(cluster.WaitForLeader(patience, cancel));
                 PrintEndpoints(cluster, leader);
-                Console.WriteLine("Ctrl-C stops them.");
+                Console.WriteLine("Press Ctrl-C to stop the cluster.");
                 await WatchOver(cluster, cancel);
             }
             catch (OperationCanceledException)
@@ -85,7 +85,7 @@ internal static class ClusterCommands
         }
         catch (TimeoutException e)
         {
-            throw new CliException($"{e.Message}; --timeout gives them longer");
+            throw new CliException($"{e.Message}; use --timeout to wait longer");
         }
     }
 
@@ -102,11 +102,11 @@ internal static class ClusterCommands
         while (running.Count > 0)
         {
             foreach (var ended in running.FindAll(n => !n.IsRunning))
-                Console.Error.WriteLine($"akkapaxos: node {ended.Id} ended: {ended.LastLogLine()}");
+                Console.Error.WriteLine($"akkapaxos: node {ended.Id} exited: {ended.LastLogLine()}");
             running.RemoveAll(n => !n.IsRunning);
             await Task.Delay(200, cancel);
         }
-        throw new InvalidOperationException("every node has ended");
+        throw new InvalidOperationException("all nodes have exited");
     }
 
     /// <summary><c>akkapaxos demo</c>: shows in one go what the project is for, and fails where it does not hold.</summary>
@@ -117,7 +117,7 @@ internal static class ClusterCommands
             Kills a leader under load, and checks that no write is lost.
 
             The command starts three nodes, writes {Keys:N0} keys, kills the leader
-            meanwhile, and reads every acknowledged key back from each node.
+            during the writes, and reads every acknowledged key back from each node.
             """) { keep, FastOption, TlsOption, DirectoryOption, SetOption, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -135,7 +135,7 @@ internal static class ClusterCommands
             else
             {
                 cluster.StopAll(TimeSpan.FromSeconds(10));
-                Console.WriteLine("stopped all nodes: everything held");
+                Console.WriteLine("stopped all nodes: all checks passed");
             }
             return 0;
         });
@@ -148,7 +148,7 @@ internal static class ClusterCommands
         cluster.StartAll();
         Console.WriteLine($"started three nodes: {cluster.Endpoints}");
         var leader = await OrSay(cluster.WaitForLeader(patience, cancel));
-        Console.WriteLine($"node {leader.Id} leads, {clock.Elapsed.TotalSeconds:0.0} s after the start");
+        Console.WriteLine($"node {leader.Id} is the leader, {clock.Elapsed.TotalSeconds:0.0} s after startup");
 
         var writer = cluster.Nodes.First(n => n != leader);
         Console.WriteLine($"writing {Keys:N0} keys through node {writer.Id}");
@@ -166,11 +166,11 @@ internal static class ClusterCommands
         while (Acknowledged() < Keys / 2 && !writing.IsCompleted) await Task.Delay(1, cancel);
         var killedAt = clock.Elapsed;
         LocalCluster.Kill(leader);
-        Console.WriteLine($"killed node {leader.Id} (SIGKILL) after {Acknowledged()} acknowledged writes, while writing goes on");
+        Console.WriteLine($"killed node {leader.Id} (SIGKILL) after {Acknowledged()} acknowledged writes, while writes continue");
         var second = await OrSay(cluster.WaitForLeader(patience, cancel));
         await writing;
         var stall = Enumerable.Range(1, Keys - 1).Where(i => acknowledged[i] >= killedAt).Max(i => acknowledged[i] - acknowledged[i - 1]);
-        Console.WriteLine($"node {second.Id} leads; writes stalled for {stall.TotalMilliseconds:0} ms, {failed} had to be tried again");
+        Console.WriteLine($"node {second.Id} is the leader; writes stalled for {stall.TotalMilliseconds:0} ms, {failed} retried");
         Console.WriteLine($"all {Keys:N0} writes acknowledged after {clock.Elapsed.TotalSeconds:0.0} s");
 
         cluster.Start(leader);
@@ -191,14 +191,14 @@ internal static class ClusterCommands
             });
             if (wrong.Count > 0)
                 throw new InvalidOperationException(
-                    $"node {node.Id} lost or changed {wrong.Count} acknowledged writes, among them {wrong[0]}");
-            Console.WriteLine($"read {Keys:N0} acknowledged keys back through node {node.Id}: all as written");
+                    $"node {node.Id} lost or changed {wrong.Count} acknowledged writes, including {wrong[0]}");
+            Console.WriteLine($"read {Keys:N0} acknowledged keys back through node {node.Id}: all values match");
         }
 
         if (!await Put(writer, "drawn", "this slot", cancel))
-            throw new InvalidOperationException($"node {writer.Id} did not take another write");
+            throw new InvalidOperationException($"node {writer.Id} failed to complete a further write");
         var slot = (await OrSay(cluster.WaitForAgreement(patience, cancel))).SlotOut - 1;
-        Console.WriteLine($"the exchange of slot {slot}, a put through node {writer.Id}:");
+        Console.WriteLine($"message trace of slot {slot}, a put through node {writer.Id}:");
         Console.WriteLine();
         Console.WriteLine(await TraceCommand.Draw(cluster.Endpoints, cluster.ClientCertificates, slot, slot, cancel));
 
@@ -208,7 +208,7 @@ internal static class ClusterCommands
     private static void PrintEndpoints(LocalCluster cluster, LocalNode leader)
     {
         foreach (var node in cluster.Nodes)
-            Console.WriteLine($"node {node.Id}: {node.Endpoint}  {node.Address}  log {node.LogFile}{(node == leader ? "  (leads)" : "")}");
+            Console.WriteLine($"node {node.Id}: {node.Endpoint}  {node.Address}  log {node.LogFile}{(node == leader ? "  (leader)" : "")}");
         PrintVariables(("AKKAPAXOS_ENDPOINTS", cluster.Endpoints));
         if (cluster.ClientCertificates is { AreGiven: true } files)
             PrintVariables(("AKKAPAXOS_CACERT", files.Authority), ("AKKAPAXOS_CERT", files.Certificate), ("AKKAPAXOS_KEY", files.Key));

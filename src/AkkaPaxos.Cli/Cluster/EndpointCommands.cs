@@ -34,8 +34,8 @@ internal static class EndpointCommands
         terminal, new Command("health", """
             Shows whether each endpoint is healthy.
 
-            An endpoint is healthy if the latest state can be read there and no alarm is
-            on. The check needs no user, even if access control is on.
+            An endpoint is healthy if it serves a linearizable read and no alarm is
+            active. The check needs no credentials, even if access control is enabled.
             """),
         ["ENDPOINT", "HEALTH", "TOOK", "ERROR"], async (endpoints, _, cancel) =>
         {
@@ -76,7 +76,7 @@ internal static class EndpointCommands
             Shows version, size, role and progress of each endpoint's node.
 
             The columns have etcd's names: RAFT TERM is the round of the node's ballot,
-            RAFT INDEX the slots decided, and RAFT APPLIED INDEX the slots executed.
+            RAFT INDEX counts the chosen slots, and RAFT APPLIED INDEX the applied ones.
             """), "/v3/maintenance/status",
         _ => new StatusRequest(),
         ["ENDPOINT", "ID", "VERSION", "DB SIZE", "IS LEADER", "IS LEARNER", "RAFT TERM", "RAFT INDEX", "RAFT APPLIED INDEX", "ERRORS"],
@@ -89,12 +89,12 @@ internal static class EndpointCommands
 
     private static Command HashKv(Terminal terminal)
     {
-        var revision = new Option<long>("--rev") { Description = "Hash the keys as they were at this revision. 0: as they are." };
+        var revision = new Option<long>("--rev") { Description = "Hash the keys at this revision. 0 means the latest revision." };
         return Each<HashKVResponse>(
             terminal, new Command("hashkv", """
                 Shows a hash of the keys at each endpoint.
 
-                Nodes that have executed the same slots have the same hash.
+                Nodes that have applied the same slots have the same hash.
                 """) { revision }, "/v3/maintenance/hash",
             parsed => new HashKVRequest { Revision = parsed.GetValue(revision) }, ["ENDPOINT", "HASH"],
             of => Answered(of, "HashKV", answer => [of.Endpoint, $"{answer.Hash}"]));
@@ -122,10 +122,10 @@ internal static class EndpointCommands
         Func<Endpoints, ParseResult, CancellationToken, Task<IEnumerable<(Row? Row, string? Failure)>>> ask)
     {
         var endpointOptions = new EndpointOptions();
-        var cluster = new Option<bool>("--cluster") { Description = "Ask every member of the cluster, and not only --endpoints." };
+        var cluster = new Option<bool>("--cluster") { Description = "Query every member of the cluster, not only --endpoints." };
         var form = new Option<string>("--write-out", "-w")
         {
-            Description = "Print the answers in this form.",
+            Description = "The output format.",
             DefaultValueFactory = _ => "simple"
         };
         form.AcceptOnlyFromAmong("simple", "table", "json");

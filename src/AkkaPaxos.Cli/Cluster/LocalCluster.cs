@@ -188,13 +188,13 @@ public sealed class LocalCluster : IDisposable
     /// <exception cref="TimeoutException">They did not agree in time; the message has what each node said last.</exception>
     public async Task<LocalNode> WaitForLeader(TimeSpan patience, CancellationToken cancel = default)
     {
-        var said = "nothing";
+        var said = "no status";
         var deadline = Stopwatch.StartNew();
         while (deadline.Elapsed < patience)
         {
             var running = Nodes.Where(n => n.IsRunning).ToList();
             foreach (var dead in Nodes.Where(n => n.Process is { HasExited: true } ended && ended.ExitCode != Killed))
-                throw new InvalidOperationException($"node {dead.Id} ended: {dead.LastLogLine()}");
+                throw new InvalidOperationException($"node {dead.Id} exited: {dead.LastLogLine()}");
             var status = await Task.WhenAll(running.Select(n => n.Status(cancel)));
             var leaders = status.Select(s => s?.Leader ?? 0).Distinct().ToList();
             if (leaders is [> 0 and var leader] && running.Any(n => n.Id == leader)) return Nodes[leader - 1];
@@ -208,7 +208,7 @@ public sealed class LocalCluster : IDisposable
     /// <exception cref="TimeoutException">They did not agree in time; the message has what each node said last.</exception>
     public async Task<LocalStatus> WaitForAgreement(TimeSpan patience, CancellationToken cancel = default)
     {
-        var said = "nothing";
+        var said = "no status";
         var deadline = Stopwatch.StartNew();
         while (deadline.Elapsed < patience)
         {
@@ -222,7 +222,7 @@ public sealed class LocalCluster : IDisposable
     }
 
     private static string Said(LocalNode node, LocalStatus? status) =>
-        $"node {node.Id}: {status?.ToString() ?? $"no answer, and its log ends with \"{node.LastLogLine()}\""}";
+        $"node {node.Id}: {status?.ToString() ?? $"no answer, last log line: \"{node.LastLogLine()}\""}";
 
     /// <summary>Leaves the processes running when this object is disposed and this process ends.</summary>
     public void Abandon() => _abandoned = true;
@@ -265,7 +265,7 @@ public sealed record LocalStatus(int Leader, long SlotOut, string Checksum, stri
 {
     /// <summary>The status in words.</summary>
     public override string ToString() =>
-        $"{(Leader > 0 ? $"node {Leader} leads" : Problem ?? "no leader is known")}, slotOut {SlotOut}, checksum {Checksum}";
+        $"{(Leader > 0 ? $"node {Leader} is the leader" : Problem ?? "no leader is known")}, slotOut {SlotOut}, checksum {Checksum}";
 }
 
 /// <summary>One node of a <see cref="LocalCluster"/>.</summary>

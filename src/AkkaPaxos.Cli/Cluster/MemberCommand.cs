@@ -13,7 +13,7 @@ internal static class MemberCommand
     public static Command Create(Terminal terminal) => new("member", """
         Lists, adds, promotes, replaces, moves and removes members.
 
-        The cluster serves its clients meanwhile.
+        The cluster keeps serving clients during a membership change.
         """)
     {
         List(terminal), Add(terminal), Promote(terminal), Remove(terminal), Update(terminal), MemberReplacement.Create(terminal),
@@ -27,7 +27,7 @@ internal static class MemberCommand
     public static Argument<string> Address() =>
         new("address")
         {
-            Description = "The node's address, as in its own file's akkapaxos.members: akka.tcp://akkapaxos@10.0.0.4:4053.",
+            Description = "The node's address, as in its own akkapaxos.members setting, such as akka.tcp://akkapaxos@10.0.0.4:4053.",
             HelpName = "ADDRESS"
         };
 
@@ -49,9 +49,9 @@ internal static class MemberCommand
     {
         var endpointOptions = new EndpointOptions();
         var command = new Command("list", """
-            Lists the members, with their votes, disks and progress.
+            Lists the members with their roles, disks and progress.
 
-            The list is that of the endpoint that knows of the latest change.
+            The list comes from the endpoint with the latest configuration.
             """);
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -78,22 +78,22 @@ internal static class MemberCommand
                 peer.Disk ?? "-",
                 isKnown ? $"{peer.SlotOut}" : "-",
                 isKnown ? $"{farthest - peer.SlotOut}" : "-",
-                peer.Node == report.Leader ? "leads" : peer.Reachable ? "" : "nothing is heard of it",
+                peer.Node == report.Leader ? "leader" : peer.Reachable ? "" : "unreachable",
             }.Select(cell => new Text(cell)));
         }
         terminal.Write(table);
-        terminal.Text.WriteLine($"configuration {report.Configuration}, as node {report.Node} has it");
+        terminal.Text.WriteLine($"configuration {report.Configuration}, as reported by node {report.Node}");
     }
 
     private static Command Add(Terminal terminal)
     {
         var (endpointOptions, node, address) =
-            (new EndpointOptions(), Node("node", "The new node's number, which no other member has."), Address());
+            (new EndpointOptions(), Node("node", "The new node's ID, which must be unique in the cluster."), Address());
         var command = new Command("add", """
             Adds a node as a learner, which does not vote.
 
-            A learner is sent what is decided. Start the node after this command, with
-            itself in its own file's akkapaxos.members.
+            A learner receives and applies the log. Start the node after this command,
+            and list it in its own akkapaxos.members setting.
             """) { node, address };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -119,8 +119,8 @@ internal static class MemberCommand
     private static Command Promote(Terminal terminal)
     {
         var (endpointOptions, node, timeout) =
-            (new EndpointOptions(), Node("node", "The learner's number."), MemberPromotion.Timeout());
-        var command = new Command("promote", "Lets a learner vote once it has started and caught up.") { node, timeout };
+            (new EndpointOptions(), Node("node", "The learner's ID."), MemberPromotion.Timeout());
+        var command = new Command("promote", "Promotes a learner to a voter once it has caught up.") { node, timeout };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
@@ -130,7 +130,7 @@ internal static class MemberCommand
             var promotion = new MemberPromotion(terminal, endpoints, new MemberPromoteRequest
             {
                 ID = number
-            }, $"node {number} votes", now => now.Peers.Any(p => p.Node == number && p.Votes));
+            }, $"node {number} is a voter", now => now.Peers.Any(p => p.Node == number && p.Votes));
             await promotion.Run(parsed.GetValue(timeout), cancel);
         });
         return command;
@@ -139,16 +139,16 @@ internal static class MemberCommand
     private static Command Remove(Terminal terminal)
     {
         var (endpointOptions, node) =
-            (new EndpointOptions(), Node("node", "The member's number. The node may be gone, or may never have started."));
+            (new EndpointOptions(), Node("node", "The member's ID. The node does not need to be running, or ever to have started."));
         var force = new Option<bool>("--force")
         {
             Description =
-                "Remove the member though no majority of the others answers. The cluster may then stand still until they are back."
+                "Remove the member even if no majority of the remaining voters is reachable. The cluster may stall until they return."
         };
         var command = new Command("remove", """
             Removes a member from the cluster.
 
-            If the member leads, another node takes the lead first.
+            If the member is the leader, leadership is transferred first.
             """) { node, force };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -156,7 +156,7 @@ internal static class MemberCommand
             using var endpoints = endpointOptions.Open(parsed);
             var number = parsed.GetRequiredValue(node);
             var request = new MemberRemoveRequest { ID = number, Force = parsed.GetValue(force) };
-            Say(terminal.Text, $"node {number} is removed",
+            Say(terminal.Text, $"node {number} was removed",
                 (await endpoints.Write<MemberRemoveResponse>("/v3/cluster/member/remove", request, cancel)).Members);
         });
         return command;
@@ -164,7 +164,7 @@ internal static class MemberCommand
 
     private static Command Update(Terminal terminal)
     {
-        var (endpointOptions, node, address) = (new EndpointOptions(), Node("node", "The member's number."), Address());
+        var (endpointOptions, node, address) = (new EndpointOptions(), Node("node", "The member's ID."), Address());
         var command = new Command("update", "Changes a member's address.") { node, address };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -176,7 +176,7 @@ internal static class MemberCommand
                 ID = number,
                 PeerURLs = { where }
             }, cancel);
-            Say(terminal.Text, $"node {number} is at {where}", response.Members);
+            Say(terminal.Text, $"node {number} is now at {where}", response.Members);
         });
         return command;
     }
@@ -184,12 +184,12 @@ internal static class MemberCommand
     /// <summary><c>akkapaxos move-leader</c>.</summary>
     public static Command MoveLeader(Terminal terminal)
     {
-        var (endpointOptions, node) = (new EndpointOptions(), Node("node", "The number of the node that is to lead."));
+        var (endpointOptions, node) = (new EndpointOptions(), Node("node", "The ID of the new leader."));
         var command = new Command("move-leader", """
-            Makes another node the leader.
+            Transfers leadership to another node.
 
-            The command returns when the node leads. Clients wait for some hundredths of
-            a second meanwhile.
+            The command returns once that node is the leader. Client requests pause for
+            tens of milliseconds during the transfer.
             """) { node };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -200,7 +200,7 @@ internal static class MemberCommand
             {
                 TargetID = target
             }, cancel);
-            terminal.Text.WriteLine($"node {target} leads");
+            terminal.Text.WriteLine($"node {target} is the leader");
         });
         return command;
     }
@@ -213,7 +213,7 @@ internal static class MemberCommand
     private static string Numbers(IEnumerable<Member> members) => string.Join(", ", members.Select(m => $"{m.ID}").DefaultIfEmpty("none"));
 
     // With 0 the gateway would choose a number, as etcd does.
-    private static uint Positive(uint node) => node > 0 ? node : throw new CliException("a node's number is positive, not 0", 2);
+    private static uint Positive(uint node) => node > 0 ? node : throw new CliException("the node ID must be positive, not 0", 2);
 }
 
 /// <summary>Asks for a learner's promotion until it votes, maybe in the place of another node.</summary>
@@ -272,8 +272,8 @@ internal sealed class MemberPromotion(
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw new CliException(
-                $"it is not so after {limit.TotalSeconds:0.###} s (--timeout) that {done}: node {request.ID} may still be promoted, so "
-                    + $"check `akkapaxos member list`; the last answer was: {_said}");
+                $"timed out after {limit.TotalSeconds:0.###} s (--timeout) waiting until {done}: node {request.ID} may still be promoted, "
+                + $"so check `akkapaxos member list`; last response: {_said}");
         }
     }
 
@@ -306,15 +306,15 @@ internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, 
     public static Command Create(Terminal terminal)
     {
         var endpointOptions = new EndpointOptions();
-        var (old, fresh, address) = (MemberCommand.Node("old", "The voter's number. The node may be gone for good."),
-            MemberCommand.Node("new", "The new node's number."), MemberCommand.Address());
+        var (old, fresh, address) = (MemberCommand.Node("old", "The ID of the voter to replace. It may be permanently down."),
+            MemberCommand.Node("new", "The new node's ID."), MemberCommand.Address());
         var timeout = MemberPromotion.Timeout();
         var command = new Command("replace", """
-            Replaces a voter by a new node.
+            Replaces a voter with a new node.
 
-            The new node is added as a learner and catches up. Then it gets the vote and
-            the old node is removed, in one step. Run the command again if it was
-            interrupted.
+            The new node is added as a learner and catches up. Then, in a single step,
+            it is promoted and the old node is removed. If the command is interrupted,
+            run it again.
             """)
         {
             old, fresh, address, timeout,
@@ -333,9 +333,9 @@ internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, 
     private async Task Run(TimeSpan? timeout, CancellationToken cancel)
     {
         if (old == fresh)
-            throw new CliException($"node {old} cannot take its own place: a node with a new disk is admitted without a command; to move "
-                + "one, use `akkapaxos member update`", 2);
-        var done = $"node {fresh} votes in the place of node {old}";
+            throw new CliException($"node {old} cannot replace itself: a node with a new disk is admitted automatically; to change "
+                + "its address, use `akkapaxos member update`", 2);
+        var done = $"node {fresh} has replaced node {old} as a voter";
         var members = await MemberCommand.Members(endpoints, cancel);
         if (IsDone(members))
         {
@@ -343,8 +343,8 @@ internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, 
             return;
         }
         if (Find(members, old) is not { } replaced)
-            throw new CliException($"node {old} is no member; members are {string.Join(", ", members.Peers.Select(p => p.Node))}");
-        if (!replaced.Votes) throw new CliException($"node {old} is a learner: remove it, there is no vote to hand over");
+            throw new CliException($"node {old} is not a member; the members are {string.Join(", ", members.Peers.Select(p => p.Node))}");
+        if (!replaced.Votes) throw new CliException($"node {old} is a learner, and only voters can be replaced: remove it instead");
         if (Find(members, fresh) is not { Votes: false } learner || learner.Address != address)
             await MemberCommand.Add(endpoints, terminal.Error, fresh, address, cancel);
         await new MemberPromotion(terminal, endpoints, new MemberPromoteRequest { ID = fresh, Replaces = old }, done, IsDone)

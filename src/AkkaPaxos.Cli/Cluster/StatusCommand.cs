@@ -12,14 +12,14 @@ internal static class StatusCommand
     public static Command Create(Terminal terminal)
     {
         var endpointOptions = new EndpointOptions();
-        var json = new Option<bool>("--json") { Description = "Print each node's answer as a line of JSON." };
-        var group = new Option<string?>("--group") { Description = "Show this group. Default: the key-value store's.", HelpName = "NAME" };
+        var json = new Option<bool>("--json") { Description = "Print each node's status as a line of JSON." };
+        var group = new Option<string?>("--group") { Description = "Show this group. Default: the key-value store.", HelpName = "NAME" };
         var command = new Command("status", """
-            Shows the nodes: who leads, how far each is, what is wrong.
+            Shows the leader and each node's progress and problems.
 
-            Exits with 0 if every endpoint answers, every node is ready, and no alarm is
-            on; then a node may be stopped. Otherwise exits with 1 and prints the
-            reasons. Warnings, such as a certificate that is about to expire, do not
+            Exits with 0 if every endpoint responds, every node is ready and no alarm is
+            active; it is then safe to stop one node. Otherwise exits with 1 and prints
+            the reasons. Warnings, such as a certificate that is about to expire, do not
             change the exit code.
             """)
         {
@@ -56,9 +56,9 @@ internal static class StatusCommand
 
     private static string Meaning(string alarm) => alarm switch
     {
-        "NOSPACE" => "the store is full, and takes only deletions: make room, or raise akkapaxos.kv.quota, "
-            + "and then run `akkapaxos alarm disarm`",
-        "CORRUPT" => "the nodes' data differ, and nothing is written until `akkapaxos alarm disarm`",
+        "NOSPACE" => "the store is full and accepts only deletions: free some space or raise akkapaxos.kv.quota, "
+            + "then run `akkapaxos alarm disarm`",
+        "CORRUPT" => "the nodes' data has diverged, and writes are rejected until you run `akkapaxos alarm disarm`",
         _ => "see `akkapaxos alarm list`",
     };
 
@@ -79,7 +79,8 @@ internal static class StatusCommand
         var (phase1, phase2) = quorums.Over(voters);
         // Missing voters are an error only where all members were asked; one endpoint is enough to look at one node.
         if (answers.Count >= latest.Peers.Count && !(phase1.IsMetBy(there) && phase2.IsMetBy(there)))
-            yield return $"no {quorums.One} answers: of {voters.Count} voters not node {string.Join(", ", voters.Except(there))}";
+            yield return $"no {quorums.One} is reachable: no answer from node {string.Join(", ", voters.Except(there))} "
+                + $"({voters.Count} voters)";
     }
 
     private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers)
@@ -114,7 +115,7 @@ internal static class StatusCommand
         }
         terminal.Write(table);
         if (answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
-            terminal.Text.WriteLine($"other groups, which --group shows: {string.Join(", ", others)}");
+            terminal.Text.WriteLine($"other groups (use --group to show one): {string.Join(", ", others)}");
         foreach (var (_, status, _) in answers)
         {
             if (status?.Durability is { } durability && durability.Level != "full")

@@ -18,7 +18,7 @@ internal sealed class EpochOption
     {
         Description =
             "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
-            + "node, and a larger one if a cluster was started from this state before.",
+            + "node, and a larger one if a cluster has already been started from this state.",
         HelpName = "N",
         DefaultValueFactory = _ => Default,
     };

@@ -27,7 +27,7 @@ internal sealed class FolderOwner
     public string? HandOver()
     {
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess) return null;
-        const string Advice = "if the node runs as another user, give them to that user with chown -R";
+        const string Advice = "if the node runs as another user, change their owner with chown -R";
         var names = _firstCreated is not null ? [_firstCreated]
             : Directory.GetFileSystemEntries(_existing).Where(IsOfNode).Select(entry => Path.GetFileName(entry));
         // .NET has no API for owners, and chown walks a tree without following links that its owner may swap in meanwhile.
@@ -48,7 +48,7 @@ internal sealed class FolderOwner
         }
         catch (Win32Exception)
         {
-            return $"the files belong to root, as chown cannot be started: {Advice}";
+            return $"the files belong to root because chown cannot be started: {Advice}";
         }
     }
 

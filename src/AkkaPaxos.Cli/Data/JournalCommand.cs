@@ -17,18 +17,18 @@ internal static class JournalCommand
     {
         var to = new Option<string>("--to")
         {
-            Description = "The kind of the new journal: log, or sql (SQLite).",
+            Description = "The format of the new journal: log or sql (SQLite).",
             HelpName = "KIND",
             Required = true
         };
         to.AcceptOnlyFromAmong("log", "sql");
         var where = new NodeOptions();
         var convert = new Command("convert", """
-            Converts a node's journal to the other kind.
+            Converts a node's journal to the other format.
 
-            The node must not run. Set its akkapaxos.journal to the new kind afterwards.
-            The new journal is compared with the old one before it takes its place, and
-            the old one is kept under another name.
+            The node must be stopped. Afterwards, set its akkapaxos.journal to the new
+            format. The new journal is verified against the old one before replacing it,
+            and the old one is kept under another name.
             """)
         {
             to,
@@ -42,7 +42,7 @@ internal static class JournalCommand
         return new Command("journal", """
             Converts, shows or checks a node's journal.
 
-            The node must not run.
+            The node must be stopped.
             """) { convert, JournalReport.Stats(terminal), JournalReport.Verify(terminal), JournalDump.Create(terminal) };
     }
 
@@ -50,16 +50,16 @@ internal static class JournalCommand
     {
         var files = place.Files;
         if (place.IsLog() == toLog)
-            throw new CliException($"the journal in {files.Folder} is {JournalFiles.Words(toLog)} already: set akkapaxos.journal = "
+            throw new CliException($"the journal in {files.Folder} is already {JournalFiles.Words(toLog)}: set akkapaxos.journal = "
                 + $"{JournalFiles.Word(toLog)}", 1);
         files.RemoveEmpty(toLog);
         try
         {
             var (ids, entries) = toLog ? ToLog(files, place.SegmentBytes) : await ToSql(files, place.SegmentBytes);
             var old = files.Switch(toLog);
-            terminal.Text.WriteLine($"{files.PathOf(toLog)} is the journal now, {ids} actors with {entries} entries, each compared: set "
-                + $"akkapaxos.journal = {JournalFiles.Word(toLog)}. "
-                + $"The old one is {old}; once the node has run on the new one it must never be used again.");
+            terminal.Text.WriteLine($"{files.PathOf(toLog)} is now the journal ({ids} actors, {entries} entries, all verified): set "
+                + $"akkapaxos.journal = {JournalFiles.Word(toLog)}; "
+                + $"the old journal is kept as {old} and must never be used once the node has run on the new one");
             return 0;
         }
         catch (Exception e) when (e is DbException or LogCorruptException or InvalidOperationException)
@@ -111,20 +111,20 @@ internal static class JournalCommand
     {
         var (ids, entries) = (one.PersistenceIds, 0L);
         if (!ids.SequenceEqual(other.PersistenceIds))
-            throw new InvalidOperationException("the new journal does not read back with the same actors");
+            throw new InvalidOperationException("the new journal has different persistence ids than the old one");
         foreach (var id in ids)
         {
             if (one.Highest(id) != other.Highest(id))
-                throw new InvalidOperationException($"of {id} the new journal does not read back with the same last number");
+                throw new InvalidOperationException($"the highest sequence number of {id} differs in the new journal");
             using var others = other.Entries(id).GetEnumerator();
             foreach (var entry in one.Entries(id))
             {
                 if (!others.MoveNext() || others.Current != entry)
-                    throw new InvalidOperationException($"entry {entry.SequenceNr} of {id} does not read back as it was");
+                    throw new InvalidOperationException($"entry {entry.SequenceNr} of {id} is missing or different in the new journal");
                 entries++;
             }
             if (others.MoveNext())
-                throw new InvalidOperationException($"entry {others.Current.SequenceNr} of {id} reads back and was not there");
+                throw new InvalidOperationException($"entry {others.Current.SequenceNr} of {id} exists only in the new journal");
         }
         return (ids.Count, entries);
     }

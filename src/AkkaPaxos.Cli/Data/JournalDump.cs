@@ -18,16 +18,17 @@ internal static partial class JournalDump
 
     public static Command Create(Terminal terminal)
     {
-        var group = new Option<string?>("--group") { Description = "The group, where the node has several.", HelpName = "NAME" };
-        var from = new Option<long>("--from") { Description = "The first slot. Default: the first that is kept.", HelpName = "SLOT" };
-        var kv = new Option<bool>("--kv") { Description = "Print operations as requests to the key-value store, and not as base64." };
+        var group = new Option<string?>("--group") { Description = "The group, if the node has several.", HelpName = "NAME" };
+        var from = new Option<long>("--from") { Description = "The first slot. Default: the oldest retained slot.", HelpName = "SLOT" };
+        var kv = new Option<bool>("--kv") { Description = "Print operations as key-value requests instead of base64." };
         var command = JournalReport.Create("dump", """
-            Prints the log in a node's journal, a line of JSON for each slot.
+            Prints the log in a node's journal, one JSON line per slot.
 
-            The node must not run. These are the values that it has accepted, as far as
-            no snapshot has taken their place. One disk does not know what was decided:
-            a slot may be missing, or have another value on a majority. A command that
-            stands there twice, with one client and sequence, was executed once at most.
+            The node must be stopped. The output has the values that it has accepted and
+            that no snapshot has replaced yet. A single disk does not show what was
+            chosen: a slot may be missing, or a majority may have another value. A
+            command listed twice with the same client and sequence was applied at most
+            once.
             """, (place, contents, _, parsed) =>
             {
                 foreach (var pvalue in Accepted(place, contents, AcceptorOf(contents, parsed.GetValue(group)), parsed.GetValue(from)))
@@ -45,7 +46,7 @@ internal static partial class JournalDump
         var all = contents.PersistenceIds.Select(id => AcceptorId().Match(id)).Where(id => id.Success).ToList();
         if (all.Count == 0) throw new CliException("the journal has no log yet: its node has never voted");
         if (all.FindAll(id => group is null || id.Groups[1].Value == group) is [var one]) return one.Value;
-        throw new CliException($"--group: name one of the journal's groups: {string.Join(", ", all.Select(id => id.Groups[1]))}", 2);
+        throw new CliException($"--group: specify one of the journal's groups: {string.Join(", ", all.Select(id => id.Groups[1]))}", 2);
     }
 
     private static IEnumerable<PValue> Accepted(JournalPlace place, IJournalContents contents, string acceptor, long from)
@@ -85,7 +86,7 @@ internal static partial class JournalDump
         }
         catch (InvalidProtocolBufferException)
         {
-            throw new CliException($"slot {slot} has an operation that is not the key-value store's: leave --kv out");
+            throw new CliException($"slot {slot} has an operation that is not a key-value request: omit --kv");
         }
     }
 }

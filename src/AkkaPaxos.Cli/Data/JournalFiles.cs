@@ -28,7 +28,7 @@ internal sealed class JournalFiles(string folder)
     public string BuildingOf(bool isLog) => PathOf(isLog) + Building;
 
     /// <summary>The name of a kind in messages.</summary>
-    public static string Words(bool isLog) => isLog ? "a log" : "a journal in SQLite";
+    public static string Words(bool isLog) => isLog ? "a log journal" : "a SQLite journal";
 
     /// <summary>The name of a kind in the setting <c>akkapaxos.journal</c>.</summary>
     public static string Word(bool isLog) => isLog ? "log" : "sql";
@@ -64,8 +64,8 @@ internal sealed class JournalFiles(string folder)
     public void RequireNoOther(bool isLog)
     {
         if (!HasEntries(!isLog)) return;
-        throw new CliException($"akkapaxos.data-directory {Path.GetFullPath(Folder)} holds {Words(!isLog)} with entries, and "
-            + $"akkapaxos.journal = {Word(isLog)}: with a new journal this node would forget what it has promised. Run `akkapaxos journal "
+        throw new CliException($"akkapaxos.data-directory {Path.GetFullPath(Folder)} contains {Words(!isLog)} with entries, but "
+            + $"akkapaxos.journal = {Word(isLog)}: with a new journal this node would forget its promises; run `akkapaxos journal "
             + $"convert --to {Word(isLog)}`, or set akkapaxos.journal = {Word(!isLog)}", NodeCommand.CannotStart);
     }
 

@@ -13,7 +13,7 @@ internal sealed class JournalPlace : IDisposable
 
     private JournalPlace(string folder, PaxosSettings? settings)
     {
-        if (!Directory.Exists(folder)) throw new CliException($"there is no folder {Path.GetFullPath(folder)}", 2);
+        if (!Directory.Exists(folder)) throw new CliException($"directory {Path.GetFullPath(folder)} does not exist", 2);
         _owner = new FolderOwner(folder);
         _held = DataFolder.Take(folder, settings);
         Files = new JournalFiles(Path.GetFullPath(folder));
@@ -45,7 +45,8 @@ internal sealed class JournalPlace : IDisposable
 
     /// <summary>Takes the folder of a node whose configuration is not known.</summary>
     /// <exception cref="CliException">The folder does not exist, or is in use.</exception>
-    public static JournalPlace Of(string folder) => folder != "" ? new(folder, null) : throw new CliException("the folder has no name", 2);
+    public static JournalPlace Of(string folder) =>
+        folder != "" ? new(folder, null) : throw new CliException("the data directory path is empty", 2);
 
     /// <summary>Takes the folder of the node that the options or the environment describe.</summary>
     /// <exception cref="CliException">The settings cannot be used, or the folder does not exist or is in use.</exception>
@@ -57,8 +58,8 @@ internal sealed class JournalPlace : IDisposable
         var settings = new PaxosSettings(config);
         var folder = settings.DataDirectory;
         if (isAlone && !Directory.Exists(folder))
-            throw new CliException($"there is no folder {Path.GetFullPath(folder)}: either --config or --data-directory must name the "
-                + "node's journal, or the node's variables AKKAPAXOS__* must be set", 2);
+            throw new CliException($"directory {Path.GetFullPath(folder)} does not exist: locate the node's journal with --config or "
+                + "--data-directory, or set the node's AKKAPAXOS__* variables", 2);
         foreach (var (key, own) in NodeConfig.Places(folder))
             if (config.GetString(key) is { } found && found != own)
                 throw new CliException($"{key} is set, but this command works only on a journal in akkapaxos.data-directory", 2);
@@ -75,12 +76,12 @@ internal sealed class JournalPlace : IDisposable
     {
         var (log, sql) = (Files.HasEntries(true), Files.HasEntries(false));
         if (log && sql)
-            throw new CliException($"{Files.Folder} holds journals of both kinds, {Files.PathOf(true)} and {Files.PathOf(false)}: only "
-                + "one of them is what the node last ran on; move the other away", 1);
+            throw new CliException($"{Files.Folder} has journals in both formats, {Files.PathOf(true)} and {Files.PathOf(false)}: only "
+                + "one of them is current; keep the one that the node last used, and move the other away", 1);
         return log || sql
             ? log
-            : throw new CliException($"there is no journal in {Files.Folder}: its node begins one of the kind that akkapaxos.journal names",
-                1);
+            : throw new CliException(
+                $"there is no journal in {Files.Folder}: the node will create one in the format set by akkapaxos.journal", 1);
     }
 
     /// <summary>Opens a log.</summary>

@@ -11,10 +11,10 @@ namespace AkkaPaxos.Cli;
 internal static class JournalReport
 {
     public static Command Stats(Terminal terminal) => Create("stats", """
-        Shows what a node's journal holds.
+        Shows statistics of a node's journal.
 
-        For each actor: the number of entries, the first and the last of them, their
-        bytes and their kinds. The node must not run.
+        For each actor: the number of entries, the first and last sequence numbers,
+        the size in bytes and the entry types. The node must be stopped.
         """,
         (place, contents, what, _) =>
         {
@@ -43,10 +43,10 @@ internal static class JournalReport
     public static Command Verify(Terminal terminal) => Create("verify", """
         Checks that a node's journal can be read.
 
-        The command reads every entry with its checksum, as the node does when it
-        starts, and looks for missing entries. The node must not run. Exits with 0
-        if all is well, otherwise with 1 and the first entry that is missing or
-        cannot be read.
+        Reads every entry and verifies its checksum, as the node does at startup,
+        and looks for gaps. The node must be stopped. Exits with 0 if the journal is
+        intact; otherwise exits with 1 and reports the first missing or unreadable
+        entry.
         """,
         (place, contents, what, _) =>
         {
@@ -59,16 +59,16 @@ internal static class JournalReport
                 {
                     if (last > 0 && entry.SequenceNr != last + 1)
                         throw new InvalidOperationException(
-                            $"after entry {last} of {id} comes {entry.SequenceNr}: those between are missing");
+                            $"entries of {id} between {last} and {entry.SequenceNr} are missing");
                     last = entry.SequenceNr;
                     Read(system, entry);
                     all++;
                 }
                 if (last > 0 && contents.Highest(id) is var highest && highest != last)
-                    throw new InvalidOperationException($"after entry {last} of {id} come others up to {highest}, which are missing");
+                    throw new InvalidOperationException($"entries of {id} after {last} are missing, up to {highest}");
             }
             terminal.Text.WriteLine(
-                $"ok: {Number(all)} entries of {contents.PersistenceIds.Count} actors read back as they were written ({what})");
+                $"ok: {Number(all)} entries of {contents.PersistenceIds.Count} actors verified ({what})");
         });
 
     /// <summary>The event in an entry.</summary>
@@ -104,19 +104,19 @@ internal static class JournalReport
                     using var log = JournalPlace.OpenLog(path, place.SegmentBytes);
                     var (first, last) = log.Segments;
                     report(place, new LogContents(log),
-                        $"{path}: a log, segments {Number(first)} to {Number(last)}, {Number(Size(path))} bytes on disk", parsed);
+                        $"{path}: log journal, segments {Number(first)} to {Number(last)}, {Number(Size(path))} bytes on disk", parsed);
                 }
                 else
                 {
                     using var sql = SqlJournalFile.Open(path);
                     sql.Check();
-                    report(place, sql, $"{path}: in SQLite, {Number(new FileInfo(path).Length)} bytes on disk", parsed);
+                    report(place, sql, $"{path}: SQLite journal, {Number(new FileInfo(path).Length)} bytes on disk", parsed);
                 }
                 return 0;
             }
             catch (Exception e) when (e is DbException or LogCorruptException or InvalidOperationException)
             {
-                throw new CliException($"{path} is not as it was written: {Program.OneLine(e.Message)}", 1);
+                throw new CliException($"{path} is corrupt: {Program.OneLine(e.Message)}", 1);
             }
         });
         return command;

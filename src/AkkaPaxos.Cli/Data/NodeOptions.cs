@@ -9,15 +9,15 @@ internal sealed class NodeOptions
 {
     private readonly Option<string?> _file = new("--config")
     {
-        Description = "The node's configuration file. Variables AKKAPAXOS__* override it, or take its place.",
+        Description = "The node's configuration file. AKKAPAXOS__* environment variables override it, or can be used instead.",
         HelpName = "FILE"
     };
 
-    private readonly Option<string[]> _set = new("--set") { Description = "Change a setting. May be repeated.", HelpName = "key=value" };
+    private readonly Option<string[]> _set = new("--set") { Description = "Override a setting. May be repeated.", HelpName = "key=value" };
 
     private readonly Option<string?> _folder = new("--data-directory")
     {
-        Description = "The node's data directory. Default: its setting akkapaxos.data-directory.",
+        Description = "The node's data directory. Default: its akkapaxos.data-directory setting.",
         HelpName = "FOLDER"
     };
 

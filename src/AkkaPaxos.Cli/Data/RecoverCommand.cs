@@ -23,21 +23,21 @@ internal static class RecoverCommand
     {
         var from = new Option<string>("--from")
         {
-            Description = "The data directory of a node of the lost cluster, which must not run. It is only read, via a copy in TMPDIR.",
+            Description = "The data directory of a stopped node of the lost cluster. It is only read, via a copy in TMPDIR.",
             HelpName = "DATA",
             Required = true
         };
         var command = new Command("recover", """
             Starts a new cluster from one disk when a majority is lost.
 
-            Use it only when the majority is lost for good. Run it for every node of the
-            new cluster, from the same disk, before any of them starts: it fills the
-            node's empty data directory. No node of the lost cluster may reach the new
-            ones. All options but --from describe the new node.
+            Use it only if the majority is permanently lost. Run it for every node of
+            the new cluster, from the same disk, before any of them starts: it fills the
+            node's empty data directory. Nodes of the lost cluster must not be able to
+            reach the new ones. All options except --from describe the new node.
 
             Acknowledged writes that are not on the disk are lost. Writes that the disk
             had accepted are kept, even those that were never acknowledged. If several
-            disks are left, take the one with the highest slot.
+            disks survive, use the one with the highest slot.
             """)
         {
             from,
@@ -61,7 +61,7 @@ internal static class RecoverCommand
         SurvivingState found;
         string otherGroups;
         var store = SnapshotRestore.NewApplication(settings);
-        from = from != "" ? Path.GetFullPath(from) : throw new CliException("--from: the folder has no name", 2);
+        from = from != "" ? Path.GetFullPath(from) : throw new CliException("--from: the path is empty", 2);
         using (var copy = new ScratchCopy(from))
         {
             try
@@ -85,10 +85,10 @@ internal static class RecoverCommand
         var notes = await SnapshotRestore.Fill(node, isAlone, found.State, terminal.Error.WriteLine, cancel);
         var folder = Path.GetFullPath(settings.DataDirectory);
         terminal.Text.WriteLine(
-            $"{folder} begins before slot {found.State.SlotOut} with what is in {from}, {Number(found.Accepted)} slots "
-                + "of it as they were accepted there"
-            + (found.LeftOut > 0 ? $" ({Number(found.LeftOut)} more lie behind one that is missing, and are left out)" : "")
-            + $": node {settings.NodeId} may start once every other node has its folder from there{goesOn}");
+            $"recovered {folder} from {from}, next slot {found.State.SlotOut}, including {Number(found.Accepted)} accepted slots "
+            + "from the journal"
+            + (found.LeftOut > 0 ? $" ({Number(found.LeftOut)} more follow a missing slot and were skipped)" : "")
+            + $": start node {settings.NodeId} once all other nodes have been recovered from the same disk{goesOn}");
         foreach (var note in notes) terminal.Text.WriteLine(note);
         if (otherGroups != "")
             terminal.Error.WriteLine($"only one group was recovered: keep {from}, which also has the data of group {otherGroups}");
@@ -112,7 +112,7 @@ internal static class RecoverCommand
         [] when Directory.GetDirectories(folder, "node-*") is [var inner, ..] =>
             throw new CliException($"--from: {folder} is not a node's data directory; did you mean {inner}?", 2),
         [] => throw new CliException(
-            $"{folder} does not say whose it was: its file node.lock is missing; write \"node N of group G\" into it", 1),
+            $"cannot tell which node owned {folder}: node.lock is missing; create it with the text \"node N of group G\"", 1),
         [var only] => only,
         _ when groups.Contains(configured) => configured,
         _ => throw new CliException(
@@ -220,8 +220,8 @@ internal sealed class SurvivingDisk : UntypedPersistentActor
         var from = _state.SlotOut;
         if (from < _truncatedBelow)
             throw new FormatException(
-                $"its snapshot ends before slot {from}, and its journal begins with slot {_truncatedBelow}: what is between them is "
-                    + "missing");
+                $"its snapshot ends before slot {from}, but its journal starts at slot {_truncatedBelow}: the slots in between are "
+                + "missing");
         while (_accepted.TryGetValue(_state.SlotOut, out var next)) _state.Execute(next.Value, (_, _) => { });
         _told.Tell(new Read(new SurvivingState(_state, (int)(_state.SlotOut - from), _accepted.Keys.Count(slot => slot > _state.SlotOut)),
             null));

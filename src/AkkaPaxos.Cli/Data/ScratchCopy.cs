@@ -13,7 +13,7 @@ internal sealed class ScratchCopy : IDisposable
     /// <exception cref="CliException">It is in use or unreadable, or there is no room for the copy.</exception>
     public ScratchCopy(string source)
     {
-        if (!Directory.Exists(source)) throw new CliException($"--from: there is no folder {source}", 2);
+        if (!Directory.Exists(source)) throw new CliException($"--from: directory {source} does not exist", 2);
         Folder = Directory.CreateTempSubdirectory("akkapaxos-recover-").FullName;
         try
         {
@@ -24,7 +24,7 @@ internal sealed class ScratchCopy : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             Dispose();
-            throw new CliException($"--from: cannot copy {source} to the temporary directory (TMPDIR) to read it there: {e.Message}", 2);
+            throw new CliException($"--from: cannot copy {source} to the temporary directory (TMPDIR) for reading: {e.Message}", 2);
         }
     }
 

@@ -13,23 +13,24 @@ namespace AkkaPaxos.Cli;
 internal static class SnapshotCommand
 {
     public static Command Create(Terminal terminal) =>
-        new("snapshot", "Saves a cluster's state in a file, or starts one from it.")
+        new("snapshot", "Saves, inspects and restores snapshots of a cluster.")
         { Save(terminal), Status(terminal), Restore(terminal) };
 
     private static Argument<string> File(string description) => new("FILE") { Description = description };
 
-    private static string FullPath(string file) => file != "" ? Path.GetFullPath(file) : throw new CliException("FILE has no name", 2);
+    private static string FullPath(string file) =>
+        file != "" ? Path.GetFullPath(file) : throw new CliException("FILE must not be empty", 2);
 
     private static Command Save(Terminal terminal)
     {
         var file = File("The file to write. An existing file is replaced once the new one is complete.");
         var endpointOptions = new EndpointOptions();
         var command = new Command("save", """
-            Saves the state of a running cluster in a file.
+            Saves the state of a running cluster to a file.
 
-            The file has the state after one slot, with every write that was
-            acknowledged before the command began. It is read back and compared before
-            the command succeeds. Only its owner can read it.
+            The file contains the state at one slot, including every write acknowledged
+            before the command started. It is read back and verified before the command
+            succeeds. Only its owner can read it.
             """)
         {
             file,
@@ -54,7 +55,7 @@ internal static class SnapshotCommand
                 var snapshot = Read(building, (_, snapshot) => snapshot);
                 DiskSync.Replace(building, path);
                 terminal.Text.WriteLine(
-                    $"{path} holds the state before slot {snapshot.Head.Slot}, {Number(snapshot.Bytes)} bytes, from {from}");
+                    $"saved {path}: state before slot {snapshot.Head.Slot}, {Number(snapshot.Bytes)} bytes, from {from}");
                 return 0;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -90,11 +91,11 @@ internal static class SnapshotCommand
 
     private static Command Status(Terminal terminal)
     {
-        var file = File("A file of `akkapaxos snapshot save`.");
+        var file = File("A file written by `akkapaxos snapshot save`.");
         var command = new Command("status", """
-            Shows what a snapshot's file holds.
+            Shows a summary of a snapshot file.
 
-            Exits with 1 if the file is not as it was written.
+            Exits with 1 if the file is corrupt.
             """) { file };
         command.SetAction(parsed =>
         {
@@ -114,16 +115,16 @@ internal static class SnapshotCommand
 
     private static Command Restore(Terminal terminal)
     {
-        var file = File("A file of `akkapaxos snapshot save`.");
+        var file = File("A file written by `akkapaxos snapshot save`.");
         var command = new Command("restore", """
-            Fills a new node's data directory from a snapshot's file.
+            Fills a new node's data directory from a snapshot file.
 
             Run it for every node of the new cluster, with the same file, before any of
-            them starts. The new cluster may have more, fewer or other nodes than the
-            old one. No node of the old cluster may reach the new ones.
+            them starts. The new cluster may have more, fewer or different nodes. Nodes
+            of the old cluster must not be able to reach the new ones.
 
-            Give it the settings that the node starts with. A relative data directory is
-            below the working directory, which must then be the node's as well.
+            Pass the settings that the node will start with. A relative data directory
+            is resolved against the working directory, so start the node from there too.
             """)
         {
             file,
@@ -145,8 +146,8 @@ internal static class SnapshotCommand
             epoch.Apply(parsed, state);
             var from = revision.Apply(parsed, store);
             var notes = await SnapshotRestore.Fill(node, isAlone, state, terminal.Error.WriteLine, cancel);
-            terminal.Text.WriteLine($"{folder} begins before slot {state.SlotOut} with {Number(bytes)} bytes of state: node "
-                + $"{settings.NodeId} may start once every other node has its folder from {path}{from}");
+            terminal.Text.WriteLine($"restored {folder} with {Number(bytes)} bytes of state, next slot {state.SlotOut}: start node "
+                + $"{settings.NodeId} once all other nodes have been restored from {path}{from}");
             foreach (var note in notes) terminal.Text.WriteLine(note);
             return 0;
         });
@@ -158,15 +159,15 @@ internal static class SnapshotCommand
         try
         {
             using var stream = new FileStream(path, FileMode.Open, FileAccess.Read);
-            if (!stream.CanSeek) throw new CliException($"{path} is a pipe: copy it to a file, as it is verified before it is used", 2);
+            if (!stream.CanSeek) throw new CliException($"{path} is a pipe: copy it to a file, because it is verified before use", 2);
             if (IsOfEtcd(stream))
-                throw new CliException($"{path} is a snapshot of etcd, whose files this program does not read: start etcd from it, and "
-                    + "copy what etcd serves with `akkapaxos import --from http://HOST:2379`");
+                throw new CliException($"{path} is an etcd snapshot, which this program cannot read: start etcd from it, and "
+                    + "copy its data with `akkapaxos import --from http://HOST:2379`");
             return read(stream, SnapshotForm.Verify(stream));
         }
         catch (FormatException e)
         {
-            throw new CliException($"{path} {e.Message}; `akkapaxos snapshot save` makes one", 1);
+            throw new CliException($"{path} {e.Message}; create a snapshot with `akkapaxos snapshot save`", 1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -199,16 +200,16 @@ internal sealed class RevisionOptions
     private readonly Option<long> _bump = new("--bump-revision")
     {
         Description =
-            "Raise the store's revision by N and compact the past, so that clients which watch or cache keys read everything anew. Use the "
-            + "same N for every node, and a larger one if a cluster was started from this state before. 0: only where no client of the old "
-            + "cluster is left.",
+            "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
+            + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
+            + "the old cluster remains.",
         HelpName = "N",
         DefaultValueFactory = _ => Default,
     };
 
     private readonly Option<bool> _mark = new("--mark-compacted")
     {
-        Description = "Accepted because etcd has it; the past is always compacted where the revision is raised.",
+        Description = "Accepted for compatibility with etcd. History is always compacted when the revision is raised.",
     };
 
     public void AddTo(Command command)
@@ -220,7 +221,7 @@ internal sealed class RevisionOptions
             // Validators run before default values are applied, and the parser reports what is not a number.
             if (parsed.GetResult(_bump) is not { Implicit: false } given || given.Errors.Any()) return;
             var by = given.GetValueOrDefault<long>();
-            if (by is < 0 or > long.MaxValue / 2) parsed.AddError("--bump-revision is a number from 0 on");
+            if (by is < 0 or > long.MaxValue / 2) parsed.AddError("--bump-revision must be a non-negative number below 2^62");
             else if (by == 0 && parsed.GetValue(_mark)) parsed.AddError("--mark-compacted needs a --bump-revision above 0");
         });
     }
@@ -232,6 +233,6 @@ internal sealed class RevisionOptions
         var by = parsed.GetValue(_bump);
         if (restored is not KvStateMachine store || by == 0) return "";
         store.GoOnAbove(by);
-        return $"; the store goes on at revision {store.Revision}, and clients that watch it read all anew";
+        return $"; the store continues at revision {store.Revision}, so watching clients will reload all keys";
     }
 }

@@ -27,8 +27,8 @@ internal static class SnapshotRestore
     /// <exception cref="CliException">It keeps files of its own, which only a running node gives a place.</exception>
     public static IStateMachine NewApplication(PaxosSettings settings) => settings.NewStateMachine() switch
     {
-        IDurableStateMachine files => throw new CliException($"akkapaxos.state-machine: {files.GetType().Name} keeps files of its own, "
-            + "which this command cannot make: start a new cluster, and submit what the files hold", 2),
+        IDurableStateMachine files => throw new CliException($"akkapaxos.state-machine: {files.GetType().Name} manages its own files, "
+            + "which this command cannot create: start a new cluster and resubmit the data from those files", 2),
         var application => application,
     };
 
@@ -45,12 +45,13 @@ internal static class SnapshotRestore
     {
         var settings = new PaxosSettings(config);
         var folder = Path.GetFullPath(settings.DataDirectory);
-        if (settings.IsInMemory) throw new CliException("akkapaxos.durability = memory: such a node reads nothing from disk", 2);
+        if (settings.IsInMemory)
+            throw new CliException("akkapaxos.durability = memory: an in-memory node reads nothing from disk, so it cannot be restored", 2);
         var mark = Path.Combine(folder, DataFolder.RestoreMarkName);
         if (File.Exists(mark)) RemoveUnfinished(folder);
         else if (Contents(folder).Count > 0)
-            throw new CliException($"akkapaxos.data-directory {folder} is not empty: move its content away, if no node is to run on it "
-                + "again", 2);
+            throw new CliException($"akkapaxos.data-directory {folder} is not empty: if no node needs its contents any more, move them "
+                + "away", 2);
         var owner = new FolderOwner(folder);
         // Without the mark, a node would take a half-written folder for a new or a damaged disk.
         PrivateFiles.CreateDirectory(folder);
@@ -64,10 +65,10 @@ internal static class SnapshotRestore
         [
             Path.IsPathFullyQualified(settings.DataDirectory) ? $"start the node with akkapaxos.data-directory = {folder}"
                 : $"warning: the data directory {settings.DataDirectory} is relative, so the node finds this data only if it starts in "
-                    + $"{Environment.CurrentDirectory}; anywhere else, as under systemd, it needs akkapaxos.data-directory = {folder}",
+                    + $"{Environment.CurrentDirectory}; otherwise (under systemd, for example) set akkapaxos.data-directory = {folder}",
         ];
         if (isAlone)
-            notes.Add("the restored cluster has this one node, as neither --config nor AKKAPAXOS__MEMBERS names others; for a larger "
+            notes.Add("the restored cluster has only this node, because neither --config nor AKKAPAXOS__MEMBERS lists others; for a larger "
                 + "cluster, empty the directory and repeat the command with the node's settings");
         if (owner.HandOver() is { } ownership) notes.Add(ownership);
         return notes;
@@ -124,7 +125,7 @@ internal static class SnapshotRestore
             throw new FormatException($"cannot be restored: {e.Message}", e);
         }
         if (restored.SlotOut != snapshot.Head.Slot)
-            throw new FormatException($"says slot {snapshot.Head.Slot}, and holds slot {restored.SlotOut}");
+            throw new FormatException($"has slot {snapshot.Head.Slot} in its header, but contains slot {restored.SlotOut}");
         restored.FoundAnew(founding);
         return restored;
     }
@@ -149,7 +150,7 @@ internal static class SnapshotRestore
             }
             if (_isUsed)
             {
-                told.Tell(new Written("the journal has entries of this node already"));
+                told.Tell(new Written("the journal already has entries for this node"));
                 return;
             }
             var replica = RoleContext.PersistenceId(settings.Group, settings.NodeId, "replica");

@@ -81,7 +81,7 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
     public static SqlJournalFile Open(string path)
     {
         if (SqliteWal.FindBroken($"{path}-wal") is { } offset)
-            throw new InvalidOperationException($"{path}-wal is not what was written, from offset {offset} on");
+            throw new InvalidOperationException($"{path}-wal is corrupt at offset {offset}");
         var file = new SqlJournalFile(path, SqliteOpenMode.ReadWrite);
         file.Ask("PRAGMA journal_mode = DELETE");
         return file;
@@ -92,7 +92,8 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
     /// <exception cref="SqliteException">The file cannot be checked.</exception>
     public void Check()
     {
-        if (Ask("PRAGMA integrity_check(1)") is not "ok" and var found) throw new InvalidOperationException($"SQLite says {found}");
+        if (Ask("PRAGMA integrity_check(1)") is not "ok" and var found)
+            throw new InvalidOperationException($"SQLite integrity check failed: {found}");
     }
 
     /// <summary>Makes an empty journal. Akka.Persistence.Sql itself makes the tables.</summary>
@@ -109,7 +110,7 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
             .Tell(new ReplayMessages(1, long.MaxValue, long.MaxValue, "none", inbox.Receiver), inbox.Receiver);
         var answer = await inbox.ReceiveAsync(Patience);
         await system.Terminate();
-        return answer is RecoverySuccess ? Open(path) : throw new InvalidOperationException($"the journal {path} cannot be made: {answer}");
+        return answer is RecoverySuccess ? Open(path) : throw new InvalidOperationException($"cannot create the journal {path}: {answer}");
     }
 
     /// <inheritdoc/>
@@ -146,7 +147,7 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
         {
             if (reader.IsDBNull(2))
                 throw new InvalidOperationException(
-                    $"entry {reader.GetInt64(0)} of {persistenceId} does not say which serializer wrote it");
+                    $"entry {reader.GetInt64(0)} of {persistenceId} has no serializer id");
             yield return new LogEntry(
                 persistenceId, reader.GetInt64(0), reader.GetInt64(1), reader.GetInt32(2), Text(3), "", Text(4), (byte[])reader[5])
             {
@@ -174,7 +175,7 @@ internal sealed class SqlJournalFile : IJournalContents, IDisposable
             {
                 if (e.EventManifest.Length > 0)
                     throw new InvalidOperationException(
-                        $"entry {e.SequenceNr} of {id} is an event adapter's, whose manifest has no place in SQL");
+                        $"entry {e.SequenceNr} of {id} has an event adapter manifest, which the SQL journal cannot store");
                 Insert(e.Timestamp, false, id, last = e.SequenceNr, e.Payload, e.Manifest, e.SerializerId, e.Writer);
                 foreach (var tag in e.Tags)
                 {

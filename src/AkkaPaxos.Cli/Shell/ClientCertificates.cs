@@ -19,7 +19,7 @@ internal sealed record ClientCertificates(string? Authority = null, string? Cert
     /// <exception cref="CliException">A file cannot be used.</exception>
     public SslClientAuthenticationOptions Options()
     {
-        if (Key is not null && Certificate is null) throw new CliException("--key: needs --cert, whose key it is", 2);
+        if (Key is not null && Certificate is null) throw new CliException("--key requires --cert", 2);
         var options = new SslClientAuthenticationOptions { CertificateChainPolicy = Authorities.OfflinePolicy(X509ChainTrustMode.System) };
         var authorities = Authorities.None;
         if (Authority is not null)
@@ -38,10 +38,10 @@ internal sealed record ClientCertificates(string? Authority = null, string? Cert
 
     private static string? Problem(Authorities authorities, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (shown is null) return "it sent no certificate";
+        if (shown is null) return "the server sent no certificate";
         var why = authorities.Distrust(shown, chain, Certificates.ServerUse)
-            ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? "it does not name the endpoint's host" : null);
-        return why is null ? null : $"its certificate, {Certificates.SubjectOf(shown)}, is not trusted: {why}";
+            ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? "it does not match the endpoint's host name" : null);
+        return why is null ? null : $"the server's certificate, {Certificates.SubjectOf(shown)}, is not trusted: {why}";
     }
 
     private static T Use<T>(string option, string file, Func<T> read)

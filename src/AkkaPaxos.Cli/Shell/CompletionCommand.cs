@@ -32,10 +32,10 @@ internal static class CompletionCommand
     /// <summary>Makes <c>akkapaxos completion</c>.</summary>
     public static Command Create(Terminal terminal)
     {
-        var shell = new Argument<string>("SHELL") { Description = "The shell that is to complete command lines." };
+        var shell = new Argument<string>("SHELL") { Description = "The shell to generate the script for." };
         shell.AcceptOnlyFromAmong([.. Scripts.Keys]);
         var command = new Command("completion", """
-            Prints a script with which a shell completes command lines of akkapaxos.
+            Prints a shell completion script for akkapaxos.
 
             In ~/.bashrc:                    source <(akkapaxos completion bash)
             In ~/.zshrc, after compinit:     source <(akkapaxos completion zsh)
@@ -52,7 +52,7 @@ internal static class CompletionCommand
     public static Command Answer(Terminal terminal, Command program)
     {
         var line = new Argument<string>("LINE") { Description = "A command line up to the cursor." };
-        var command = new Command("complete", "Prints what a command line may go on with, a word a line.") { line };
+        var command = new Command("complete", "Prints the completions for a command line, one per line.") { line };
         command.Hidden = true;
         command.SetAction(parsed =>
         {

@@ -9,9 +9,9 @@ internal sealed class EndpointOptions
     private readonly Option<string> _endpoints = new("--endpoints")
     {
         Description =
-            "The nodes to ask, with commas between; the next is asked where one does not answer. Write https:// before them, or give "
-            + "--cacert or --cert, where they use TLS. Environment: AKKAPAXOS_ENDPOINTS; without that, the node that "
-            + "AKKAPAXOS__GATEWAY__* configures.",
+            "Comma-separated node endpoints; if one does not respond, the next is tried. For TLS, prefix them with https://, or pass "
+            + "--cacert or --cert. Environment: AKKAPAXOS_ENDPOINTS; if that is unset, the node configured by "
+            + "AKKAPAXOS__GATEWAY__*.",
         HelpName = "host:port,...",
         DefaultValueFactory = _ => EndpointsVariable ?? Endpoints.Default,
     };
@@ -21,8 +21,8 @@ internal sealed class EndpointOptions
 
     private readonly Option<TimeSpan?> _timeout = new("--command-timeout")
     {
-        Description = "How long to wait for an answer. Default: 10s; 3s where all endpoints are asked at once; 30s for the first writes of "
-            + "bench; 60s without a byte of a snapshot.",
+        Description = "How long to wait for a response. Default: 10s; 3s when all endpoints are queried at once; 30s for the first writes "
+            + "of bench; 60s of inactivity for a snapshot download.",
         HelpName = "T",
         CustomParser = Parsers.Duration,
     };
@@ -36,18 +36,18 @@ internal sealed class EndpointOptions
 
     private readonly Option<string?> _user = new("--user")
     {
-        Description = "The user's name and password, where access control is on. Environment: AKKAPAXOS_USER, which other users of the "
+        Description = "The user name and password, if access control is enabled. Environment: AKKAPAXOS_USER, which other users of the "
             + "machine cannot see.",
         HelpName = "name:password",
         DefaultValueFactory = _ => Environment.GetEnvironmentVariable("AKKAPAXOS_USER") is { Length: > 0 } set ? set : null,
     };
 
     private readonly Option<string?> _authority = File("--cacert", "AKKAPAXOS_CACERT",
-        "Trust nodes with certificates of the authorities in this file (PEM). Default: the authorities that the machine trusts.");
+        "Verify nodes with the CA certificates in this file (PEM). Default: the system trust store.");
     private readonly Option<string?> _certificate = File("--cert", "AKKAPAXOS_CERT",
-        "The client's certificate (PEM), for nodes that ask for one.");
+        "The client certificate (PEM), for nodes that require one.");
     private readonly Option<string?> _key = File("--key", "AKKAPAXOS_KEY",
-        "The private key of the client's certificate (PEM). Default: in the file of --cert.");
+        "The private key of the client certificate (PEM). Default: read from the --cert file.");
 
     private static Option<string?> File(string name, string variable, string description) => new(name)
     {

@@ -22,7 +22,7 @@ internal sealed class Endpoints : IDisposable
     private const string StreamHead = "{\"result\":";
     private const string CannotNow = "{\"error\":{\"grpc_code\":14,"; // UNAVAILABLE, in a stream that had begun
     private const string Secure = "https://";
-    private const string NoGateway = "what answers there is no gateway of AkkaPaxos";
+    private const string NoGateway = "the server is not an AkkaPaxos gateway";
 
     private readonly HttpClient _http;
     // Longer than a gateway's own request-timeout, as the gateway's error says more than a time-out here.
@@ -80,7 +80,7 @@ internal sealed class Endpoints : IDisposable
     {
         null => null,
         [not "" and var name, var password] => new AuthenticateRequest { Name = name, Password = password },
-        _ => throw new CliException($"{option}: a name and a password are wanted, with a colon between", 2),
+        _ => throw new CliException($"{option}: expected name:password", 2),
     };
 
     /// <summary>Parses the endpoints of an option into the form of <see cref="All"/>.</summary>
@@ -93,8 +93,8 @@ internal sealed class Endpoints : IDisposable
         foreach (var endpoint in all)
             if (!Uri.TryCreate(Url(endpoint), UriKind.Absolute, out var uri)
                 || uri.PathAndQuery != "/" || !Url(endpoint)["https:".Length..].Contains(':'))
-                throw new CliException($"{option}: \"{endpoint}\" is not like {Default} or http://{Default}", 2);
-        return all.Count > 0 ? all : throw new CliException($"{option}: names no endpoint", 2);
+                throw new CliException($"{option}: \"{endpoint}\" must have the form {Default} or http://{Default}", 2);
+        return all.Count > 0 ? all : throw new CliException($"{option}: no endpoint specified", 2);
     }
 
     private static bool IsSecure(string endpoint) => endpoint.StartsWith(Secure, StringComparison.Ordinal);
@@ -165,7 +165,7 @@ internal sealed class Endpoints : IDisposable
             var attempt = await Post<T>(endpoint, path, body, isRead: false, patience.Token, cancel);
             if (attempt.Answer is { } answer) return answer;
             if (attempt.WasSent)
-                throw new CliException(attempt.GoOn ? $"{attempt}; the write may have happened, or may still" : $"{attempt}");
+                throw new CliException(attempt.GoOn ? $"{attempt}; the write may have been applied, or may still be" : $"{attempt}");
             failures.Add($"{attempt}");
         }
         throw new CliException($"no endpoint answers, nothing was written: {string.Join("; ", failures)}");
@@ -204,7 +204,7 @@ internal sealed class Endpoints : IDisposable
         {
             return patience.IsCancellationRequested
                 ? new Attempt<T>(endpoint, null, $"no answer in {_timeout.TotalSeconds:0.###} s (--command-timeout)", GoOn: true)
-                : new Attempt<T>(endpoint, null, "no connection", GoOn: true, WasSent: false);
+                : new Attempt<T>(endpoint, null, "connection timed out", GoOn: true, WasSent: false);
         }
 
         Attempt<T> NotAGateway() => new(endpoint, null, NoGateway, GoOn: true);
@@ -354,7 +354,7 @@ internal sealed class Endpoints : IDisposable
             }
             catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
             {
-                failures.Add($"{endpoint}: nothing came for {_timeoutOfBulk.TotalSeconds:0.###} s (--command-timeout)");
+                failures.Add($"{endpoint}: no data received for {_timeoutOfBulk.TotalSeconds:0.###} s (--command-timeout)");
             }
             catch (HttpRequestException e)
             {
@@ -362,7 +362,7 @@ internal sealed class Endpoints : IDisposable
             }
             catch (HttpIOException e)
             {
-                failures.Add($"{endpoint}: it broke off: {e.Message}");
+                failures.Add($"{endpoint}: the download was interrupted: {e.Message}");
             }
         }
         throw new CliException($"no endpoint answers: {string.Join("; ", failures)}");
@@ -384,13 +384,13 @@ internal sealed class Endpoints : IDisposable
     /// <param name="options">The prefix of the options that name certificates.</param>
     public static string Why(HttpRequestException e, string endpoint, string options = "--") =>
         e.HttpRequestError == HttpRequestError.SecureConnectionError
-            ? $"no TLS with it: {e.GetBaseException().Message} ({options}cacert names its authority, "
-                + $"{options}cert a certificate that it may want)"
+            ? $"TLS handshake failed: {e.GetBaseException().Message} (pass the server's CA with {options}cacert, "
+                + $"and a client certificate with {options}cert if one is required)"
         // A server judges the client's certificate only after the client takes the connection for established.
         : IsSecure(endpoint) && e.HttpRequestError != HttpRequestError.ConnectionError && e.InnerException is IOException
-        ? $"it closed the connection without an answer, as it does where it does not trust a client's certificate ({options}cert)"
+        ? $"the server closed the connection without a response: it may not trust the client certificate ({options}cert)"
         : e.HttpRequestError is HttpRequestError.ResponseEnded
-        ? "it closed the connection without an answer: is that the port for clients, and without TLS (https://)?"
+        ? "the server closed the connection without a response: check that this is the client port, and whether it needs https://"
         : e.Message;
 
     /// <summary>The message of a gateway's error; null where the answer is not a gateway's.</summary>

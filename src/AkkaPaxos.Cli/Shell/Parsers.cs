@@ -19,7 +19,7 @@ internal static partial class Parsers
             if (seconds <= TimeSpan.FromDays(365).TotalSeconds)
                 return TimeSpan.FromTicks((long)Math.Round(seconds * TimeSpan.TicksPerSecond));
         }
-        argument.AddError($"{NameOf(argument)}: \"{text}\" is no duration, like 15s, 500ms, 2m or 1h");
+        argument.AddError($"{NameOf(argument)}: \"{text}\" is not a valid duration, such as 15s, 500ms, 2m or 1h");
         return null;
     }
 
@@ -46,7 +46,7 @@ internal static partial class Parsers
         foreach (var one in Enum.GetValues<T>())
             if ($"{one}".Equals(text, StringComparison.OrdinalIgnoreCase)) return one;
         var known = string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant();
-        argument.AddError($"{NameOf(argument)}: there is no {what} \"{text}\"; there are {known}");
+        argument.AddError($"{NameOf(argument)}: unknown {what} \"{text}\"; expected one of {known}");
         return null;
     }
 

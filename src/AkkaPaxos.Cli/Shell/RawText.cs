@@ -38,7 +38,7 @@ internal static class RawText
                 i += rune.Utf16SequenceLength - 1;
             }
             else if (text[i] is >= (char)(Escape + 0x80) and <= (char)(Escape + 0xff)) bytes.Add((byte)(text[i] - Escape));
-            else throw new CliException($"\"{text}\" is not Unicode text", 2);
+            else throw new CliException($"\"{text}\" is not valid Unicode text", 2);
         }
         return [.. bytes];
     }
@@ -71,6 +71,6 @@ internal static class RawText
             // Said below.
         }
         throw new CliException(
-            "an argument is not UTF-8, and its bytes cannot be had on this system; a value is taken byte for byte from standard input", 2);
+            "an argument is not valid UTF-8, and its raw bytes are unavailable on this system; pass binary values on standard input", 2);
     }
 }

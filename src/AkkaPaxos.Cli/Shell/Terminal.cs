@@ -29,12 +29,12 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     /// <exception cref="CliException">Standard input is closed or empty, which is more likely a script's mistake than intended.</exception>
     public byte[] ReadInput(string what, string hint)
     {
-        if (input is null) throw new CliException($"{what} was to be read from standard input, which is closed: {hint}", 2);
-        if (isInteractive) Error.WriteLine($"{what}, then Ctrl-D:");
+        if (input is null) throw new CliException($"cannot read {what} from standard input, which is closed: {hint}", 2);
+        if (isInteractive) Error.WriteLine($"enter {what}, then press Ctrl-D:");
         using var bytes = new MemoryStream();
         input.CopyTo(bytes);
         return bytes.Length > 0 ? bytes.ToArray()
-            : throw new CliException($"{what} was to be read from standard input, which is empty: {hint}", 2);
+            : throw new CliException($"cannot read {what} from standard input, which is empty: {hint}", 2);
     }
 
     /// <summary>Waits for a line on standard input, such as Enter; for ever where standard input has ended.</summary>

@@ -38,14 +38,14 @@ internal static class AccessCommands
     public static Command User(Terminal terminal)
     {
         string Password() =>
-            Encoding.UTF8.GetString(terminal.ReadInput("the password", "write it behind the name, with a colon between, or --no-password"))
+            Encoding.UTF8.GetString(terminal.ReadInput("the password", "use USER:PASSWORD or --no-password"))
                 .TrimEnd('\r', '\n');
 
         var (user, noPassword) = (new Argument<string>("USER[:PASSWORD]")
         {
-            Description = "The user's name and password. Without a password here, it is read from standard input."
+            Description = "The user's name and password. If the password is omitted, it is read from standard input."
         },
-            new Option<bool>("--no-password") { Description = "Give the user no password: only a certificate identifies him." });
+            new Option<bool>("--no-password") { Description = "Create a user who can authenticate only with a certificate." });
         var add = KvCommands.Over<AuthUserAddResponse>(new Command("add", "Adds a user.")
         { user, noPassword }, terminal, "/v3/auth/user/add", parsed =>
         {
@@ -58,8 +58,7 @@ internal static class AccessCommands
         return new Command("user", """
             Adds, changes, lists and deletes users.
 
-            Nodes ask for a user once `akkapaxos auth enable` has turned access control
-            on.
+            Nodes require authentication after `akkapaxos auth enable`.
             """)
         {
             add,
@@ -71,9 +70,9 @@ internal static class AccessCommands
             One<AuthUserChangePasswordResponse>(terminal, "passwd", "Changes a user's password, which it reads from standard input.",
                 "/v3/auth/user/changepw", "user",
                 name => new AuthUserChangePasswordRequest { Name = name, Password = Password() }, (_, _) => "Password updated"),
-            UserAndRole<AuthUserGrantRoleResponse>(terminal, "grant-role", "Gives a user a role.", "/v3/auth/user/grant",
+            UserAndRole<AuthUserGrantRoleResponse>(terminal, "grant-role", "Grants a role to a user.", "/v3/auth/user/grant",
                 (name, role) => new AuthUserGrantRoleRequest { User = name, Role = role }, "granted to"),
-            UserAndRole<AuthUserRevokeRoleResponse>(terminal, "revoke-role", "Takes a role from a user.", "/v3/auth/user/revoke",
+            UserAndRole<AuthUserRevokeRoleResponse>(terminal, "revoke-role", "Revokes a role from a user.", "/v3/auth/user/revoke",
                 (name, role) => new AuthUserRevokeRoleRequest { Name = name, Role = role }, "revoked from"),
         };
     }
@@ -119,7 +118,7 @@ internal static class AccessCommands
     public static Command Role(Terminal terminal) => new("role", """
         Adds, changes, lists and deletes roles.
 
-        A role says which keys its users may read and write.
+        A role defines which keys its users may read and write.
         """)
     {
         One<AuthRoleAddResponse>(terminal, "add", "Adds a role.", "/v3/auth/role/add", "role", name => new AuthRoleAddRequest
@@ -143,7 +142,7 @@ internal static class AccessCommands
         var (role, right, keys) = (Name("ROLE", "role"), new Argument<string>("RIGHT")
         {
             Description = "What the role may do with the keys."
-        }, new KvCommands.KeysArguments("Permit"));
+        }, new KvCommands.KeysArguments("Grant access to"));
         right.AcceptOnlyFromAmong("read", "write", "readwrite");
         var command = new Command("grant-permission", "Lets a role read or write keys.") { role, right };
         keys.AddTo(command);
@@ -163,11 +162,11 @@ internal static class AccessCommands
 
     private static Command RevokePermission(Terminal terminal)
     {
-        var (role, keys) = (Name("ROLE", "role"), new KvCommands.KeysArguments("Forbid"));
+        var (role, keys) = (Name("ROLE", "role"), new KvCommands.KeysArguments("Revoke access to"));
         var command = new Command("revoke-permission", """
-            Takes a permission from a role.
+            Revokes a permission from a role.
 
-            Name the keys exactly as when the permission was granted.
+            Specify the keys exactly as they were granted.
             """) { role };
         keys.AddTo(command);
         return KvCommands.Over<AuthRoleRevokePermissionResponse>(command, terminal, "/v3/auth/role/revoke", parsed =>
@@ -184,7 +183,7 @@ internal static class AccessCommands
         KvCommands.Over<AuthEnableResponse>(new Command("enable", """
             Turns access control on.
 
-            There must be a user root with the role root.
+            A user named root with the root role must exist.
             """), terminal, "/v3/auth/enable", _ => (
             new AuthEnableRequest(), _ => terminal.Text.WriteLine("Authentication Enabled"))),
         KvCommands.Over<AuthDisableResponse>(new Command("disable", "Turns access control off."), terminal, "/v3/auth/disable", _ => (
@@ -192,7 +191,7 @@ internal static class AccessCommands
         KvCommands.Over<AuthStatusResponse>(new Command("status", """
             Shows whether access control is on.
 
-            AuthRevision counts the changes of users and roles.
+            AuthRevision counts the changes to users and roles.
             """), terminal, "/v3/auth/status", _ => (
             new AuthStatusRequest(),
             status => terminal.Text.WriteLine(

@@ -18,11 +18,11 @@ internal static class KvCommands
         private readonly Argument<string> _key = new("KEY") { Description = "The key." };
         private readonly Argument<string?> _end = new("RANGE_END")
         {
-            Description = $"{what} the keys from KEY up to RANGE_END, without RANGE_END itself.",
+            Description = $"{what} the keys from KEY up to RANGE_END, excluding RANGE_END.",
             Arity = ArgumentArity.ZeroOrOne
         };
         private readonly Option<bool> _prefix = new("--prefix") { Description = $"{what} every key that starts with KEY." };
-        private readonly Option<bool> _fromKey = new("--from-key") { Description = $"{what} every key from KEY on." };
+        private readonly Option<bool> _fromKey = new("--from-key") { Description = $"{what} every key greater than or equal to KEY." };
 
         public void AddTo(Command command)
         {
@@ -53,16 +53,16 @@ internal static class KvCommands
         private readonly Argument<string> _key = new("KEY") { Description = "The key." };
         private readonly Argument<string?> _value = new("VALUE")
         {
-            Description = "The value. Without it, or where it is -, the value is read from standard input. Write -- before a value that "
+            Description = "The value. If it is omitted or is -, the value is read from standard input. Put -- before a value that "
                 + "starts with -.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        private readonly Option<bool> _prevKv = PrevKvOption("the key and value as they were before");
+        private readonly Option<bool> _prevKv = PrevKvOption("the previous key and value");
         private readonly Option<bool> _ignoreValue = new("--ignore-value") { Description = "Keep the key's value." };
         private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the key's lease." };
         private readonly Option<long> _lease = new("--lease")
         {
-            Description = "Delete the key when this lease ends.",
+            Description = "Delete the key when this lease expires or is revoked.",
             HelpName = "LEASE",
             CustomParser = given => StoreCommands.HexNumber(given.Tokens[0].Value) ?? StoreCommands.Wrong(given, "--lease"),
         };
@@ -97,7 +97,7 @@ internal static class KvCommands
                 Value = ignore ? ByteString.Empty
                     : parsed.GetValue(_value) is { } value && (value != "-" || standardInput is null) ? Bytes(value)
                     : standardInput is not null ? standardInput()
-                    : throw new FormatException("a put in a transaction needs its value"),
+                    : throw new FormatException("a put in a transaction requires a value"),
                 PrevKv = parsed.GetValue(_prevKv),
                 IgnoreValue = ignore,
                 Lease = parsed.GetValue(_lease),
@@ -109,7 +109,7 @@ internal static class KvCommands
     internal sealed class GetArguments
     {
         private readonly KeysArguments _keys = new("Get");
-        private readonly Option<long> _limit = new("--limit") { Description = "Read at most this many keys. 0: all.", HelpName = "N" };
+        private readonly Option<long> _limit = new("--limit") { Description = "Read at most this many keys. 0: no limit.", HelpName = "N" };
         private readonly Option<long> _rev = new("--rev")
         {
             Description = "Read the keys as they were at this revision, which must not be compacted.",
@@ -119,13 +119,13 @@ internal static class KvCommands
         private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
         private readonly Option<bool> _serializable = new("--serializable")
         {
-            Description = "Read from one node without asking the others; what it has may be old."
+            Description = "Read from one node without contacting the others. The result may be stale."
         };
         private readonly Option<string> _consistency =
             Choice("--consistency", "l (linearizable): read the latest state. s (serializable): the same as --serializable.", "l", "s");
         private readonly Option<string> _order = Choice("--order", "Sort the keys in this order.", "ASCEND", "DESCEND");
         private readonly Option<string> _sortBy =
-            Choice("--sort-by", "Sort the keys by this.", "KEY", "VERSION", "CREATE", "MODIFY", "VALUE");
+            Choice("--sort-by", "Sort the keys by this field.", "KEY", "VERSION", "CREATE", "MODIFY", "VALUE");
 
         private readonly Option<bool> _valueOnly = new("--print-value-only") { Description = "Print values without keys." };
 
@@ -214,7 +214,7 @@ internal static class KvCommands
         return Over<PutResponse>(command, terminal, "/v3/kv/put", parsed => (arguments.Read(parsed, StandardInput), terminal.Print));
 
         ByteString StandardInput() =>
-            UnsafeByteOperations.UnsafeWrap(terminal.ReadInput("the value", "write put KEY \"\" for the empty value"));
+            UnsafeByteOperations.UnsafeWrap(terminal.ReadInput("the value", "use put KEY \"\" for an empty value"));
     }
 
     public static Command Get(Terminal terminal)
@@ -236,7 +236,7 @@ internal static class KvCommands
     public static Command Del(Terminal terminal)
     {
         var arguments = new DelArguments();
-        var command = new Command("del", "Deletes a key or a range of keys, and prints their number.") { AnswerForm.Hex };
+        var command = new Command("del", "Deletes a key or a range of keys and prints the count.") { AnswerForm.Hex };
         arguments.AddTo(command);
         return Over<DeleteRangeResponse>(command, terminal, "/v3/kv/deleterange", parsed => (arguments.Read(parsed), terminal.Print));
     }
@@ -246,8 +246,8 @@ internal static class KvCommands
         var command = new Command("txn", """
             Runs a transaction that it reads from standard input.
 
-            The input has three parts with a blank line between them: compares, the
-            operations to run when all compares hold, and the operations to run
+            The input has three parts, separated by blank lines: the comparisons, the
+            operations to run if all comparisons succeed, and the operations to run
             otherwise. For example:
 
               mod("key1") > "0"
@@ -257,18 +257,18 @@ internal static class KvCommands
               put key1 "created-key1"
               put key2 "some extra key"
 
-            A compare takes the version, create, mod, value or lease of a key, one of
-            =, !=, < and >, and a value in double quotes. An operation is put, get or
-            del, with the arguments and options of that command.
+            A comparison consists of the version, create, mod, value or lease of a key,
+            an operator (=, !=, < or >) and a value in double quotes. An operation is
+            put, get or del, with the arguments and options of that command.
 
-            In double quotes \n is a line break, \t a tab, \r a carriage return, \xHH
-            the byte HH, and \", \' and \\ are themselves. In single quotes everything
-            is itself. A quote ends on the line that it begins on.
+            In double quotes, \n is a line break, \t a tab, \r a carriage return, \xHH
+            the byte HH, and \", \' and \\ the escaped character. Text in single quotes
+            is literal. A quoted string cannot span lines.
             """) { AnswerForm.Hex };
         return Over<TxnResponse>(command, terminal, "/v3/kv/txn", _ =>
         {
             var transaction = TxnSyntax.Read(RawText.Decode(terminal.ReadInput(
-                "the transaction (compares, operations for when they hold, operations for when not, with a blank line between)",
+                "the transaction (comparisons, success operations and failure operations, separated by blank lines)",
                 "see akkapaxos txn --help")));
             return (transaction.Request, response => terminal.Print(response, transaction.Views(response.Succeeded)));
         });

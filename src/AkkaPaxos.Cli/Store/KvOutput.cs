@@ -81,10 +81,10 @@ internal sealed class AnswerForm
         Description = "Print keys and values in hexadecimal: foo as \\x66\\x6f\\x6f."
     };
 
-    private readonly Option<bool> _json = new("--json") { Description = "Print the gateway's response, which is JSON, as it is." };
+    private readonly Option<bool> _json = new("--json") { Description = "Print the gateway's JSON response unchanged." };
     private readonly Option<string> _form = new("--write-out", "-w")
     {
-        Description = "Print the response in this form. json has numbers as numbers, as etcdctl's does.",
+        Description = "The output format. json prints numbers unquoted, as etcdctl does.",
         DefaultValueFactory = _ => "simple",
     };
 

@@ -19,12 +19,12 @@ internal static class QueueCommands
         var (endpointOptions, keys) = (new EndpointOptions(), new KvCommands.KeysArguments("Watch"));
         var revision = new Option<long>("--rev")
         {
-            Description = "Begin with the changes of this revision, which must not be compacted.",
+            Description = "Start watching at this revision, which must not be compacted.",
             HelpName = "REVISION"
         };
-        var prevKv = new Option<bool>("--prev-kv") { Description = "Also print the key and value as they were before." };
+        var prevKv = new Option<bool>("--prev-kv") { Description = "Also print the previous key and value." };
         var command = new Command("watch", """
-            Prints each change of a key or a range of keys until Ctrl-C.
+            Prints each change to a key or a range of keys until Ctrl-C.
 
             Each change is printed as three lines: PUT or DELETE, the key and its value.
             """) { revision, prevKv, AnswerForm.Hex };
@@ -47,7 +47,7 @@ internal static class QueueCommands
                 foreach (var change in response.Events) terminal.Print(change);
                 if (response.Canceled)
                     throw new CliException(
-                        $"what came next has been compacted: the lowest revision that can be watched from is {response.CompactRevision}");
+                        $"the required revision has been compacted: the oldest revision that can be watched is {response.CompactRevision}");
             }
             return 0;
         });
@@ -59,18 +59,18 @@ internal static class QueueCommands
         var (endpointOptions, name) = (new EndpointOptions(), new Argument<string>("NAME") { Description = "The lock's name." });
         var program = new Argument<string[]>("COMMAND")
         {
-            Description = "Run this command while the lock is held, and exit with its code. Write -- before a command with options."
+            Description = "Run this command while the lock is held, and exit with its code. Put -- before a command with options."
         };
         var ttl = new Option<long>("--ttl")
         {
-            Description = "Free the lock after so many seconds if akkapaxos dies.",
+            Description = "Release the lock after this many seconds if akkapaxos dies.",
             HelpName = "SECONDS",
             DefaultValueFactory = _ => 10
         };
         var command = new Command("lock", """
             Holds a lock until Ctrl-C, or while another command runs.
 
-            It waits until the lock is free. Without a COMMAND it then prints the lock's
+            Waits until the lock is free. Without a COMMAND, it then prints the lock's
             key.
             """) { name, program, ttl };
         endpointOptions.AddTo(command);
@@ -94,7 +94,7 @@ internal static class QueueCommands
         var (endpointOptions, name) = (new EndpointOptions(), new Argument<string>("ELECTION") { Description = "The election's name." });
         var proposal = new Argument<string?>("PROPOSAL")
         {
-            Description = "The value that this candidate stands for, such as its name.",
+            Description = "The value to publish if this candidate is elected, such as its name.",
             Arity = ArgumentArity.ZeroOrOne
         };
         var listen = new Option<bool>("--listen", "-l")
@@ -102,15 +102,15 @@ internal static class QueueCommands
             Description = "Print each leader's key and proposal, without being a candidate."
         };
         var command = new Command("elect", """
-            Takes part in an election, or prints who leads.
+            Campaigns in an election, or prints its leader.
 
-            A candidate waits until it leads, prints its key and its proposal, and leads
-            until Ctrl-C.
+            A candidate waits until it is elected, prints its key and proposal, and
+            remains the leader until Ctrl-C.
             """) { name, proposal, listen };
         endpointOptions.AddTo(command);
         command.Validators.Add(result =>
         {
-            if (result.GetValue(listen) == result.GetValue(proposal) is not null) result.AddError("either PROPOSAL or --listen is wanted");
+            if (result.GetValue(listen) == result.GetValue(proposal) is not null) result.AddError("specify either PROPOSAL or --listen");
         });
         command.SetAction(async (parsed, cancel) =>
         {
@@ -122,7 +122,7 @@ internal static class QueueCommands
                     .Observe(new LeaderRequest { Name = election }, cancel)) terminal.Print(leader.Kv);
                 return 0;
             }
-            return await WithLease(endpoints, "the lead", LeaderSeconds, async (store, lease, end) =>
+            return await WithLease(endpoints, "leadership", LeaderSeconds, async (store, lease, end) =>
             {
                 var value = Bytes(parsed.GetRequiredValue(proposal)!);
                 var elected = await new Elections(store)
@@ -180,7 +180,7 @@ internal static class QueueCommands
             }
             catch (CliException e)
             {
-                return $"{what} is lost, as its lease was not renewed in time: {e.Message}";
+                return $"{what} was lost because its lease was not renewed in time: {e.Message}";
             }
         }
 
@@ -217,7 +217,7 @@ internal static class QueueCommands
             using var process = Process.Start(start)!;
             var ended = process.WaitForExitAsync(CancellationToken.None);
             if (await Task.WhenAny(ended, loss) == loss)
-                terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(await loss)}; {line[0]} goes on without it");
+                terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(await loss)}; {line[0]} is still running without the lock");
             await ended;
             return process.ExitCode;
         }
@@ -239,7 +239,7 @@ internal sealed class GatewayStore(Endpoints endpoints) : IStoreCalls
     {
         { Range: { } range } => endpoints.Read<T>("/v3/kv/range", range, cancel),
         { Txn: { } txn } => endpoints.Write<T>("/v3/kv/txn", txn, cancel),
-        _ => throw new NotSupportedException($"no command asks for {op}"),
+        _ => throw new NotSupportedException($"unsupported operation: {op}"),
     };
 
     /// <summary>Watches keys. Where a gateway ends the watch, it goes on at the next gateway behind the last event.</summary>

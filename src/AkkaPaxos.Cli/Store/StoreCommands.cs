@@ -12,20 +12,20 @@ internal static class StoreCommands
     {
         var (ttl, keys) = (new Argument<long>("TTL") { Description = "The lease's time to live, in seconds." }, new Option<bool>("--keys")
         {
-            Description = "Also print the keys that were written with the lease."
+            Description = "Also print the keys attached to the lease."
         });
         var (revoked, shown) = (Id(), Id());
         return new Command("lease", """
             Grants, renews, shows and revokes leases.
 
-            A key that is written with a lease is deleted when the lease ends.
+            A key attached to a lease is deleted when the lease expires or is revoked.
             """)
         {
             KvCommands.Over<LeaseGrantResponse>(new Command("grant", "Grants a lease and prints its ID.")
             { ttl }, terminal, "/v3/lease/grant", parsed => (
                 new LeaseGrantRequest { TTL = parsed.GetValue(ttl) },
                 response => terminal.Text.WriteLine($"lease {response.ID:x16} granted with TTL({response.TTL}s)"))),
-            KvCommands.Over<LeaseRevokeResponse>(new Command("revoke", "Ends a lease and deletes its keys.")
+            KvCommands.Over<LeaseRevokeResponse>(new Command("revoke", "Revokes a lease and deletes its keys.")
             { revoked }, terminal, "/v3/lease/revoke", parsed => (
                 new LeaseRevokeRequest { ID = parsed.GetValue(revoked) },
                 _ => terminal.Text.WriteLine($"lease {parsed.GetValue(revoked):x16} revoked"))),
@@ -56,7 +56,7 @@ internal static class StoreCommands
     /// <summary>Adds the error that an argument or option is not the ID of a lease.</summary>
     public static long Wrong(System.CommandLine.Parsing.ArgumentResult given, string name)
     {
-        given.AddError($"{name}: {given.Tokens[0].Value} is not the ID of a lease, a hexadecimal number");
+        given.AddError($"{name}: {given.Tokens[0].Value} is not a valid lease ID (a hexadecimal number)");
         return 0;
     }
 
@@ -76,7 +76,7 @@ internal static class StoreCommands
         var command = new Command("keep-alive", """
             Renews a lease until Ctrl-C.
 
-            It is renewed each time when a third of its time to live has passed.
+            The lease is renewed whenever a third of its time to live has passed.
             """) { id, once };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -142,7 +142,7 @@ internal static class StoreCommands
         var revision = new Argument<long>("REVISION") { Description = "The lowest revision that can still be read afterwards." };
         var physical = new Option<bool>("--physical")
         {
-            Description = "Accepted because etcdctl has it; a compaction here is always complete when the command ends."
+            Description = "Accepted for compatibility with etcdctl. Compaction is always complete when the command returns."
         };
         return KvCommands.Over<CompactionResponse>(new Command("compaction", "Deletes the history of keys before a revision.")
         { revision, physical }, terminal, "/v3/kv/compaction", parsed => (
@@ -153,7 +153,7 @@ internal static class StoreCommands
     public static Command Alarm(Terminal terminal)
     {
         var endpointOptions = new EndpointOptions();
-        var disarm = new Command("disarm", "Turns all alarms off.");
+        var disarm = new Command("disarm", "Disarms all alarms.");
         endpointOptions.AddTo(disarm);
         disarm.SetAction(async (parsed, cancel) =>
         {
@@ -168,13 +168,13 @@ internal static class StoreCommands
             return 0;
         });
         return new Command("alarm", """
-            Lists alarms and turns them off.
+            Lists and disarms alarms.
 
-            NOSPACE: the store is full and takes only deletions. CORRUPT: nodes differ,
-            and the store takes no writes.
+            NOSPACE: the store is full and accepts only deletions. CORRUPT: the nodes'
+            data has diverged, and the store rejects writes.
             """)
         {
-            KvCommands.Over<AlarmResponse>(new Command("list", "Lists the alarms that are on."), terminal, Alarms,
+            KvCommands.Over<AlarmResponse>(new Command("list", "Lists the active alarms."), terminal, Alarms,
                 _ => (new AlarmRequest(), Print)),
                 disarm,
         };

@@ -41,7 +41,7 @@ internal static class TxnSyntax
             line => script.Request.Compare.Add(Compare(line)),
             line => Operation(line, (op, view) => script.Add(true, op, view)),
             line => Operation(line, (op, view) => script.Add(false, op, view)),
-            line => throw line.Wrong("a transaction has three paragraphs, of compares, operations and operations; this is a fourth", 0),
+            line => throw line.Wrong("unexpected fourth part; expected only comparisons, success operations and failure operations", 0),
         ];
         var (paragraph, number) = (0, 0);
         foreach (var content in text.TrimStart('\ufeff').Split('\n'))
@@ -65,9 +65,9 @@ internal static class TxnSyntax
     {
         var at = line.Column;
         var target = line.Name();
-        line.Expect("(", "a compare is like mod(\"key\") > \"0\": a bracket is missing");
+        line.Expect("(", "expected an opening parenthesis, as in mod(\"key\") > \"0\"");
         var compare = new Compare { Key = line.Quoted("the key") };
-        line.Expect(")", "a bracket is missing behind the key");
+        line.Expect(")", "expected a closing parenthesis after the key");
         compare.Result = line.Operator() switch
         {
             "=" => CompareResult.Equal,
@@ -75,7 +75,7 @@ internal static class TxnSyntax
             "<" => CompareResult.Less,
             _ => CompareResult.Greater,
         };
-        var value = line.Quoted("the value, a number also,");
+        var value = line.Quoted("the value, even a number,");
         line.ExpectEnd();
         switch (target)
         {
@@ -93,11 +93,11 @@ internal static class TxnSyntax
                 break;
             case "lease":
                 var lease = StoreCommands.HexNumber(value.ToStringUtf8())
-                    ?? throw line.Wrong("leases are hexadecimal numbers, in quotes", line.LastWord);
+                    ?? throw line.Wrong("a lease ID must be a hexadecimal number in quotes", line.LastWord);
                 (compare.Target, compare.Lease) = (CompareTarget.Lease, lease);
                 break;
             default:
-                throw line.Wrong("compares are of version, create, mod, value or lease", at);
+                throw line.Wrong("the comparison target must be version, create, mod, value or lease", at);
         }
         return compare;
     }
@@ -105,7 +105,7 @@ internal static class TxnSyntax
     private static long Number(TxnLine line, ByteString text) =>
         long.TryParse(text.ToStringUtf8(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw line.Wrong("revisions and versions are whole numbers of 64 bits, in quotes", line.LastWord);
+            : throw line.Wrong("a revision or version must be a 64-bit integer in quotes", line.LastWord);
 
     private static void Operation(TxnLine line, Action<RequestOp, RangeView> add)
     {
@@ -125,7 +125,7 @@ internal static class TxnSyntax
             if (command == putCommand) add(new RequestOp { RequestPut = put.Read(parsed, null) }, default);
             else if (command == getCommand) add(new RequestOp { RequestRange = get.Read(parsed) }, get.View(parsed));
             else if (command == delCommand) add(new RequestOp { RequestDeleteRange = del.Read(parsed) }, default);
-            else throw line.Wrong("operations are put, get and del", words[0].Column);
+            else throw line.Wrong("the operation must be put, get or del", words[0].Column);
         }
         catch (FormatException e)
         {
@@ -178,7 +178,7 @@ internal sealed class TxnLine(string text)
         LastWord = Column;
         var from = _at;
         while (_at < text.Length && char.IsAsciiLetterOrDigit(text[_at])) _at++;
-        return _at > from ? text[from.._at] : throw Wrong("not a compare like mod(\"key\") > \"0\"", LastWord);
+        return _at > from ? text[from.._at] : throw Wrong("expected a comparison such as mod(\"key\") > \"0\"", LastWord);
     }
 
     public void Expect(string what, string otherwise)
@@ -197,19 +197,19 @@ internal sealed class TxnLine(string text)
             _at += known.Length;
             return known;
         }
-        throw Wrong("one of =, !=, < and > is missing", column);
+        throw Wrong("expected =, !=, < or >", column);
     }
 
     public ByteString Quoted(string what)
     {
         LastWord = Column;
-        if (IsAtEnd || text[_at] != '"') throw Wrong($"{what} must stand in double quotes", LastWord);
+        if (IsAtEnd || text[_at] != '"') throw Wrong($"{what} must be in double quotes", LastWord);
         return UnsafeByteOperations.UnsafeWrap(RawText.Encode(DoubleQuoted()));
     }
 
     public void ExpectEnd()
     {
-        if (!IsAtEnd) throw Wrong("the compare ends before this", Column);
+        if (!IsAtEnd) throw Wrong("unexpected text after the comparison", Column);
     }
 
     // Operations ---------------------------------------------------------------------------------------------------------
@@ -222,7 +222,7 @@ internal sealed class TxnLine(string text)
         {
             var column = LastWord = Column;
             words.Add((text[_at] switch { '"' => DoubleQuoted(), '\'' => SingleQuoted(), _ => Bare() }, column));
-            if (_at < text.Length && !char.IsWhiteSpace(text[_at])) throw Wrong("a blank is missing behind the quote", _at + 1);
+            if (_at < text.Length && !char.IsWhiteSpace(text[_at])) throw Wrong("expected a space after the closing quote", _at + 1);
         }
         return words;
     }
@@ -275,11 +275,11 @@ internal sealed class TxnLine(string text)
                 && byte.TryParse(text.AsSpan(_at + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value):
                 _at += 2;
                 return value;
-            case 'x': throw Wrong("\\x is followed by two hexadecimal digits", column);
-            default: throw Wrong($"\\{text[_at]} is no escape; there are \\n, \\t, \\r, \\xHH, \\\", \\' and \\\\", column);
+            case 'x': throw Wrong("\\x must be followed by two hexadecimal digits", column);
+            default: throw Wrong($"\\{text[_at]} is not a valid escape; use \\n, \\t, \\r, \\xHH, \\\", \\' or \\\\", column);
         }
     }
 
     private TxnLineException NoEnd() =>
-        Wrong("the quote does not end on its line; a line break is written \\n, in double quotes", LastWord);
+        Wrong("unterminated quoted string; write a line break as \\n in double quotes", LastWord);
 }

@@ -219,7 +219,7 @@ internal sealed class EtcdSource : IDisposable
         {
             HttpRequestException http when http.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
                 or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError => Endpoints.Why(http, endpoint, "--from-"),
-            OperationCanceledException => "no connection in time (--dial-timeout)",
+            OperationCanceledException => "connection timed out (--dial-timeout)",
             { } broken => $"{broken.GetBaseException().Message} (check that this is etcd's client port, whether it needs https://, and "
                 + "whether it needs a certificate in --from-cert)",
             null => e.Status.Detail,
@@ -229,6 +229,6 @@ internal sealed class EtcdSource : IDisposable
     {
         Error[] denials = [KvErrors.NoUserName(), KvErrors.UserNotFound(), KvErrors.PermissionDenied()];
         return new($"etcd at {All[at]}: {why}" + (denials.Any(denial => why.Contains(denial.Message, StringComparison.Ordinal))
-            ? " (an import needs a user with the role root: --from-user, or the common name of --from-cert)" : ""));
+            ? " (an import needs a user with the root role: use --from-user or the common name of --from-cert)" : ""));
     }
 }

@@ -74,8 +74,8 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
 
     /// <summary>What is copied, and how to go on; null where nothing is.</summary>
     public string? Progress => _floor == 0 ? null
-        : $"copied so far: {(_reached is { } at ? $"everything up to etcd's revision {at.Theirs}" : $"{_copied:N0} keys")}; run the same "
-            + "command again to go on from there";
+        : $"copied so far: {(_reached is { } at ? $"everything up to etcd revision {at.Theirs}" : $"{_copied:N0} keys")}; run the same "
+            + "command again to resume";
 
     /// <summary>Copies everything, and follows etcd's changes.</summary>
     /// <param name="told">Completes when the import is to end as soon as both hold the same, and nobody writes to etcd.</param>
@@ -97,7 +97,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
     {
         if (told.IsCompleted && await HasEndedBefore(cancel))
         {
-            say($"an earlier import has ended, and nothing was changed: let clients use {string.Join(',', to.All)}");
+            say($"the import was already complete, so nothing was changed: point clients to {string.Join(',', to.All)}");
             return;
         }
         await Begin(cancel);
@@ -114,12 +114,12 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
                 }
                 catch (CliException e) when (MayPass.Any(why => e.Message.Contains(why, StringComparison.Ordinal)))
                 {
-                    say($"{e.Message}: compares all keys again");
+                    say($"{e.Message}: comparing all keys again");
                     continue;
                 }
                 if (++_copies == MostCopies)
-                    throw new CliException($"the store at {to.All[0]} differs from etcd after {_copies} copies: others write there");
-                say("they differ: compares all keys again");
+                    throw new CliException($"the store at {to.All[0]} differs from etcd after {_copies} copies: other clients write to it");
+                say("the store differs from etcd: comparing all keys again");
             }
         }
         finally
@@ -145,19 +145,19 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
     {
         var (theirs, own) = (await Count(from.Range, cancel), await Count(RangeOfStore, cancel));
         _source = theirs.Header.ClusterId;
-        if (_source == own.Header.ClusterId) throw new CliException("--from and --endpoints lead to the same cluster", 2);
+        if (_source == own.Header.ClusterId) throw new CliException("--from and --endpoints refer to the same cluster", 2);
         var mark = await FindMark(cancel);
         if (mark is null && own.Count > 0)
-            throw new CliException($"the store at {to.All[0]} has {own.Count:N0} keys, and no import is under way there: an import needs "
+            throw new CliException($"the store at {to.All[0]} has {own.Count:N0} keys and no import in progress: an import needs "
                 + "an empty store", 2);
         var said = mark?.Value.ToStringUtf8().Split(' ');
         if (said is not null && said[0] != $"{_source}")
-            throw new CliException($"an import from another etcd is under way in the store at {to.All[0]}: end that one, or empty the "
+            throw new CliException($"an import from another etcd is in progress in the store at {to.All[0]}: finish it, or empty the "
                 + "store with `akkapaxos del --from-key ''`", 2);
         (_markedAt, _floor) = (mark?.ModRevision ?? 0, said is null ? 0 : long.Parse(said[1], CultureInfo.InvariantCulture));
         await GoOnAbove(theirs.Header.Revision, own.Header.Revision, cancel);
-        say($"copies {theirs.Count:N0} keys of etcd at {from.All[0]}, which is at revision {theirs.Header.Revision}; the store's revisions "
-            + $"begin at {_floor}, so that clients read all anew");
+        say($"copying {theirs.Count:N0} keys from etcd at {from.All[0]} (revision {theirs.Header.Revision}); the store's revisions "
+            + $"start at {_floor}, so that clients reload all keys");
         await CopyUsers(cancel);
     }
 
@@ -175,7 +175,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
     {
         var (roles, users) = await ImportedUsers.Copy(from, to, cancel);
         var copied = $"copied {roles:N0} roles and {users.Count:N0} users"
-            + (users.Count == 0 ? "" : "; etcd tells nobody a password, so set one by `akkapaxos user passwd NAME` for "
+            + (users.Count == 0 ? "" : "; etcd does not export passwords, so set them with `akkapaxos user passwd NAME` for "
                 + string.Join(", ", users));
         if (roles + users.Count > 0 && copied != _saidOfUsers) say(copied);
         _saidOfUsers = copied;
@@ -186,7 +186,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         // The alarm comes up to a second after the write that exceeds the quota, which may have been the last one.
         var status = await to.Read<StatusResponse>("/v3/maintenance/status", new StatusRequest(), cancel);
         if (status.DbSizeInUse >= status.DbSizeQuota || status.Errors.Any(error => error.Contains("NOSPACE", StringComparison.Ordinal)))
-            throw new CliException($"all keys are copied, but the store refuses further writes: {KvErrors.NoSpace().Message}");
+            throw new CliException($"all keys are copied, but the store rejects further writes: {KvErrors.NoSpace().Message}");
         await CopyUsers(cancel);
         await _leases.Settle(cancel);
         var last = new TxnRequest
@@ -195,7 +195,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
             Success = { new RequestOp { RequestDeleteRange = new() { Key = Mark } } },
         };
         if (!(await to.Write<TxnResponse>("/v3/kv/txn", last, cancel)).Succeeded) throw Overtaken();
-        say($"the import has ended: let clients use {string.Join(',', to.All)}");
+        say($"the import is complete: point clients to {string.Join(',', to.All)}");
     }
 
     // Copying and comparing ----------------------------------------------------------------------------------------------
@@ -227,7 +227,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         }
         await Flush(cancel);
         _reached = new Reached(revision, Math.Max(now, _markedAt));
-        say($"copied {_copied:N0} keys and {_leases.Count:N0} leases, as they were at etcd's revision {revision}");
+        say($"copied {_copied:N0} keys and {_leases.Count:N0} leases as of etcd revision {revision}");
     }
 
     /// <summary>Follows etcd's changes until the import is to end.</summary>
@@ -240,7 +240,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         {
             if (!await HoldTheSame(await CatchUp(following, cancel), cancel)) return false;
             if (!told.IsCompleted)
-                say("follows etcd's changes. To switch, stop what writes to etcd, and press Enter; after Ctrl-C the same command goes on");
+                say("following etcd's changes: to switch over, stop all writes to etcd and press Enter; after Ctrl-C, rerun to resume");
             await Task.WhenAny(told, following);
             for (var isSaid = false; ; await Task.Delay(Pause, cancel))
             {
@@ -251,7 +251,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
                     if (!await HoldTheSame(at with { Own = own }, cancel)) return false;
                     if (await Revision(from.Range, cancel) == at.Theirs) return true;
                 }
-                if (!isSaid) say("etcd is still written to: the import ends once that has stopped");
+                if (!isSaid) say("etcd is still receiving writes: the import will finish once they stop");
                 isSaid = true;
             }
         }
@@ -278,7 +278,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         var both = await Task.WhenAll(Read(from.Range, at.Theirs, cancel), Read(RangeOfStore, at.Own, cancel));
         if (both[0] != both[1]) return false;
         (_sameAt, _copies) = (at, 0);
-        say($"both hold the same at etcd's revision {at.Theirs}:\n  etcd      {both[0]}\n  AkkaPaxos {both[1]}");
+        say($"both stores match at etcd revision {at.Theirs}:\n  etcd      {both[0]}\n  AkkaPaxos {both[1]}");
         return true;
     }
 
@@ -443,7 +443,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         }
     }
 
-    private CliException Overtaken() => new($"another import writes to the store at {to.All[0]}, or has ended there");
+    private CliException Overtaken() => new($"another import is writing to the store at {to.All[0]}, or has already finished");
 
     private Compare IsAsLeft() => new() { Key = Mark, Target = CompareTarget.Mod, ModRevision = _markedAt };
 

@@ -13,15 +13,16 @@ internal static class ImportCommand
         var (source, own) = (new SourceOptions(), new EndpointOptions());
         var untilEqual = new Option<bool>("--until-equal")
         {
-            Description = "End as soon as both hold the same and nobody writes to etcd, without waiting for Enter. For scripts, which have "
-                + "stopped what writes to etcd before."
+            Description = "Finish as soon as both stores match and etcd receives no writes, without waiting for Enter. For scripts that "
+                + "have already stopped all writes to etcd."
         };
         var command = new Command("import", """
-            Copies what an etcd has while it serves.
+            Copies the data of a running etcd cluster.
 
-            That is keys, leases, roles and users. It says when both hold the same, and
-            follows etcd's changes. To switch, stop what writes to etcd and press Enter:
-            the command ends once all is copied. After Ctrl-C the same command goes on.
+            Copies keys, leases, roles and users, reports when both stores match, and
+            then follows etcd's changes. To switch over, stop all writes to etcd and
+            press Enter: the command exits once everything is copied. After Ctrl-C, run
+            the same command again to resume.
             """);
         source.AddTo(command);
         command.Add(untilEqual);
@@ -62,17 +63,17 @@ internal static class ImportCommand
     private static async Task RequireOneRelease(Endpoints nodes, int members, CancellationToken cancel)
     {
         if (nodes.All.Count < members)
-            throw new CliException($"{members - nodes.All.Count} of {members} nodes have not said where they serve clients: an import "
-                + "needs all nodes, as all must be of one release; start them, or name all in --endpoints");
+            throw new CliException($"{members - nodes.All.Count} of {members} nodes have not published a client URL: an import "
+                + "must check that all nodes run the same release; start them, or list all nodes in --endpoints");
         foreach (var (endpoint, answer, failure) in await nodes.GetAll<JsonElement>("/version", cancel))
         {
             if (failure is not null)
-                throw new CliException($"{endpoint}: {failure}; an import needs all nodes, as all must be of one release");
+                throw new CliException($"{endpoint}: {failure}; an import must check that all nodes run the same release");
             if (!answer.TryGetProperty("akkapaxos", out var version))
-                throw new CliException($"--endpoints: {endpoint} is no node of AkkaPaxos, which is where an import writes to", 2);
+                throw new CliException($"--endpoints: {endpoint} is not an AkkaPaxos node; this option names the import's destination", 2);
             if (version.GetString() != Paxos.Version)
-                throw new CliException($"{endpoint} runs AkkaPaxos {version}, and this program is {Paxos.Version}: all nodes must be of "
-                    + "one release, and the import as well", 2);
+                throw new CliException($"{endpoint} runs AkkaPaxos {version}, but this program is {Paxos.Version}: all nodes and this "
+                    + "program must be the same release", 2);
         }
     }
 
@@ -81,21 +82,21 @@ internal static class ImportCommand
     {
         private readonly Option<string> _from = new("--from")
         {
-            Description = "The etcd to copy: its endpoints, with commas between. Write https:// before them where they use TLS.",
+            Description = "Comma-separated endpoints of the source etcd. Prefix them with https:// if they use TLS.",
             HelpName = "http://host:port,...",
             Required = true,
         };
 
         private readonly Option<string?> _user = new("--from-user")
         {
-            Description = "A user of etcd with the role root, where etcd's access control is on. Default: the common name of "
+            Description = "An etcd user with the root role, if etcd's access control is enabled. Default: the common name of "
                 + "--from-cert. Environment: AKKAPAXOS_FROM_USER.",
             HelpName = "name:password",
             DefaultValueFactory = _ => Environment.GetEnvironmentVariable("AKKAPAXOS_FROM_USER") is { Length: > 0 } set ? set : null,
         };
 
-        private readonly Option<string?> _authority = File("--from-cacert", "Trust etcd by the authorities in this file (PEM).");
-        private readonly Option<string?> _certificate = File("--from-cert", "The client's certificate for etcd (PEM).");
+        private readonly Option<string?> _authority = File("--from-cacert", "Verify etcd with the CA certificates in this file (PEM).");
+        private readonly Option<string?> _certificate = File("--from-cert", "The client certificate for etcd (PEM).");
         private readonly Option<string?> _key = File("--from-key", "The private key of that certificate (PEM).");
 
         private static Option<string?> File(string name, string description) => new(name) { Description = description, HelpName = "FILE" };
