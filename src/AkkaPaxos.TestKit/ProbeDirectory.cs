@@ -6,9 +6,7 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit;
 
-/// <summary>
-/// A peer directory of probes: a test is every role that it does not test. A real actor can take a probe's place by <see cref="Put"/>.
-/// </summary>
+/// <summary>A peer directory of probes, which replace the roles that are not under test. <see cref="Put"/> installs a real actor.</summary>
 public sealed class ProbeDirectory : IPeerDirectory
 {
     private readonly Dictionary<(string Role, NodeId Node), TestProbe> _probes = [];
@@ -22,22 +20,22 @@ public sealed class ProbeDirectory : IPeerDirectory
                 _actors[(role, node)] = (_probes[(role, node)] = kit.CreateTestProbe($"{role}-{node}")).Ref;
     }
 
-    /// <summary>The probe in the place of a node's acceptor.</summary>
+    /// <summary>The probe for a node's acceptor.</summary>
     public TestProbe AcceptorProbe(int node) => _probes[("acceptor", new NodeId(node))];
 
-    /// <summary>The probe in the place of a node's leader.</summary>
+    /// <summary>The probe for a node's leader.</summary>
     public TestProbe LeaderProbe(int node) => _probes[("leader", new NodeId(node))];
 
-    /// <summary>The probe in the place of a node's replica.</summary>
+    /// <summary>The probe for a node's replica.</summary>
     public TestProbe ReplicaProbe(int node) => _probes[("replica", new NodeId(node))];
 
-    /// <summary>The probe in the place of a node's snapshotter.</summary>
+    /// <summary>The probe for a node's snapshotter.</summary>
     public TestProbe SnapshotterProbe(int node) => _probes[("snapshotter", new NodeId(node))];
 
-    /// <summary>The probe in the place of a node's fetcher.</summary>
+    /// <summary>The probe for a node's fetcher.</summary>
     public TestProbe FetcherProbe(int node) => _probes[("fetcher", new NodeId(node))];
 
-    /// <summary>From now on <paramref name="actor"/> stands where a probe stood.</summary>
+    /// <summary>Replaces a probe with <paramref name="actor"/>.</summary>
     public void Put(string role, int node, IActorRef actor) => _actors[(role, new NodeId(node))] = actor;
 
     /// <inheritdoc/>
@@ -58,10 +56,10 @@ public sealed class ProbeDirectory : IPeerDirectory
     private IActorRef Find(string role, NodeId node) => _actors.GetValueOrDefault((role, node), ActorRefs.Nobody);
 }
 
-/// <summary>What tests of roles need of probes.</summary>
+/// <summary>Probe helpers for role tests.</summary>
 public static class ProbeExtensions
 {
-    /// <summary>All messages of one type that have come to the probe; the others are dropped.</summary>
+    /// <summary>Returns the received messages of one type, and discards the others.</summary>
     public static List<T> FishAll<T>(this TestProbe probe)
     {
         var found = new List<T>();

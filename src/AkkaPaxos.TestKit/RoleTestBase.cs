@@ -10,18 +10,17 @@ using Xunit;
 namespace AkkaPaxos.TestKit;
 
 /// <summary>
-/// What tests of one role share: an actor system with AkkaPaxos' serializer, three nodes of probes, and the context that a node would hand
-/// to the role. With <c>virtualTime</c> timers run only by <see cref="Pass"/>, so that a test decides when a time-out strikes.
+/// Base class for testing one role: an actor system with AkkaPaxos' serializer, three nodes of probes, and a role context. With
+/// <c>virtualTime</c>, timers fire only during <see cref="Pass"/>, so the test controls timeouts.
 /// </summary>
 public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
 {
     /// <summary>
-    /// For what must not happen where a journal is in between, which answers when it likes: longer than a message takes. Elsewhere see
-    /// <see cref="ExpectNothing"/>.
+    /// How long to wait for a message that must not arrive, if a journal is involved. Otherwise use <see cref="ExpectNothing"/>.
     /// </summary>
     protected static readonly TimeSpan AMoment = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>For what must happen: generous, as the machine may be busy.</summary>
+    /// <summary>The timeout for an expected message; generous, because the machine may be busy.</summary>
     protected static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);
 
     private static readonly Config Defaults = PaxosSettings.DefaultConfig(); // to read it takes as long as to start a system
@@ -35,7 +34,7 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
         Peers = new ProbeDirectory(this, Membership.Members.Select(m => m.Id));
     }
 
-    /// <summary>The protocol's settings; a test may change them before it makes a context.</summary>
+    /// <summary>The protocol settings; a test may change them before it creates a context.</summary>
     protected ProtocolSettings Settings { get; set; }
 
     /// <summary>Nodes 1, 2 and 3.</summary>
@@ -44,7 +43,7 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
     /// <summary>A probe for every role of every node.</summary>
     protected ProbeDirectory Peers { get; }
 
-    /// <summary>The configuration of a system that can write AkkaPaxos' messages and journal entries.</summary>
+    /// <summary>The configuration of a system that can serialize AkkaPaxos' messages and journal entries.</summary>
     protected static Config Config(string hocon, bool virtualTime = false)
     {
         var scheduler = virtualTime ? "Akka.TestKit.TestScheduler, Akka.TestKit" : "Akka.Actor.HashedWheelTimerScheduler, Akka";
@@ -59,14 +58,12 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
             .WithFallback(DefaultConfig);
     }
 
-    /// <summary>What the node <paramref name="self"/> hands to its roles.</summary>
+    /// <summary>The role context of node <paramref name="self"/>.</summary>
     protected RoleContext Node(int self = 1) =>
-        new(new NodeId(self), "default", Membership, Peers, Settings, () => throw new InvalidOperationException("no application here"),
+        new(new NodeId(self), "default", Membership, Peers, Settings, () => throw new InvalidOperationException("no state machine is set"),
             self);
 
-    /// <summary>
-    /// Lets virtual time pass at once, and returns when each role has handled the tick that was due: it asks for the next one then.
-    /// </summary>
+    /// <summary>Advances virtual time, and returns when each role has handled its due tick and scheduled the next.</summary>
     protected void Pass(TimeSpan time)
     {
         ((TestScheduler)Sys.Scheduler).Advance(time);
@@ -74,8 +71,8 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
     }
 
     /// <summary>
-    /// Lets the leader of node 1 hear nobody until it asks the one of node 2. All that time at once would be a machine that stood still,
-    /// which is no silence.
+    /// Advances time without heartbeats until node 1's leader polls node 2. It uses small steps, because one jump would look like a paused
+    /// process.
     /// </summary>
     /// <returns>How long that took, to the millisecond.</returns>
     protected TimeSpan PassSilence()
@@ -83,23 +80,23 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
         var (other, time, step) = (Peers.LeaderProbe(2), TimeSpan.Zero, TimeSpan.FromMilliseconds(1));
         for (other.FishAll<object>(); !other.HasMessages; time += step)
         {
-            Assert.True(time < 10 * Settings.LeaderTimeoutMax, "it does not ask");
+            Assert.True(time < 10 * Settings.LeaderTimeoutMax, "the leader did not start a pre-vote");
             Pass(step);
             Handled(other.Ref);
         }
         return time;
     }
 
-    /// <summary>Nothing has come to a probe, or to the test where it is null, now that every role has handled what it was sent.</summary>
+    /// <summary>
+    /// Asserts that the probe (if null, the test actor) has received nothing after all roles have emptied their mailboxes.
+    /// </summary>
     protected void ExpectNothing(TestProbe? probe = null)
     {
         AllHandled();
         ((TestKitBase?)probe ?? this).ExpectNoMsg(TimeSpan.Zero);
     }
 
-    /// <summary>
-    /// Returns when every role, and every actor of a role, has handled what it was sent; a role that waits for its journal has not.
-    /// </summary>
+    /// <summary>Waits until every role and its children have emptied their mailboxes. It does not wait for journal writes.</summary>
     protected void AllHandled()
     {
         // what one of them told itself or another comes after the first
@@ -115,10 +112,10 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
         }
     }
 
-    /// <summary>Returns when an actor has handled what it was sent before.</summary>
+    /// <summary>Waits until an actor has handled all messages sent to it so far.</summary>
     protected static void Handled(IActorRef actor) => actor.Ask<ActorIdentity>(new Identify(null), InTime).GetAwaiter().GetResult();
 
-    /// <summary>Starts a role in the place of the probe of its node.</summary>
+    /// <summary>Starts a role in place of its node's probe.</summary>
     protected IActorRef Start(string role, Type type, int node = 1)
     {
         var actor = Sys.ActorOf(Props.Create(type, Node(node)), $"{role}-of-{node}-{Guid.NewGuid():N}");

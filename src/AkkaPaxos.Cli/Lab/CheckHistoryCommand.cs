@@ -16,7 +16,7 @@ internal static class CheckHistoryCommand
     {
         var file = new Argument<string>("file")
         {
-            Description = "Events of operations: Jepsen's log or history.txt (3<tab>:invoke<tab>:cas<tab>[1 4]), EDN maps "
+            Description = "The history file: Jepsen's log or history.txt (3<tab>:invoke<tab>:cas<tab>[1 4]), EDN maps "
                 + "({:process 9, :type :invoke, :f :append, :key \"0\", :value \"x\"}) or tuples, or JSON with the same fields. "
                 + "docs/lab/linearizability.md has an example of each.",
             HelpName = "FILE",
@@ -29,20 +29,20 @@ internal static class CheckHistoryCommand
         };
         var time = new Option<double>("--time")
         {
-            Description = "Give up after this many seconds.",
+            Description = "The timeout, in seconds.",
             HelpName = "SECONDS",
             DefaultValueFactory = _ => 60,
         };
         var html = new Option<string?>("--html")
         {
-            Description = "Also write the result as a page for browsers, with a drawing of a violation.",
+            Description = "Also write the result as an HTML page, with a chart of any violation.",
             HelpName = "FILE",
         };
         var command = new Command("check-history", """
-            Checks whether a history of clients is linearizable.
+            Checks whether a client history is linearizable.
 
-            Exits with 0 if it is; with 1 if it is not, and prints the shortest part
-            that cannot be explained; with 3 if the time was over before that was known.
+            Exits with 0 if it is, with 1 if it is not (and prints a minimal
+            counterexample), and with 3 on timeout.
             """)
         {
             file, model, time, html,
@@ -60,7 +60,7 @@ internal static class CheckHistoryCommand
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    throw new CliException($"--html {page} cannot be written: {e.Message}", 2);
+                    throw new CliException($"--html: cannot write {page}: {e.Message}", 2);
                 }
             }
             return report.Verdict switch { Verdict.Ok => 0, Verdict.Violation => Violated, _ => NotKnown };
@@ -71,7 +71,7 @@ internal static class CheckHistoryCommand
     private static HistoryReport Check(string path, string model, double seconds)
     {
         if (!HistoryCheck.Models.Contains(model))
-            throw new CliException($"--model: there is no model {model}, but {string.Join(", ", HistoryCheck.Models)}", 2);
+            throw new CliException($"--model: unknown model {model}; expected one of {string.Join(", ", HistoryCheck.Models)}", 2);
         if (!(seconds is >= 0 and <= 1_000_000)) throw new CliException($"--time: {seconds} is not between 0 and 1000000", 2);
         try
         {
@@ -84,7 +84,7 @@ internal static class CheckHistoryCommand
         }
         catch (DecoderFallbackException)
         {
-            throw new CliException($"{path}: it is not UTF-8", 2);
+            throw new CliException($"{path}: the file is not UTF-8", 2);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

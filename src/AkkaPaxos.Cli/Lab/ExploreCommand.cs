@@ -12,23 +12,23 @@ internal static class ExploreCommand
     {
         var file = new Argument<string>("file")
         {
-            Description = "A scenario file of single-decree Paxos or Multi-Paxos. The exploration starts after its last command.",
+            Description = "A single-decree Paxos or Multi-Paxos scenario file. The search starts after its last command.",
             HelpName = "FILE"
         };
-        var drops = Number("--drops", "How many messages may be lost. In Multi-Paxos any number may be.", 1);
+        var drops = Number("--drops", "How many messages may be lost. Multi-Paxos has no limit.", 1);
         var crashes = new Option<int?>("--crashes")
         {
             Description = "How many times a node may crash. Default: 1, and 0 in Multi-Paxos.",
             HelpName = "N"
         };
-        var retries = Number("--retries", "How many times each proposer or leader may begin again after a refusal or a crash.", 0);
-        var time = Number("--time", "Give up after this many seconds.", 60);
+        var retries = Number("--retries", "How many times each proposer or leader may retry after a rejection or a crash.", 0);
+        var time = Number("--time", "The timeout, in seconds.", 60);
         var command = new Command("explore", """
-            Checks Paxos in every order of messages, losses and crashes.
+            Model-checks Paxos under every order of messages, losses and crashes.
 
-            Losses and crashes are tried up to a budget. Exits with 1 where a state
-            breaks a promise of Paxos, and with 3 where the time was over before all
-            states were visited.
+            Losses and crashes are limited by a budget. Exits with 1 if a state
+            violates an invariant, and with 3 if the search times out before it has
+            visited all states.
             """)
         {
             file, drops, crashes, retries, time,
@@ -44,7 +44,7 @@ internal static class ExploreCommand
                 Time = TimeSpan.FromSeconds(Checked(time, parsed.GetValue(time), 1_000_000)),
             });
             var size = string.Create(CultureInfo.InvariantCulture,
-                $"{result.States:N0} states, {result.Steps:N0} steps between them, {result.RoleSteps:N0} different steps of roles");
+                $"{result.States:N0} states, {result.Steps:N0} transitions, {result.RoleSteps:N0} distinct role transitions");
             if (result.Violation is { } violation)
             {
                 terminal.Text.WriteLine($"# {size}\n{result.Counterexample}");
@@ -52,7 +52,7 @@ internal static class ExploreCommand
                 throw new CliException($"{path}: {violation}");
             }
             if (!result.IsComplete)
-                throw new CliException($"{path}: no violation in {size}, but the time was over before all were visited: see --time", 3);
+                throw new CliException($"{path}: no violation in {size}, but the search timed out; increase --time", 3);
             terminal.Text.WriteLine($"{path}: no violation in {size}");
         });
         return command;

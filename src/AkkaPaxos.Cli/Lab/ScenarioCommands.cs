@@ -15,9 +15,9 @@ internal static class ScenarioCommands
         var file = FileArgument();
         var rewrite = new Option<bool>("--rewrite")
         {
-            Description = "Replace the output in the file by what its commands print. Its expectations must hold all the same.",
+            Description = "Update the expected output in the file. Its expect commands must still pass.",
         };
-        var command = new Command("run", "Runs a scenario and compares its output with the file's.") { file, rewrite };
+        var command = new Command("run", "Runs a scenario and compares its output with the expected output.") { file, rewrite };
         command.SetAction(parsed =>
         {
             var (path, rewrites) = (parsed.GetRequiredValue(file), parsed.GetValue(rewrite));
@@ -49,7 +49,7 @@ internal static class ScenarioCommands
     {
         var failed = problems.ToList();
         foreach (var problem in failed) terminal.Error.WriteLine($"{path}:{problem.Line}: {problem.Text}");
-        if (failed.Count > 0) throw new CliException($"{path}: {failed.Count} of its commands did not go as it says");
+        if (failed.Count > 0) throw new CliException($"{path}: {failed.Count} of its commands failed");
     }
 
     private static Argument<string> FileArgument() => new("file") { Description = "A scenario file.", HelpName = "FILE" };

@@ -43,18 +43,18 @@ internal static class SimulateCommand
         new(
             new("--runs")
             {
-                Description = $"How many seeds to run, from --seed on. Default: {RunsUnlessTold}, and 1 with --seed.",
+                Description = $"How many seeds to run, starting at --seed. Default: {RunsUnlessTold}, and 1 with --seed.",
                 HelpName = "N",
             },
             new(SimulationCase.SeedOption)
             {
-                Description = "The first seed, the number that a run follows from. Default: a new one each time, which is printed.",
+                Description = "The first seed. A seed determines the whole run. Default: a random seed, which is printed.",
                 HelpName = "S"
             },
             new("--profile")
             {
                 Description =
-                    "Which faults happen. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with the "
+                    "Which faults to inject. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with the "
                     + "bootstrap handshake and disk rollbacks in every seed; calm: none. Default: swarm.",
                 HelpName = "swarm|liveness|all|calm",
                 CustomParser = a => Parsers.OneOf<SimulationProfile>(a, "profile"),
@@ -62,41 +62,41 @@ internal static class SimulateCommand
             new("--journal")
             {
                 Description =
-                    "The kind of the nodes' journals. sql: a table; a crash loses whole events that were not synced. log: the files of "
+                    "The journal to simulate. sql: a table; a crash loses whole events that were not synced. log: the files of "
                     + "akkapaxos.journal = log; a crash loses sectors and file names that were not synced. Default: sql.",
                 HelpName = "sql|log",
                 CustomParser = a => Parsers.OneOf<JournalModel>(a, "journal"),
             },
-            new("--nodes") { Description = "How many nodes the cluster has. Default: 3 or 5, by the seed.", HelpName = "N" },
+            new("--nodes") { Description = "The number of nodes. Default: 3 or 5, depending on the seed.", HelpName = "N" },
             new("--quorums")
             {
                 Description =
-                    "The quorums, in the form of akkapaxos.quorums: \"flexible(4, 2)\" with --nodes 5. Default: majority.",
+                    "The quorums, as in akkapaxos.quorums, such as \"flexible(4, 2)\" with --nodes 5. Default: majority.",
                 HelpName = "QUORUMS",
                 CustomParser = Parsers.Quorums,
             },
             new("--time")
             {
-                Description = "The virtual time at which the faults end, like 15s, 500ms or 1h. Default: 15s.",
+                Description = "The virtual time at which the faults end, such as 15s, 500ms or 1h. Default: 15s.",
                 HelpName = "T",
                 CustomParser = Parsers.Duration,
             },
             new("--without")
             {
-                Description = "Leave out these faults, with commas between: a kind (drop), or one fault by its number (crash.2).",
+                Description = "Faults to disable, separated by commas: a kind (drop) or a numbered fault (crash.2).",
                 HelpName = "FAULTS",
             },
-            new("--clients") { Description = "How many clients write and read. Default: by the profile.", HelpName = "N" },
-            new("--operations") { Description = "How many operations all clients together do at most.", HelpName = "N" },
+            new("--clients") { Description = "The number of clients. Default: depends on the profile.", HelpName = "N" },
+            new("--operations") { Description = "The maximum total number of client operations.", HelpName = "N" },
             new("--message-faults-from")
             {
-                Description = "Lose, repeat, delay and reorder messages only from this virtual time on.",
+                Description = "Drop, duplicate, delay and reorder messages only after this virtual time.",
                 HelpName = "T",
                 CustomParser = Parsers.Duration,
             },
             new("--message-faults-until")
             {
-                Description = "Lose, repeat, delay and reorder messages only until this virtual time.",
+                Description = "Drop, duplicate, delay and reorder messages only until this virtual time.",
                 HelpName = "T",
                 CustomParser = Parsers.Duration
             },
@@ -108,18 +108,18 @@ internal static class SimulateCommand
             new("--mutants")
             {
                 Description =
-                    $"Run every mutant, and print how many of {MutantRunsUnlessTold} seeds (--runs) catch it. Exits with 1 where no seed "
-                        + "catches one.",
+                    $"Run every mutant, and print how many of {MutantRunsUnlessTold} seeds (--runs) catch it. Exits with 1 if a mutant "
+                        + "is never caught.",
             },
-            new("--threads") { Description = "How many runs go on at a time. Default: one for each core.", HelpName = "N" },
+            new("--threads") { Description = "The number of parallel runs. Default: one per core.", HelpName = "N" },
             new("--keep")
             {
-                Description = "Keep a failing run in this folder, as a file with the options that replay it.",
+                Description = "Save a failing run in this directory, as a file with the options that replay it.",
                 HelpName = "DIR"
             },
             new("--groups") { Description = "How many groups share the nodes, their disks and their links. Default: 1.", HelpName = "N" },
-            new("--files") { Description = "Let the state machine keep its state in files of its own." },
-            new("--old-release") { Description = "Run as if a node still had a release whose log has no epochs and no time." });
+            new("--files") { Description = "Use a state machine that stores its state in its own files." },
+            new("--old-release") { Description = "Simulate a cluster in which a node still runs a release without epochs and log time." });
 
     public static Command Create(Terminal terminal)
     {
@@ -127,9 +127,9 @@ internal static class SimulateCommand
         var command = new Command("simulate", """
             Checks every invariant in simulated clusters with faults.
 
-            The clusters run the real roles in virtual time. A run that fails is made
-            smaller, and printed as the command that replays it, with a sequence diagram
-            of its last events.
+            The clusters run the real roles in virtual time. A failing run is shrunk
+            and printed as a command that replays it, with a sequence diagram of its
+            last events.
             """);
         foreach (var option in options.All) command.Add(option);
         // The runs have a thread of their own, as Ctrl-C reaches an action only once it has returned its task.
@@ -147,7 +147,7 @@ internal static class SimulateCommand
             if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads])
                 .FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false })
                 is { } other)
-                throw new CliException($"{other.Name} cannot be given with --mutants: each is run as the profile swarm has it", 2);
+                throw new CliException($"{other.Name} cannot be combined with --mutants, which always uses the swarm profile", 2);
             return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, seed ?? 1, runs ?? MutantRunsUnlessTold, threads, cancel);
         }
         var report = new SimulationReport(terminal);
@@ -166,13 +166,14 @@ internal static class SimulateCommand
         var one = new SimulationCase(seed);
         var mutant = parsed.GetValue(options.Mutant);
         if (mutant is not null && Mutant.All.All(m => m.Name != mutant))
-            throw new CliException($"--mutant: there is no mutant {mutant}; there are {string.Join(", ", Mutant.All)}", 2);
+            throw new CliException($"--mutant: unknown mutant {mutant}; expected one of {string.Join(", ", Mutant.All)}", 2);
         var without = parsed.GetValue(options.Without)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             ?? [];
         foreach (var fault in without)
             if (!SimulationCase.IsFault(fault))
                 throw new CliException(
-                    $"--without: \"{fault}\" is no fault, nor one with a number; there are {string.Join(", ", SimulationCase.FaultKinds)}",
+                    $"--without: unknown fault \"{fault}\"; expected KIND or KIND.N, with one of these kinds: "
+                        + string.Join(", ", SimulationCase.FaultKinds),
                     2);
         one = one with
         {
@@ -180,7 +181,7 @@ internal static class SimulateCommand
             Quorums = parsed.GetValue(options.Quorums)
         };
         if (one.Quorums?.Against([.. Enumerable.Range(1, one.Nodes).Select(id => new NodeId(id))]) is { } against)
-            throw new CliException($"--quorums: {against}; --nodes says how many", 2);
+            throw new CliException($"--quorums: {against}; set the number of nodes with --nodes", 2);
         return one with
         {
             Profile = parsed.GetValue(options.Profile) ?? one.Profile,

@@ -26,7 +26,7 @@ internal sealed class SimulationReport(Terminal terminal)
                 return work(() =>
                 {
                     task.Increment(1);
-                    task.Description = $"{task.Value:N0} of {runs:N0} runs, {task.Value / watch.Elapsed.TotalSeconds:0.0} a second";
+                    task.Description = $"{task.Value:N0} of {runs:N0} runs, {task.Value / watch.Elapsed.TotalSeconds:0.0} per second";
                 });
             });
     }
@@ -41,12 +41,12 @@ internal sealed class SimulationReport(Terminal terminal)
         var held = campaign.Failed is null ? "no violation" : $"seed {campaign.Failed.Case.Seed} failed";
         var journal = first.Journal == default ? "" : $", journal {first.Journal}".ToLowerInvariant();
         terminal.Text.WriteLine($"{seeds}, profile {profile}{journal}{(first.Mutant is null ? "" : $", mutant {first.Mutant}")}: {held}");
-        terminal.Text.WriteLine($"{campaign.Runs:N0} runs in {seconds:0.0} s, {campaign.Runs / seconds:0.0} a second: "
+        terminal.Text.WriteLine($"{campaign.Runs:N0} runs in {seconds:0.0} s, {campaign.Runs / seconds:0.0} per second: "
             + $"{campaign.VirtualTime.TotalHours:0.00} h of virtual time, {campaign.Messages:N0} messages, "
-            + $"{campaign.Messages / seconds:N0} a second; {campaign.Answered:N0} operations answered, none in {campaign.Idle:N0} runs");
+            + $"{campaign.Messages / seconds:N0} per second; {campaign.Answered:N0} operations completed, none in {campaign.Idle:N0} runs");
         if (campaign.Slowest is { } slowest)
-            terminal.Text.WriteLine("after the last fault all was decided and answered in "
-                + $"{campaign.SlowestRecovery.TotalSeconds:0.0} s at most (seed {slowest.Seed})");
+            terminal.Text.WriteLine("slowest recovery after the last fault: "
+                + $"{campaign.SlowestRecovery.TotalSeconds:0.0} s (seed {slowest.Seed})");
         terminal.Text.WriteLine($"faults: {Counts(campaign.Faults)}");
         terminal.Text.WriteLine($"checks: {Counts(campaign.Checks)}");
     }
@@ -58,9 +58,9 @@ internal sealed class SimulationReport(Terminal terminal)
     {
         terminal.Text.WriteLine($"{failed.Case}\n  {FirstLine(failed)}");
         var small = Shrink(failed, terminal.Text, small => $"{small.Case}\n", cancel);
-        terminal.Text.WriteLine($"to go through these events on a page: {small.Case}".Replace("akkapaxos simulate", "akkapaxos play"));
-        if (keep is not null) terminal.Text.WriteLine($"kept as {Keep(small, keep)}");
-        return $"seed {failed.Case.Seed}: {small.Violation!.Invariant} does not hold: {small.Case}";
+        terminal.Text.WriteLine($"to step through these events in a browser: {small.Case}".Replace("akkapaxos simulate", "akkapaxos play"));
+        if (keep is not null) terminal.Text.WriteLine($"saved as {Keep(small, keep)}");
+        return $"seed {failed.Case.Seed}: {small.Violation!.Invariant} violated: {small.Case}";
     }
 
     /// <summary>Makes a failing run smaller, and prints the smaller run.</summary>
@@ -74,12 +74,12 @@ internal sealed class SimulationReport(Terminal terminal)
     {
         var shrinker = Shrinker.Shrink(failed, cancel: cancel);
         var small = shrinker.Smallest.Case.Run(LastEvents);
-        text.WriteLine($"made smaller in {shrinker.Runs} runs, from {Size(failed)} to {Size(small)}:");
+        text.WriteLine($"shrunk in {shrinker.Runs} runs, from {Size(failed)} to {Size(small)}:");
         text.WriteLine($"{again(small)}  {FirstLine(small)}");
         if (small.Unexplained is { } history) text.WriteLine(HistoryWords.Of(history).TrimEnd());
         text.WriteLine(small.Hanging is { } slot
-            ? $"slot {slot}, which is waited for, from its first message on:"
-            : "its last events:");
+            ? $"events of stalled slot {slot}, from its first message:"
+            : "last events:");
         text.WriteLine(small.Drawing);
         return small;
     }

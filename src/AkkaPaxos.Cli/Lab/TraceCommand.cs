@@ -13,15 +13,15 @@ internal static class TraceCommand
         var endpointOptions = new EndpointOptions();
         var slots = new Option<string>("--slots")
         {
-            Description = "The slots to draw: one (17), or the first and the last (17..20).",
+            Description = "The slots to draw: one slot (17) or a range (17..20).",
             HelpName = "A..B",
             Required = true,
         };
         var format = Format();
         var command = new Command("trace", """
-            Draws the messages of some slots as a sequence diagram.
+            Draws the messages of a range of slots as a sequence diagram.
 
-            The nodes must remember the messages: set akkapaxos.trace-slots.
+            The nodes record messages only if akkapaxos.trace-slots is set.
             """)
         {
             slots, format,
@@ -34,7 +34,7 @@ internal static class TraceCommand
             var (diagram, silent) = await Diagram(endpoints, from, to, cancel);
             terminal.Text.Write(diagram.Draw(parsed.GetValue(format)));
             return silent.Count == 0 ? 0
-                : throw new CliException($"the messages of nodes that do not answer are missing: {string.Join("; ", silent)}");
+                : throw new CliException($"the diagram lacks the messages of unreachable nodes: {string.Join("; ", silent)}");
         });
         return command;
     }
@@ -42,7 +42,7 @@ internal static class TraceCommand
     /// <summary>The option <c>--format</c> of the commands that draw.</summary>
     public static Option<DiagramFormat> Format() => new("--format")
     {
-        Description = "The format of the drawing.",
+        Description = "The output format.",
         HelpName = "text|svg|mermaid",
         DefaultValueFactory = _ => DiagramFormat.Text,
         CustomParser = argument => Parsers.OneOf<DiagramFormat>(argument, "format") ?? default,
@@ -62,11 +62,11 @@ internal static class TraceCommand
     {
         var answers = await endpoints.Status(cancel);
         if (answers.All(a => a.Answer is null))
-            throw new CliException($"no node answers: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure}"))}");
+            throw new CliException($"no node is reachable: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure}"))}");
         var last = Math.Max(1, answers.Max(a => a.Answer?.SlotOut ?? 0) - 1);
         var from = Math.Max(1, last - slots + 1);
         var (diagram, silent) = await Diagram(endpoints, from, last, cancel);
-        var missing = silent.Count == 0 ? "" : $", without what these nodes sent: {string.Join("; ", silent)}";
+        var missing = silent.Count == 0 ? "" : $", without messages from these nodes: {string.Join("; ", silent)}";
         return new Recording($"Slots {from} to {last} of {string.Join(", ", endpoints.All)}{missing}", diagram);
     }
 
@@ -75,12 +75,12 @@ internal static class TraceCommand
     {
         var answers = await endpoints.GetAll<TraceReport>($"/trace?from={from}&to={to}", cancel);
         var silent = answers.Where(a => a.Answer is null).Select(a => $"{a.Endpoint}: {a.Failure}").ToList();
-        if (silent.Count == answers.Count) throw new CliException($"no node answers: {string.Join("; ", silent)}");
+        if (silent.Count == answers.Count) throw new CliException($"no node is reachable: {string.Join("; ", silent)}");
         // The events of one node come in their order; events of different nodes are ordered by the nodes' clocks.
         var events = answers.SelectMany(a => a.Answer?.Events ?? []).OrderBy(e => e.At).ToList();
         if (events.Count == 0)
             throw new CliException(
-                $"no node remembers slots {from}..{to}: not decided yet, or too long ago, or akkapaxos.trace-slots is 0");
+                $"no node has a trace of slots {from}..{to}: they are undecided or too old, or akkapaxos.trace-slots is 0");
         return (Diagram(events), silent);
     }
 
@@ -103,6 +103,6 @@ internal static class TraceCommand
         var ends = text.Split("..");
         return ends.Length <= 2 && long.TryParse(ends[0], out var from) && long.TryParse(ends[^1], out var to) && from >= 1 && to >= from
             ? (from, to)
-            : throw new CliException($"--slots: \"{text}\" is not like 17 or 17..20", 2);
+            : throw new CliException($"--slots: expected a slot (17) or a range (17..20), found \"{text}\"", 2);
     }
 }

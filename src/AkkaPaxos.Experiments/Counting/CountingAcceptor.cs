@@ -21,7 +21,7 @@ public class CountingAcceptor(RoleContext context) : Acceptor(context)
     protected override void OnCommand(object message)
     {
         if (message is Accept accept && ++_asked % 100 == 0)
-            _log.Info("asked for {0} votes, the last for slot {1}", _asked, accept.PValue.Slot);
+            _log.Info("{0} accept requests, the last for slot {1}", _asked, accept.PValue.Slot);
         base.OnCommand(message);
     }
 }

@@ -160,6 +160,6 @@ public static class DiagramDrawing
         DiagramFormat.Text => TextDiagram.Draw(diagram),
         DiagramFormat.Svg => SvgDiagram.Draw(diagram),
         DiagramFormat.Mermaid => MermaidDiagram.Draw(diagram),
-        _ => throw new ArgumentOutOfRangeException(nameof(format), format, "no such format"),
+        _ => throw new ArgumentOutOfRangeException(nameof(format), format, "unknown diagram format"),
     };
 }

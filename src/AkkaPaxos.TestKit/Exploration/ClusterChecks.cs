@@ -93,10 +93,10 @@ internal static class ClusterFacts
             var governing = log.History.At(p.Slot);
             var node = new NodeId(Declarations.Number(told.Role.Split('/')[0]));
             if (!governing.HasVoter(node))
-                return new Breach("M1", $"n{node} is asked to accept {p.Ballot} in slot {p.Slot}, which {governing} governs", p.Slot);
+                return new Breach("M1", $"n{node} is asked to accept {p.Ballot} in slot {p.Slot}, governed by {governing}", p.Slot);
             if (!adopted.TryGetValue(p.Ballot, out var by) || !governing.Phase1.IsMetBy(by))
-                return new Breach("M1", $"slot {p.Slot}, which {governing} governs, has a commander under {p.Ballot}, which "
-                    + $"{(by is null ? "nobody" : $"only {string.Join(", ", by.Order())}")} adopted", p.Slot);
+                return new Breach("M1", $"slot {p.Slot}, governed by {governing}, has a commander under {p.Ballot}, adopted by "
+                    + $"{(by is null ? "no node" : $"only {string.Join(", ", by.Order())}")}", p.Slot);
         }
         return null;
     }
@@ -125,10 +125,10 @@ internal static class ClusterFacts
                 var by = log.By(decision.Slot, decision.Ballot);
                 if (chosen.Count == 0)
                     return new Breach("M1", $"slot {decision.Slot} is decided under {decision.Ballot} by "
-                        + $"{(by.Count == 0 ? "nobody" : string.Join(", ", by.Order()))}: no quorum of "
+                        + $"{(by.Count == 0 ? "no node" : string.Join(", ", by.Order()))}: not a quorum of "
                         + $"{log.History.At(decision.Slot)}, which governs it", decision.Slot, decision.Ballot);
                 if (!chosen[0].Value.Equals(decision.Value))
-                    return new Breach("R1", $"slot {decision.Slot} is said to be decided as {Text(decision.Value!)}, and "
+                    return new Breach("R1", $"slot {decision.Slot} is reported as decided with {Text(decision.Value!)}, but "
                         + $"{Text(chosen[0].Value)} is chosen", decision.Slot, chosen[0].Ballot);
             }
         return null;
@@ -142,9 +142,9 @@ internal static class ClusterFacts
         for (var i = 0; i < all.Count; i++)
         {
             if (all[i].SlotOut > log.Below)
-                return new Breach("R2", $"{names[i]} has executed slot {log.Below}, where nothing is chosen", log.Below);
+                return new Breach("R2", $"{names[i]} has executed slot {log.Below}, but no value is chosen for it", log.Below);
             if (all[i].Checksum != 0 && !checksums.TryAdd(all[i].SlotOut, all[i].Checksum) && checksums[all[i].SlotOut] != all[i].Checksum)
-                return new Breach("R3", $"{names[i]} has another state before slot {all[i].SlotOut} than others", all[i].SlotOut - 1);
+                return new Breach("R3", $"{names[i]} differs from other replicas before slot {all[i].SlotOut}", all[i].SlotOut - 1);
         }
         return null;
     }

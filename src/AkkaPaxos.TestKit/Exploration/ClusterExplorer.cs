@@ -58,7 +58,7 @@ internal sealed class ClusterExplorer
         if (file.Lines.FirstOrDefault(l => l.Statement is Advance or Delay or Fire or SyncDeclaration
             or ActOnNodes { Action: not NodeAction.Elect }) is { } line)
             throw new ScenarioException(file.Name, line.Number, 1,
-                $"\"{line.Text.Trim()}\", expected before an exploration of multipaxos no command that moves time or ends a node");
+                $"\"{line.Text.Trim()}\", commands that advance time or stop a node cannot precede a multipaxos exploration");
         List<NodeMessage> told = [];
         var run = ScenarioRun.Followed(file, what => Follow(what, told));
         if (run.Problems.FirstOrDefault(p => !p.IsOutput) is { } problem)
@@ -307,7 +307,7 @@ internal sealed class ClusterExplorer
         var found = _writer.Run(before).Waiting.FirstOrDefault(m => Of(m) is var one
             && one.From == wanted.From && one.To == wanted.To && IsSame(one.Message, wanted.Message))
             ?? throw new InvalidOperationException(
-                $"after {string.Join("; ", before)} nothing waits like {wanted.From} -> {wanted.To} {_protocol.Label(wanted.Message)}");
+                $"after {string.Join("; ", before)} no message matches {wanted.From} -> {wanted.To} {_protocol.Label(wanted.Message)}");
         var label = _protocol.Label(found.Message);
         var (from, to) = (_protocol.Line(found.From, found.FromRole, label.Name), _protocol.Line(found.To, found.ToRole, label.Name));
         return $"first {from} -> {to} {label}";

@@ -35,7 +35,7 @@ internal sealed class CounterexampleWriter(ScenarioFile file, Func<ScenarioFile,
             declares = isDeclaration;
             text.Append(line.Text.Trim()).Append('\n');
         }
-        text.Append("\n# What was found:\n");
+        text.Append("\n# Counterexample:\n");
         foreach (var step in steps) text.Append(step).Append('\n');
         return text.ToString();
     }

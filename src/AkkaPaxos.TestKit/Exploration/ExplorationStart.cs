@@ -79,7 +79,7 @@ internal sealed class ExplorationStart
                 break; // only scenario run checks what a scenario expects
             default:
                 throw new ScenarioException(_file.Name, line.Number, 1,
-                    $"\"{line.Text.Trim()}\", expected before an exploration only propose, deliver, drop, "
+                    $"\"{line.Text.Trim()}\", an exploration can be preceded only by propose, deliver, drop, "
                     + "duplicate, run until quiet, crash, restart and elect");
         }
     }

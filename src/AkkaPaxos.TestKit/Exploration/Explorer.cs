@@ -216,7 +216,7 @@ public sealed class Explorer
         if (_learners.Count > 0) return null;
         foreach (var sent in step.Sent)
             if (_messages[sent].Message is Response told && _votes.Count(votes).Chosen.All(c => c.Value != told.Value))
-                return $"{_roles[role].Who.Name} tells clients of {told.Value}, which is not chosen";
+                return $"{_roles[role].Who.Name} reports {told.Value} to clients, but it is not chosen";
         return null;
     }
 
@@ -276,7 +276,7 @@ public sealed class Explorer
             if (!_stuckRuns.TryGetValue(key, out var found))
             {
                 const string What =
-                    "no value is chosen, and none ever will be, though nothing is lost any more and a majority of acceptors is up";
+                    "no value can ever be chosen, even with no further message loss and a majority of acceptors up";
                 found = StaysUndecided([.. Path(number), .. last]) ? new Found(depth + lost + down.Count, What, number, last) : null;
                 _stuckRuns.Add(key, found);
             }

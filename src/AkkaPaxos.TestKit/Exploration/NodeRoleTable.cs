@@ -57,7 +57,7 @@ internal sealed class NodeRoleTable
         (_bench, _messages, _isOfUse, _window, Name) =
             (new NodeRoleBench(protocol, node, role), messages, isOfUse, protocol.Founding.Window, $"n{node}/{role}");
         var actor = _bench.Take();
-        if (actor.Failure is { } failure) throw new InvalidOperationException($"{Name} does not start: {failure.Message}");
+        if (actor.Failure is { } failure) throw new InvalidOperationException($"{Name} failed to start: {failure.Message}");
         Initial = Known(KnownActor(actor, []), []);
     }
 
@@ -187,13 +187,13 @@ internal sealed class NodeRoleTable
             switch (_messages[number].Message)
             {
                 case Promise or Accepted when PromisedBy(_messages[number].Message) < promised:
-                    return $"A1: {Name} has promised {promised}, and then says {PromisedBy(_messages[number].Message)}";
+                    return $"A1: {Name} promised {promised}, then reported {PromisedBy(_messages[number].Message)}";
                 case Accept m when before.Sent.Contains(number):
                     return $"C1: slot {m.PValue.Slot} gets a second commander under {m.PValue.Ballot}";
-                case Prepare m when before.Sent.Contains(number): return $"S2: {Name} uses ballot {m.Ballot} again";
+                case Prepare m when before.Sent.Contains(number): return $"S2: {Name} reuses ballot {m.Ballot}";
                 case Executed m: slotOut = m.SlotOut; break;
                 case MultiPaxos.Propose m when m.Slot >= slotOut + _window:
-                    return $"R4: {Name} proposes for slot {m.Slot}, its slotOut is {slotOut} and the window {_window}";
+                    return $"R4: {Name} proposes for slot {m.Slot}, but its slotOut is {slotOut} and the window is {_window}";
             }
         return null;
     }

@@ -61,7 +61,7 @@ internal sealed class RoleTable
         (_bench, _messages, Who, _hasPromises) = (new RoleBench(protocol, who), messages, who, protocol.HasPromises);
         var actor = _bench.Take(false);
         Initial = Known(actor, []);
-        if (_states[Initial].State is null) throw new InvalidOperationException($"{who.Name} does not start: {actor.Failure}");
+        if (_states[Initial].State is null) throw new InvalidOperationException($"{who.Name} failed to start: {actor.Failure}");
     }
 
     public Participant Who { get; }
@@ -128,9 +128,9 @@ internal sealed class RoleTable
     private string? Wrong(RoleState before, RoleState after)
     {
         if (!_hasPromises || before.State is not AcceptorState was || after.State is not AcceptorState now) return null;
-        if (now.Promised < was.Promised) return $"A1: {Who.Name} promised {was.Promised}, and then has promised only {now.Promised}";
+        if (now.Promised < was.Promised) return $"A1: {Who.Name} promised {was.Promised}, then went back to {now.Promised}";
         if (now.Accepted is { } accepted && accepted != was.Accepted && accepted.Ballot < was.Promised)
-            return $"A2: {Who.Name} promised {was.Promised}, and then accepts {accepted}";
+            return $"A2: {Who.Name} promised {was.Promised}, then accepted {accepted}";
         return null;
     }
 }

@@ -70,7 +70,7 @@ internal sealed class VoteCounts(int acceptors, bool isOrdered, IReadOnlySet<str
         if (bit >= 0) return bit;
         if (_votes.Count == 64)
             throw new InvalidOperationException(
-                "more than 64 different votes of acceptors: allow fewer retries, or declare fewer acceptors");
+                "more than 64 distinct acceptor votes: allow fewer retries, or declare fewer acceptors");
         _votes.Add(vote);
         return _votes.Count - 1;
     }
@@ -99,7 +99,7 @@ internal sealed class VoteCounts(int acceptors, bool isOrdered, IReadOnlySet<str
                     $"two values are chosen: {chosen[0].Value} under {chosen[0].Ballot} and {c.Value} under {c.Ballot}",
                     Earlier: chosen[0].Ballot);
             if (!rules.IsRequested(c.Value, proposed))
-                return new Breach(Breach.AskedFor, $"{c.Value} is chosen under {c.Ballot}, and no client asked for it");
+                return new Breach(Breach.AskedFor, $"{c.Value} is chosen under {c.Ballot}, but no client requested it");
         }
         foreach (var a in accepted)
         {

@@ -39,7 +39,7 @@ internal static partial class EdnGrammar
         var result = Whole.End().TryParse(text);
         if (result.WasSuccessful) return result.Value;
         var expected = string.Join(" or ", result.Expectations.Select(e => e == "end of input" ? "the end" : e).Distinct());
-        throw new HistoryFormatException(line, $"not EDN from column {result.Remainder.Position + 1} on: expected {expected}");
+        throw new HistoryFormatException(line, $"invalid EDN at column {result.Remainder.Position + 1}: expected {expected}");
     }
 
     /// <summary>

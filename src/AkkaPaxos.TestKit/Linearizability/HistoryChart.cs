@@ -158,10 +158,10 @@ internal sealed class HistoryChart
     {
         var operation = _report.Operations[i];
         var title = $"client {operation.Client}: {operation.Call}\n"
-            + $"{(operation.Result is { } result ? $"answer: {result}" : "no answer: it may take effect at any later time, or never")}\n"
-            + $"from {operation.Invoked} to {(operation.Returned is { } returned ? $"{returned}" : "whenever")}";
+            + $"{(operation.Result is { } result ? $"result: {result}" : "no response: it may take effect at any later time, or never")}\n"
+            + $"from {operation.Invoked} to {(operation.Returned is { } returned ? $"{returned}" : "indefinite")}";
         return _report.CannotFollow.TryGetValue(i, out var expected)
-            ? $"{title}\ncannot follow: after the order that is marked the answer is {expected}"
+            ? $"{title}\ncannot come next: after the marked order, its result would be {expected}"
             : title;
     }
 

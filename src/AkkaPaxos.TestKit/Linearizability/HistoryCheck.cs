@@ -1,28 +1,28 @@
 namespace AkkaPaxos.TestKit.Linearizability;
 
 /// <summary>An operation as a report shows it.</summary>
-/// <param name="Client">The client that asked.</param>
+/// <param name="Client">The client that invoked it.</param>
 /// <param name="Call">The call.</param>
-/// <param name="Result">The answer; null: there was none.</param>
+/// <param name="Result">The result; null if there was none.</param>
 /// <param name="Invoked">The time or the number of the invocation.</param>
-/// <param name="Returned">The time or the number of the return; null: there was none.</param>
+/// <param name="Returned">The time or the number of the return; null if there was none.</param>
 public sealed record ReportedOperation(string Client, string Call, string? Result, long Invoked, long? Returned);
 
-/// <summary>The result of a check, in words.</summary>
+/// <summary>The result of a check, formatted for display.</summary>
 /// <param name="Verdict">Whether the history is linearizable.</param>
 /// <param name="Count">The number of operations in the history.</param>
-/// <param name="Steps">The number of steps for which the model was asked.</param>
-/// <param name="Keys">On a violation, the keys that it is about; empty where the model has none.</param>
+/// <param name="Steps">The number of model steps.</param>
+/// <param name="Keys">On a violation, the keys involved; empty if the model has none.</param>
 /// <param name="Operations">On a violation, all operations on these keys.</param>
-/// <param name="LongestPrefix">The longest order found that explains the answers in it, as places in <paramref name="Operations"/>.</param>
-/// <param name="CannotFollow">The operations that are next after that order, each with the answer that the model gives instead.</param>
-/// <param name="Unexplainable">The shortest part that no order explains, as places in <paramref name="Operations"/>.</param>
+/// <param name="LongestPrefix">The longest valid order found, as indexes into <paramref name="Operations"/>.</param>
+/// <param name="CannotFollow">The operations that would come next, each with the result that the model returns instead.</param>
+/// <param name="Unexplainable">The minimal counterexample, as indexes into <paramref name="Operations"/>.</param>
 public sealed record HistoryReport(
     Verdict Verdict, int Count, long Steps, IReadOnlyList<string> Keys, IReadOnlyList<ReportedOperation> Operations,
     IReadOnlyList<int> LongestPrefix,
     IReadOnlyDictionary<int, string> CannotFollow, IReadOnlyList<int> Unexplainable)
 {
-    /// <summary>Makes the report on a result.</summary>
+    /// <summary>Creates the report for a result.</summary>
     /// <param name="model">The model of the check.</param>
     /// <param name="count">The number of operations in the history.</param>
     /// <param name="result">The result of the check.</param>
@@ -50,15 +50,16 @@ public static class HistoryCheck
     /// <summary>The names of the models.</summary>
     public static IReadOnlyList<string> Models { get; } = ["register", "cas-register", "kv", "queue", "lock"];
 
-    /// <summary>Checks a history file; docs/lab/linearizability.md shows the forms of its events.</summary>
+    /// <summary>Checks a history file; docs/lab/linearizability.md describes the formats.</summary>
     /// <param name="text">The content of the file.</param>
     /// <param name="model">One of <see cref="Models"/>.</param>
-    /// <param name="limit">The limit at which the check gives up; by default none.</param>
-    /// <exception cref="HistoryFormatException">The file is no history of that model.</exception>
+    /// <param name="limit">The search limit; none by default.</param>
+    /// <exception cref="HistoryFormatException">The file is not a valid history for that model.</exception>
     /// <exception cref="ArgumentException">There is no such model.</exception>
     public static HistoryReport Check(TextReader text, string model, CheckLimit? limit = null)
     {
-        if (!Models.Contains(model)) throw new ArgumentException($"there is no model {model}: {string.Join(", ", Models)}", nameof(model));
+        if (!Models.Contains(model))
+            throw new ArgumentException($"unknown model {model}; expected one of {string.Join(", ", Models)}", nameof(model));
         var events = HistoryFile.Read(text);
         if (model != "kv") events = IndependentKeys.Apart(events); // the form of kv reads pairs itself
         return model switch

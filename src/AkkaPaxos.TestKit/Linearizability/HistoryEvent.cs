@@ -33,12 +33,12 @@ internal sealed record HistoryEvent(
     /// <exception cref="HistoryFormatException">The map describes no event.</exception>
     public static HistoryEvent? Of(HistoryMap map, int line)
     {
-        var process = Name(map["process"]) ?? throw new HistoryFormatException(line, "no :process");
+        var process = Name(map["process"]) ?? throw new HistoryFormatException(line, "missing :process");
         if (process is "nemesis") return null;
         var (type, value) = (TypeOf(Name(map["type"]), line), map["value"]);
         // An error may stand in the place of the value, such as :timed-out.
         var isError = type is HistoryEventType.Fail or HistoryEventType.Info && (value is HistoryAtom or HistoryText);
-        return new HistoryEvent(line, process, type, Name(map["f"]) ?? throw new HistoryFormatException(line, "no :f"),
+        return new HistoryEvent(line, process, type, Name(map["f"]) ?? throw new HistoryFormatException(line, "missing :f"),
             Name(map["key"]), value,
             isError || map["error"] is not null);
     }
@@ -62,7 +62,7 @@ internal sealed record HistoryEvent(
         "fail" => HistoryEventType.Fail,
         "info" => HistoryEventType.Info,
         null => throw new HistoryFormatException(line, "no :type"),
-        _ => throw new HistoryFormatException(line, $"there is no type {name}: invoke, ok, fail or info"),
+        _ => throw new HistoryFormatException(line, $"unknown type {name}; expected invoke, ok, fail or info"),
     };
 }
 

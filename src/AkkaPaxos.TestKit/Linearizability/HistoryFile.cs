@@ -14,7 +14,7 @@ internal static partial class HistoryFile
     /// <summary>The forms, for an error message.</summary>
     public const string Forms = "{:process 0, :type :invoke, :f :write, :value 4}, [0 :invoke :write 4], "
         + """{"process": 0, "type": "invoke", "f": "write", "value": 4}, """
-        + "0<tab>:invoke<tab>:write<tab>4 of history.txt, or the same in Jepsen's log";
+        + "0<tab>:invoke<tab>:write<tab>4 as in history.txt, or the same in Jepsen's log";
 
     /// <summary>The events of a text, in their order.</summary>
     /// <exception cref="HistoryFormatException">A line is of none of the forms, or there is no event at all.</exception>
@@ -23,7 +23,7 @@ internal static partial class HistoryFile
         var events = new List<HistoryEvent>();
         var forms = new Reader(text, events);
         forms.ReadAll();
-        return events.Count > 0 ? events : throw new HistoryFormatException(Math.Max(1, forms.Line), "the file ends, and has no operation");
+        return events.Count > 0 ? events : throw new HistoryFormatException(Math.Max(1, forms.Line), "the file contains no operations");
     }
 
     private sealed class Reader(TextReader text, List<HistoryEvent> events)
@@ -41,7 +41,7 @@ internal static partial class HistoryFile
                 if (!_inAll && EdnGrammar.UsualMap(line.Trim()) is { } map) Add(HistoryEvent.Of(map, Line));
                 else Read(line);
             }
-            if (_inAll) throw new HistoryFormatException(_allFrom, "the vector or array that begins here does not end");
+            if (_inAll) throw new HistoryFormatException(_allFrom, "the vector or array that starts here is not closed");
         }
 
         private string? Next()
@@ -101,7 +101,7 @@ internal static partial class HistoryFile
             // known form.
             _isLog |= JepsenLine.IsOfLog(line);
             if (JepsenLine.IsEvent(line, out var fields)) Add(JepsenLine.Event(fields, Line));
-            else if (!_isLog) throw new HistoryFormatException(Line, $"none of the forms that are known: {Forms}");
+            else if (!_isLog) throw new HistoryFormatException(Line, $"unknown format; expected {Forms}");
         }
 
         // Reads the value that begins at a place, and may go on in the next lines. Returns the place behind it.
@@ -112,7 +112,7 @@ internal static partial class HistoryFile
             for (var at = from; ; at = 0)
             {
                 var end = nesting.ReadOn(line, at, Line);
-                if (end < 0 && nesting.Depth == 0) throw new HistoryFormatException(Line, $"none of the forms that are known: {Forms}");
+                if (end < 0 && nesting.Depth == 0) throw new HistoryFormatException(Line, $"unknown format; expected {Forms}");
                 value.Append(line, at, (end < 0 ? line.Length : end) - at);
                 if (end >= 0)
                 {
@@ -121,7 +121,7 @@ internal static partial class HistoryFile
                 }
                 value.Append('\n');
                 line = Next() ?? throw new HistoryFormatException(begins,
-                    $"the file ends, and what begins here does not: expected {Closing(value[0])}");
+                    $"the value that starts here is not closed: expected {Closing(value[0])}");
             }
         }
 
@@ -133,7 +133,7 @@ internal static partial class HistoryFile
             {
                 HistoryMap map => HistoryEvent.Of(map, line),
                 HistoryList { Items.Count: >= 3 and <= 5 } tuple => HistoryEvent.Of(tuple, line),
-                _ => throw new HistoryFormatException(line, $"neither a map nor a tuple of process, type, function, value: {Forms}"),
+                _ => throw new HistoryFormatException(line, $"expected a map or a tuple of process, type, function, value: {Forms}"),
             });
         }
     }
@@ -147,7 +147,7 @@ internal static partial class HistoryFile
         }
         catch (JsonException e)
         {
-            throw new HistoryFormatException(number, $"not JSON: {e.Message}");
+            throw new HistoryFormatException(number, $"invalid JSON: {e.Message}");
         }
     }
 

@@ -37,15 +37,15 @@ internal abstract class HistoryForm<TCall, TResult>
             if (e.Type == HistoryEventType.Invoke)
             {
                 if (recorder.TryGetPending(e.Process, out _))
-                    throw Wrong(e, $"process {e.Process} asks again, and still waits for an answer");
+                    throw Wrong(e, $"process {e.Process} invokes an operation while another is pending");
                 recorder.Invoke(e.Process, Call(e)
-                    ?? throw Wrong(e, $"the model has no function :{e.Function}, but {string.Join(", ", Functions.Select(f => $":{f}"))}"));
+                    ?? throw Wrong(e, $"unknown function :{e.Function}; expected {string.Join(", ", Functions.Select(f => $":{f}"))}"));
                 asked[e.Process] = e.Function;
                 continue;
             }
-            if (!recorder.TryGetPending(e.Process, out var call)) throw Wrong(e, $"process {e.Process} is answered, and waits for nothing");
+            if (!recorder.TryGetPending(e.Process, out var call)) throw Wrong(e, $"process {e.Process} has no pending operation");
             if (e.Function != asked[e.Process])
-                throw Wrong(e, $"process {e.Process} asked for :{asked[e.Process]}, and is answered as if for :{e.Function}");
+                throw Wrong(e, $"process {e.Process} invoked :{asked[e.Process]}, but the response is for :{e.Function}");
             switch (e.Type)
             {
                 case HistoryEventType.Ok: recorder.Ok(e.Process, Result(call!, e)); break;
@@ -64,7 +64,7 @@ internal abstract class HistoryForm<TCall, TResult>
     protected static (HistoryValue? Expected, HistoryValue? Value) Pair(HistoryEvent e) =>
         e.Value is HistoryList { Items: [var expected, var value] }
         ? (expected, value)
-        : throw Wrong(e, $":{e.Function} has a value of two, [expected new], not {HistoryValue.Text(e.Value)}");
+        : throw Wrong(e, $":{e.Function} requires the value [expected new], found {HistoryValue.Text(e.Value)}");
 }
 
 /// <summary>
@@ -135,7 +135,7 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
     {
         if (invocation.Function != "txn") return Call(invocation, invocation.Function, invocation.Key, invocation.Value);
         var map = invocation.Value as HistoryMap
-            ?? throw Wrong(invocation, ":txn has a map of :compare, :success and :failure for its value");
+            ?? throw Wrong(invocation, "the value of :txn must be a map of :compare, :success and :failure");
         return new KvTransaction([.. Maps("compare").Select(Compare)], [.. Maps("success").Select(Inner)],
             [.. Maps("failure").Select(Inner)]);
 
@@ -143,18 +143,18 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
         {
             null => [],
             HistoryList list when list.Items.All(i => i is HistoryMap) => list.Items.Cast<HistoryMap>(),
-            _ => throw Wrong(invocation, $":{name} of :txn is not a list of maps"),
+            _ => throw Wrong(invocation, $":{name} of :txn must be a list of maps"),
         };
 
         KvCompare Compare(HistoryMap compare) => new(
             Content(compare["key"]) ?? throw Wrong(invocation, "a comparison has no :key"),
             Comparisons.TryGetValue(Content(compare["op"]) ?? "=", out var comparison)
                 ? comparison
-                : throw Wrong(invocation, "an :op is none of =, !=, < and >"),
+                : throw Wrong(invocation, ":op must be =, !=, < or >"),
             Content(compare["value"]));
 
         KvCall Inner(HistoryMap call) => Call(invocation, Content(call["f"])?.TrimStart(':') ?? "", Content(call["key"]), call["value"])
-            ?? throw Wrong(invocation, $":txn has no function {HistoryValue.Text(call["f"])}, but :get, :put, :append, :cas and :delete");
+            ?? throw Wrong(invocation, $":txn has no function {HistoryValue.Text(call["f"])}; use :get, :put, :append, :cas or :delete");
     }
 
     /// <inheritdoc/>
@@ -180,7 +180,7 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
             "append" => new KvAppend(Key(), Given()),
             "cas" when value is HistoryList { Items: [var expected, { } next] } =>
                 new KvCompareAndSet(Key(), Content(expected), Content(next)!),
-            "cas" => throw Wrong(e, $":cas has a value of two, [expected new], not {HistoryValue.Text(value)}"),
+            "cas" => throw Wrong(e, $":cas requires the value [expected new], found {HistoryValue.Text(value)}"),
             "delete" => new KvDelete(Key()),
             _ => null,
         };
@@ -205,11 +205,11 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
             case KvTransaction transaction:
                 var map = value as HistoryMap;
                 if (map?["succeeded"] is not HistoryAtom { Value: "true" or "false" } flag)
-                    throw Wrong(ok, "the answer to :txn is a map of :succeeded, true or false, and :results");
+                    throw Wrong(ok, "the result of :txn must be a map of :succeeded (true or false) and :results");
                 var succeeded = flag.Value == "true";
                 var calls = succeeded ? transaction.Success : transaction.Failure;
                 IReadOnlyList<HistoryValue?> results = map["results"] is HistoryList list ? list.Items : new HistoryValue?[calls.Count];
-                if (results.Count != calls.Count) throw Wrong(ok, $":results has {results.Count} answers to {calls.Count} calls");
+                if (results.Count != calls.Count) throw Wrong(ok, $":results has {results.Count} entries for {calls.Count} calls");
                 return new KvTransacted(succeeded, [.. calls.Zip(results, (c, r) => Result(c, ok, r))]);
             default: return KvDone.Instance;
         }

@@ -54,14 +54,14 @@ public static class HistoryPage
         {
             Verdict.Ok => "linearizable",
             Verdict.Violation => "<b>not linearizable</b>",
-            _ => "not known whether linearizable",
+            _ => "linearizability unknown",
         };
         html.Append("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n")
             .Append(CultureInfo.InvariantCulture, $"<title>{Escaped(title)}: {verdict.Replace("<b>", "").Replace("</b>", "")}</title>\n")
             .Append(CultureInfo.InvariantCulture,
                 $"<style>\n{Style}\n</style>\n</head>\n<body>\n<header><h1>{Escaped(title)}: {verdict}</h1>\n")
             .Append(CultureInfo.InvariantCulture, $"<p>{report.Count:N0} operations")
-            .Append(report.Keys.Count > 0 ? Escaped($"; the violation is in those on {HistoryWords.KeysOf(report)}") : "")
+            .Append(report.Keys.Count > 0 ? Escaped($"; the violation involves {HistoryWords.KeysOf(report)}") : "")
             .Append("</p></header>\n");
         if (report.Verdict == Verdict.Violation) Violation(html, report);
         else html.Append(CultureInfo.InvariantCulture, $"<h2>{Escaped(Heading(HistoryWords.Of(report).TrimEnd()))}</h2>\n");
@@ -72,21 +72,21 @@ public static class HistoryPage
     {
         var part = report.Unexplainable;
         html.Append(CultureInfo.InvariantCulture, $"<h2>{Escaped(Heading(HistoryWords.Reason(report)))}</h2>\n")
-            .Append("<p>The shortest part of the history that cannot be explained, whatever became of the operations that are not in "
-                + "it.</p>\n");
+            .Append("<p>A minimal counterexample: these operations cannot be linearized, whatever the outcome of the "
+                + "others.</p>\n");
         Table(html, report);
         Chart(html, new HistoryChart(report, part, hasOrder: false));
         html.Append(CultureInfo.InvariantCulture,
-                $"<h2>{report.LongestPrefix.Count:N0} of {report.Operations.Count:N0} operations can be put in an order</h2>\n")
-            .Append("<p>The longest order that explains its answers, numbered. None of the red operations can follow: ")
-            .Append("point at one for what it would be answered.</p>\n");
+                $"<h2>{report.LongestPrefix.Count:N0} of {report.Operations.Count:N0} operations can be linearized</h2>\n")
+            .Append("<p>The longest valid order, numbered. None of the red operations can come next: ")
+            .Append("hover over one to see its expected result.</p>\n");
         Chart(html, new HistoryChart(report, [.. Enumerable.Range(0, report.Operations.Count)], hasOrder: true));
         html.Append("<div class=\"key\"><span><i class=\"n\"></i>takes effect, in this order</span>")
             .Append("<span><i style=\"background:#dafbe1;border-color:#4ac26b\"></i>in the order</span>")
-            .Append("<span><i style=\"background:#ffd8d3;border-color:#cf222e\"></i>cannot follow</span>")
+            .Append("<span><i style=\"background:#ffd8d3;border-color:#cf222e\"></i>cannot come next</span>")
             .Append("<span><i style=\"background:#eaeef2;border-color:#9aa4af\"></i>not reached, or need not take effect</span>")
-            .Append("<span><i style=\"border-color:#9aa4af;border-style:dashed\"></i>open: no answer</span>")
-            .Append("<span><i style=\"border-color:#59636e;border-width:2.5px\"></i>in the shortest part</span></div>\n");
+            .Append("<span><i style=\"border-color:#9aa4af;border-style:dashed\"></i>pending: no response</span>")
+            .Append("<span><i style=\"border-color:#59636e;border-width:2.5px\"></i>in the counterexample</span></div>\n");
         html.Append("<script>\n").Append(Script).Append("\n</script>\n");
     }
 

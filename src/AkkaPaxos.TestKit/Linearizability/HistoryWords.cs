@@ -16,7 +16,7 @@ public static class HistoryWords
         switch (report.Verdict)
         {
             case Verdict.Ok: return $"ok: {size}\n";
-            case Verdict.Unknown: return $"unknown: {size}, and neither an order nor that there is none was found in the time\n";
+            case Verdict.Unknown: return $"unknown: {size}; the search reached its limit without a verdict\n";
         }
         var text = new StringBuilder($"violation: {Reason(report)}\n");
         List<string[]> rows = [["client", "from", "to", "call", "answer"]];
@@ -27,13 +27,13 @@ public static class HistoryWords
             text.Append("  ").AppendJoin("  ", row.Select((cell, c) => c < widths.Count ? cell.PadRight(widths[c]) : cell)).Append('\n');
         return text.Append(CultureInfo.InvariantCulture,
             $"{size}; {report.LongestPrefix.Count:N0} of {report.Operations.Count:N0} operations")
-            .Append(report.Keys.Count > 0 ? $" on {KeysOf(report)}" : "").Append(" can be put in an order\n").ToString();
+            .Append(report.Keys.Count > 0 ? $" on {KeysOf(report)}" : "").Append(" can be linearized\n").ToString();
     }
 
     /// <summary>The reason why a history is not linearizable, in a line.</summary>
     public static string Reason(HistoryReport report) => report.Unexplainable.Count == 1
-        ? "nothing explains the answer to this operation"
-        : $"no order of these {report.Unexplainable.Count} operations explains them";
+        ? "the result of this operation is impossible"
+        : $"these {report.Unexplainable.Count} operations cannot be linearized";
 
     /// <summary>The keys that a violation is about.</summary>
     public static string KeysOf(HistoryReport report) => report.Keys.Count switch

@@ -21,8 +21,8 @@ internal static class IndependentKeys
         }
         if (calls.FirstOrDefault(e => PairOf(e) is null || (e.Function == "cas" && !NamesKey(e))) is { } other)
             throw new HistoryFormatException(other.Line,
-                $":{other.Function} has the value {HistoryValue.Text(other.Value)}, which is no pair of a key and a value, as "
-                    + $":{keyed.Function} of line {keyed.Line} has: give each line a :key, or each a pair");
+                $":{other.Function} has the value {HistoryValue.Text(other.Value)}, which is not a key-value pair, but "
+                    + $":{keyed.Function} on line {keyed.Line} has one: give every line a :key, or every line a pair");
         var asked = new Dictionary<string, string>(); // the key that each process asked for last
         return [.. events.Select(e => Apart(e, asked))];
     }
@@ -67,7 +67,7 @@ internal static class IndependentKeys
         });
         if (read is null || writes.Count == 0 || writes.Any(w => PairOf(w) is null)) return;
         throw new HistoryFormatException(writes[0].Line,
-            $"{HistoryValue.Text(writes[0].Value)} looks like a pair of a key and a value, but the answer to :{read.Function} in line "
-                + $"{read.Line} is no pair: give each line a :key, or each a pair, as [key nil] for what takes no value");
+            $"{HistoryValue.Text(writes[0].Value)} looks like a key-value pair, but the result of :{read.Function} on line "
+                + $"{read.Line} is not: give every line a :key, or every line a pair ([key nil] if there is no argument)");
     }
 }

@@ -29,7 +29,7 @@ internal static partial class JepsenLine
         {
             // A text of that logger may also begin with a number.
             if (!fields.Contains('\t') && !fields.Contains(" :", StringComparison.Ordinal)) return null;
-            throw new HistoryFormatException(number, "not a process, :type, :function and value");
+            throw new HistoryFormatException(number, "expected a process, :type, :function and value");
         }
         var type = HistoryEvent.TypeOf(match.Groups["type"].Value, number);
         var (text, error) = Split(match.Groups["rest"].Value, number);

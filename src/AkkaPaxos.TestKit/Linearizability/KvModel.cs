@@ -32,7 +32,7 @@ public sealed class KvModel(bool missingIsEmpty = false) : Model<KvState, KvCall
                 var results = new KvResult[calls.Count];
                 for (var i = 0; i < results.Length; i++) (state, results[i]) = Step(state, calls[i]);
                 return (state, new KvTransacted(succeeded, results));
-            default: throw new ArgumentException($"a key-value store has no {call.GetType().Name}", nameof(call));
+            default: throw new ArgumentException($"the key-value model does not support {call.GetType().Name}", nameof(call));
         }
     }
 

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace AkkaPaxos.TestKit.Linearizability;
 
 /// <summary>
-/// Checks whether a history is linearizable: whether each operation can have taken effect at one point between its invocation and its
-/// return. In the order of these points the model must give the same answers (Herlihy and Wing, 1990).
+/// Checks whether a history is linearizable: whether each operation can take effect at one point between its invocation and its response,
+/// so that the model returns the observed results (Herlihy and Wing, 1990).
 /// </summary>
 public static class LinearizabilityChecker
 {
@@ -16,11 +16,11 @@ public static class LinearizabilityChecker
     private const long StepsByClock = 2_000;
 
     /// <summary>Checks a history.</summary>
-    /// <param name="model">The model whose answers are the right ones.</param>
-    /// <param name="history">The operations, in any order, but without those that were refused, and so never took effect.</param>
-    /// <param name="limit">The limit at which the check gives up; by default none.</param>
+    /// <param name="model">The sequential specification.</param>
+    /// <param name="history">The operations, in any order, excluding those that failed and never took effect.</param>
+    /// <param name="limit">The search limit; none by default.</param>
     /// <returns>
-    /// The result. <see cref="Verdict.Ok"/> and <see cref="Verdict.Violation"/> are certain. Without a limit of time the same history
+    /// The result. <see cref="Verdict.Ok"/> and <see cref="Verdict.Violation"/> are definitive. Without a time limit, the same history
     /// always gives the same result.
     /// </returns>
     public static LinearizabilityResult<TCall, TResult> Check<TState, TCall, TResult>(
@@ -87,67 +87,60 @@ public enum Verdict
     /// <summary>The history is not linearizable.</summary>
     Violation,
 
-    /// <summary>The check came to its limit before it knew.</summary>
+    /// <summary>The check reached its limit without a verdict.</summary>
     Unknown,
 }
 
 /// <summary>The result of a check, with its reasons.</summary>
 /// <param name="Verdict">Whether the history is linearizable.</param>
-/// <param name="Steps">The number of steps for which the model was asked, without the search for the shortest part.</param>
+/// <param name="Steps">The number of model steps, excluding the search for a minimal counterexample.</param>
 /// <param name="Linearizations">
-/// Where the history is linearizable: for each part that was checked by itself, an order that explains its answers. The order leaves out
-/// open operations that need not have taken effect.
+/// If the history is linearizable, a valid order for each independent part. It omits pending operations that need not take effect.
 /// </param>
-/// <param name="Violation">Where the history is not linearizable: the part that cannot be explained.</param>
+/// <param name="Violation">If the history is not linearizable, the counterexample.</param>
 public sealed record LinearizabilityResult<TCall, TResult>(
     Verdict Verdict, long Steps, IReadOnlyList<IReadOnlyList<Operation<TCall, TResult>>> Linearizations,
     Violation<TCall, TResult>? Violation = null);
 
-/// <summary>A part of a history that no order explains.</summary>
-/// <param name="Keys">The keys of that part, in order; empty where the model has none.</param>
+/// <summary>A part of a history that cannot be linearized.</summary>
+/// <param name="Keys">The keys of that part, in order; empty if the model has none.</param>
 /// <param name="Operations">All operations on these keys, in the order of their invocations.</param>
 /// <param name="LongestPrefix">
-/// The longest order found that explains the answers in it. No operation stands there before another that returned before its own
-/// invocation. After a search to the end there is no longer order.
+/// The longest valid order found. It respects real-time order, and is the longest possible if the search completed.
 /// </param>
-/// <param name="CannotFollow">The operations that are next after that order, each with the answer that the model gives instead.</param>
+/// <param name="CannotFollow">The operations that would come next, each with the result that the model returns instead.</param>
 /// <param name="Unexplainable">
-/// The shortest part, in the order of invocations. No order explains it, whatever became of the other operations that were invoked before.
-/// Where the limit allows, each of its operations is needed for that.
+/// The counterexample, in invocation order. It cannot be linearized, whatever the outcome of other operations invoked earlier. It is
+/// minimal if the limit allows.
 /// </param>
 public sealed record Violation<TCall, TResult>(
     IReadOnlyList<string> Keys, IReadOnlyList<Operation<TCall, TResult>> Operations, IReadOnlyList<Operation<TCall, TResult>> LongestPrefix,
     IReadOnlyList<(Operation<TCall, TResult> Operation, TResult Expected)> CannotFollow,
     IReadOnlyList<Operation<TCall, TResult>> Unexplainable);
 
-/// <summary>
-/// The limit at which a check gives up, and answers unknown. Without a limit it goes on to the end, which can be exponentially far.
-/// </summary>
+/// <summary>The limit at which a check returns unknown. Without a limit, the search can take exponential time.</summary>
 public sealed record CheckLimit
 {
     /// <summary>No limit.</summary>
     public static CheckLimit None { get; } = new();
 
-    /// <summary>The time that the check may take; null: any. The check then reads no clock.</summary>
+    /// <summary>The timeout; null for none, in which case the check reads no clock.</summary>
     public TimeSpan? Time { get; init; }
 
-    /// <summary>The number of steps for which the model may be asked; null: any. This limit is the same on each machine.</summary>
+    /// <summary>The maximum number of model steps; null for no limit. It gives the same verdict on every machine.</summary>
     public long? Steps { get; init; }
 
-    /// <summary>The number of further steps for the search for a violation's shortest part. It never changes the verdict.</summary>
+    /// <summary>The extra steps allowed for minimizing a counterexample. It never changes the verdict.</summary>
     public long ExplanationSteps { get; init; } = 5_000_000;
 }
 
-/// <summary>Checks an order that somebody claims, which is far cheaper than to search for one.</summary>
+/// <summary>Verifies a given order, which is far cheaper than searching for one.</summary>
 public static class Witness
 {
-    /// <summary>
-    /// Whether an order explains a history. Each answer must be the model's, and no operation may stand before another that returned before
-    /// its own invocation.
-    /// </summary>
-    /// <param name="model">The model whose answers are the right ones.</param>
+    /// <summary>Whether an order linearizes a history: each result matches the model's, and real-time order is respected.</summary>
+    /// <param name="model">The sequential specification.</param>
     /// <param name="order">
-    /// Operations of the history, in the order in which they took effect: all that returned, and those of the open ones that took effect.
+    /// The operations in the order they took effect: all completed ones, and the pending ones that took effect.
     /// </param>
     public static bool Explains<TState, TCall, TResult>(
         Model<TState, TCall, TResult> model, IEnumerable<Operation<TCall, TResult>> order)

@@ -1,11 +1,9 @@
 namespace AkkaPaxos.TestKit.Linearizability;
 
-/// <summary>
-/// The sequential specification that a history is compared with. It says what an object does when it gets one call at a time.
-/// </summary>
+/// <summary>The sequential specification that a history is checked against: how the object behaves with one call at a time.</summary>
 /// <typeparam name="TState">The object's state; immutable.</typeparam>
 /// <typeparam name="TCall">The type of the calls; immutable, with value equality.</typeparam>
-/// <typeparam name="TResult">The type of the answers.</typeparam>
+/// <typeparam name="TResult">The type of the results.</typeparam>
 /// <remarks>A model keeps nothing between calls, so one instance serves any number of checks.</remarks>
 public abstract class Model<TState, TCall, TResult>
 {
@@ -15,50 +13,50 @@ public abstract class Model<TState, TCall, TResult>
     /// <summary>Compares states. By default it uses the type's own equality, which must be that of values.</summary>
     public virtual IEqualityComparer<TState> States => EqualityComparer<TState>.Default;
 
-    /// <summary>Does what a call asks for. The same call in the same state always gives the same result, and never throws.</summary>
+    /// <summary>Applies a call. It must be deterministic and must not throw.</summary>
     public abstract (TState Next, TResult Result) Step(TState state, TCall call);
 
-    /// <summary>Whether an observed answer fits the one that the model gives; by default whether they are equal.</summary>
+    /// <summary>Whether an observed result matches the model's; by default, whether they are equal.</summary>
     public virtual bool Matches(TCall call, TResult expected, TResult observed) =>
         EqualityComparer<TResult>.Default.Equals(expected, observed);
 
     /// <summary>
-    /// Whether a call with this answer changes no state, whichever it was in: a read, or a comparison that failed. By default no call is
-    /// such. This is only for speed: the search puts such an operation into the order as soon as its answer fits.
+    /// Whether a call with this result never changes the state, like a read or a failed comparison; false by default. This only speeds up
+    /// the search, which linearizes such an operation as soon as its result matches.
     /// </summary>
     public virtual bool IsReadOnly(TCall call, TResult observed) => false;
 
     /// <summary>
-    /// The keys that a call touches. Calls without a common key neither see nor change anything of each other. So the history of each key
-    /// can be checked by itself (Horn and Kroening, Faster linearizability checking via P-compositionality, 2015). A call with several keys
-    /// joins their histories. With null, the default, the history is checked as a whole.
+    /// The keys that a call touches. Calls without a common key are independent. So each key's history
+    /// can be checked separately (Horn and Kroening, Faster linearizability checking via P-compositionality, 2015). A call with several
+    /// keys joins their histories. With null, the default, the history is checked as a whole.
     /// </summary>
     public virtual IReadOnlyList<string>? Keys(TCall call) => null;
 
-    /// <summary>Knows which states the answers of a history can tell apart; null, which is the default: all.</summary>
+    /// <summary>Describes which states a history's results can distinguish; null (the default) for all.</summary>
     public virtual Observations<TState, TCall>? Observations(IReadOnlyList<Operation<TCall, TResult>> operations) => null;
 
-    /// <summary>A call in a few words, for reports.</summary>
+    /// <summary>Formats a call for reports.</summary>
     public virtual string Describe(TCall call) => $"{call}";
 
-    /// <summary>An answer in a few words, for reports; empty where it says nothing.</summary>
+    /// <summary>Formats a result for reports; empty if it carries no information.</summary>
     public virtual string Describe(TCall call, TResult result) => $"{result}";
 }
 
-/// <summary>An operation of a history: a client's call, its answer, and the time between them.</summary>
+/// <summary>An operation of a history: a client's call, its result, and the time between them.</summary>
 /// <typeparam name="TCall">The type of the calls, with value equality.</typeparam>
-/// <typeparam name="TResult">The type of the answers.</typeparam>
-/// <param name="Client">The client that asked.</param>
+/// <typeparam name="TResult">The type of the results.</typeparam>
+/// <param name="Client">The client that invoked it.</param>
 /// <param name="Call">The call.</param>
-/// <param name="Result">The answer; it has no meaning while the operation is open.</param>
-/// <param name="Invoked">The time of the invocation: the number of an event or a time of a clock, whichever orders the history.</param>
+/// <param name="Result">The result; undefined while the operation is pending.</param>
+/// <param name="Invoked">The time of the invocation: an event number or a clock time.</param>
 /// <param name="Returned">
 /// The time of the return, not before <paramref name="Invoked"/>. Null: the operation is open, and may take effect at any time after its
 /// invocation, or not at all. An operation overlaps another that is invoked at the very time of its return.
 /// </param>
 public sealed record Operation<TCall, TResult>(string Client, TCall Call, TResult? Result, long Invoked, long? Returned)
 {
-    /// <summary>Whether there was no answer.</summary>
+    /// <summary>Whether there was no response.</summary>
     public bool IsOpen => Returned is null;
 
     /// <summary>The operation as one that may have taken effect at any time from its invocation on, or never.</summary>
@@ -69,23 +67,19 @@ public sealed record Operation<TCall, TResult>(string Client, TCall Call, TResul
 }
 
 /// <summary>
-/// Knows which states the answers of a history can tell apart. This is only for speed. Differences that nobody ever sees need not be tried
-/// in every order, and those that somebody sees are a hint at the order. By default everything may be seen.
+/// Describes which states a history's results can distinguish. This only speeds up the search: unobserved differences need not be tried in
+/// every order, and observed ones hint at the order. By default everything is observable.
 /// </summary>
 public class Observations<TState, TCall>
 {
-    /// <summary>
-    /// The state after a call, or another one in its place. That one stands for all states that no answer of the history can ever tell
-    /// apart.
-    /// </summary>
+    /// <summary>The state after a call, or a representative of all states that the history's results cannot distinguish from it.</summary>
     public virtual TState Reduced(TCall call, TState next) => next;
 
-    /// <summary>Whether somebody may have seen the state, or one that grew from it. The search tries such states first.</summary>
+    /// <summary>Whether the state, or one derived from it, may have been observed. The search tries such states first.</summary>
     public virtual bool IsSeen(TState state) => true;
 
     /// <summary>
-    /// Whether it may help to explain answers that an open operation takes effect. Where this is false, an order without the operation
-    /// explains all that an order with it does.
+    /// Whether applying a pending operation can help to explain results. If false, any valid order stays valid without it.
     /// </summary>
     public virtual bool MayHelp(TCall open, TState next) => true;
 }

@@ -32,138 +32,138 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
     /// </summary>
     public static IReadOnlyList<Mutant> All { get; } =
     [
-        Acceptor<PromisesBeforePersist>("promises-before-persist", "S1", "says Promise while the promise is on its way to the journal"),
-        Acceptor<AcceptsBeforePersist>("accepts-before-persist", "S1", "says Accepted while the pvalue is on its way to the journal"),
-        Acceptor<AcceptsLowerBallot>("accepts-lower-ballot", "A2", "accepts also under a ballot below its promise"),
-        Acceptor<ForgetsPromise>("forgets-promise", "A1", "does not read its promises back at a restart"),
-        Acceptor<ForgetsAccepted>("forgets-accepted", "A3", "does not read back at a restart what it has accepted"),
+        Acceptor<PromisesBeforePersist>("promises-before-persist", "S1", "sends Promise before the promise is persisted"),
+        Acceptor<AcceptsBeforePersist>("accepts-before-persist", "S1", "sends Accepted before the pvalue is persisted"),
+        Acceptor<AcceptsLowerBallot>("accepts-lower-ballot", "A2", "accepts under a ballot below its promise"),
+        Acceptor<ForgetsPromise>("forgets-promise", "A1", "does not recover its promises after a restart"),
+        Acceptor<ForgetsAccepted>("forgets-accepted", "A3", "does not recover its accepted pvalues after a restart"),
         Acceptor<KeepsFirstAccepted>("keeps-first-accepted", "A3",
-            "reads back at a restart the first pvalue of a slot, where the last one counts"),
-        Acceptor<PromisesWithoutAccepted>("promises-without-accepted", "A3", "promises without telling what it has accepted"),
-        Acceptor<TruncatesTooFar>("truncates-too-far", "A3", "truncates a few slots more than a majority has snapshots of"),
-        Acceptor<ForgetsTruncation>("forgets-truncation", "A3", "does not read its truncation point back at a restart"),
-        Acceptor<RecallsAnyBallot>("recalls-any-ballot", "R1", "gives its replica a pvalue of a decided slot, whatever its ballot is")
+            "recovers a slot's first pvalue instead of its last after a restart"),
+        Acceptor<PromisesWithoutAccepted>("promises-without-accepted", "A3", "promises without reporting its accepted pvalues"),
+        Acceptor<TruncatesTooFar>("truncates-too-far", "A3", "truncates a few slots beyond a majority's snapshots"),
+        Acceptor<ForgetsTruncation>("forgets-truncation", "A3", "does not recover its truncation point after a restart"),
+        Acceptor<RecallsAnyBallot>("recalls-any-ballot", "R1", "gives its replica a decided slot's pvalue regardless of its ballot")
         with { Under = LongLogs },
         Acceptor<ConfirmsAnyBallot>("confirms-any-ballot", "linearizability",
             "confirms a leader's ballot though it has promised a higher one"),
         Acceptor<BreaksItsLease>("breaks-its-lease", "linearizability", "promises another leader's ballot while it is bound by a lease")
         with { Under = Lease },
-        Acceptor<ForgetsItsLease>("forgets-its-lease", "linearizability", "does not read back at a restart that it may be bound by a lease")
+        Acceptor<ForgetsItsLease>("forgets-its-lease", "linearizability", "forgets after a restart that it may be bound by a lease")
         with { Under = LeaseAndCrashes },
-        Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "takes the records of another group's acceptor for its own")
+        Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "recovers the records of another group's acceptor as its own")
         with { Under = drawn => drawn with { Groups = 3 } },
-        Acceptor<ForgetsDigests>("forgets-digests", "U1", "does not read back at a restart what its replica's execution produced")
+        Acceptor<ForgetsDigests>("forgets-digests", "U1", "does not recover its replica's execution digests after a restart")
         with { Under = Releases },
-        Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout hands on the pvalue of a slot's lowest ballot, not the highest"),
-        Scout<AdoptsOnMinority>("adopts-on-minority", "C2", "the scout takes n/2 of n promises for a majority"),
-        Scout<AdoptsFirstPage>("adopts-first-page", "C2", "the scout takes the first page of a promise for all of it"),
-        Scout<CountsRepeatedPromises>("counts-repeated-promises", "C2", "the scout counts promises, not who made them"),
-        Scout<CountsRefusalsAsPromises>("counts-refusals-as-promises", "C2", "the scout takes an acceptor's refusal for its promise"),
-        Commander<DecidesOnMinority>("decides-on-minority", "R2", "the commander takes n/2 of n acceptors for a majority"),
-        Commander<CountsRepeatedAccepted>("counts-repeated-accepted", "R2", "the commander counts Accepted messages, not who sent them"),
+        Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout picks the pvalue with the lowest ballot, not the highest"),
+        Scout<AdoptsOnMinority>("adopts-on-minority", "C2", "the scout treats n/2 of n promises as a majority"),
+        Scout<AdoptsFirstPage>("adopts-first-page", "C2", "the scout treats the first page of a promise as complete"),
+        Scout<CountsRepeatedPromises>("counts-repeated-promises", "C2", "the scout counts promises instead of distinct acceptors"),
+        Scout<CountsRefusalsAsPromises>("counts-refusals-as-promises", "C2", "the scout counts a rejection as a promise"),
+        Commander<DecidesOnMinority>("decides-on-minority", "R2", "the commander treats n/2 of n acceptors as a majority"),
+        Commander<CountsRepeatedAccepted>("counts-repeated-accepted", "R2", "the commander counts Accepted messages, not their senders"),
         Commander<CountsRefusalsAsAccepted>("counts-refusals-as-accepted", "R2",
-            "the commander takes an acceptor's refusal for its acceptance"),
-        Commander<AsksAcceptorsOnce>("asks-acceptors-once", "liveness", "the commander does not ask again when no answer comes"),
+            "the commander counts a rejection as an acceptance"),
+        Commander<AsksAcceptorsOnce>("asks-acceptors-once", "liveness", "the commander does not retry unanswered requests"),
         Confirmer<ConfirmsUnasked>("confirms-unasked", "linearizability",
-            "the leader answers for reads without asking whether it still leads"),
-        Confirmer<ConfirmsOnMinority>("confirms-on-minority", "linearizability", "the confirmer takes n/2 of n acceptors for enough"),
-        Leader<TrustsItsClock>("trusts-its-clock", "linearizability", "makes nothing of the drift of clocks in its lease")
+            "the leader serves reads without confirming its leadership"),
+        Confirmer<ConfirmsOnMinority>("confirms-on-minority", "linearizability", "the confirmer treats n/2 of n acceptors as a quorum"),
+        Leader<TrustsItsClock>("trusts-its-clock", "linearizability", "ignores clock drift in its lease")
         with { Under = LeaseAndDrift },
-        Leader<OutlivesItsLease>("outlives-its-lease", "E3", "stays the master for longer than acceptors are bound")
+        Leader<OutlivesItsLease>("outlives-its-lease", "E3", "remains master after the acceptors' leases expire")
         with { Under = Masters },
-        Leader<IgnoresFoundPValues>("ignores-found-pvalues", "C2", "proposes what replicas asked for, whatever its scout found"),
-        Leader<PrefersOwnProposals>("prefers-own-proposals", "C2", "lets what a replica proposed win over what its scout found"),
-        Leader<FillsFoundSlots>("fills-found-slots", "C2", "puts no-ops also where its scout found a pvalue"),
-        Leader<StampsFoundPValues>("stamps-found-pvalues", "C2", "stamps also what its scout found, as if it had proposed that first"),
+        Leader<IgnoresFoundPValues>("ignores-found-pvalues", "C2", "proposes the replicas' values and ignores what its scout found"),
+        Leader<PrefersOwnProposals>("prefers-own-proposals", "C2", "prefers a replica's proposal to the pvalue that its scout found"),
+        Leader<FillsFoundSlots>("fills-found-slots", "C2", "proposes no-ops even for slots where its scout found a pvalue"),
+        Leader<StampsFoundPValues>("stamps-found-pvalues", "C2", "stamps the pvalues that its scout found as if they were new"),
         Leader<IgnoresTruncation>("ignores-truncation", "C2", "proposes for slots whose pvalues acceptors have truncated"),
-        Leader<ScoutsFromLaterSlot>("scouts-from-later-slot", "C2", "asks for pvalues from a later slot on than it proposes from"),
-        Leader<ReusesRound>("reuses-round", "S2", "does not read its round back at a restart"),
-        Leader<SkipsPhaseOne>("skips-phase-one", "C2", "answers a preemption by a higher round for its commanders, without a scout"),
-        Leader<CommandsEveryProposal>("commands-every-proposal", "C1", "gives a slot's second proposal a commander too"),
+        Leader<ScoutsFromLaterSlot>("scouts-from-later-slot", "C2", "requests pvalues from a later slot than its first proposal"),
+        Leader<ReusesRound>("reuses-round", "S2", "does not recover its round after a restart"),
+        Leader<SkipsPhaseOne>("skips-phase-one", "C2", "after a preemption, starts commanders in a higher round without a scout"),
+        Leader<CommandsEveryProposal>("commands-every-proposal", "C1", "starts a commander for a slot's second proposal too"),
         Replica<ExecutesWithoutSession>("executes-without-session", "R5", "executes a command each time it is decided"),
-        Replica<ExecutesUnknownSessions>("executes-unknown-sessions", "R5", "executes commands of sessions that it does not know"),
+        Replica<ExecutesUnknownSessions>("executes-unknown-sessions", "R5", "executes commands of unknown sessions"),
         Replica<DeniesExecution>("denies-execution", "R5",
-            "says of each command of a session that it does not know that it was not executed"),
-        Replica<ForgetsAnswers>("forgets-answers", "R5", "forgets a client's answers up to its latest command"),
-        Replica<IgnoresEpochs>("ignores-epochs", "E2", "executes a command also when the epoch that it names is over"),
+            "reports every command of an unknown session as not executed"),
+        Replica<ForgetsAnswers>("forgets-answers", "R5", "discards a client's responses up to its latest command"),
+        Replica<IgnoresEpochs>("ignores-epochs", "E2", "executes a fenced command after its epoch has ended"),
         Replica<SnapshotsLaterState>("snapshots-later-state", "failure",
-            "encodes in a snapshot the state as it is by then, not as it was at its slot"),
+            "encodes the current state in a snapshot, not the state at its slot"),
         Replica<ExecutesAsTheyArrive>("executes-as-they-arrive", "R3", "executes decisions in the order in which they arrive"),
-        Replica<SkipsGaps>("skips-gaps", "R3", "goes on past a slot whose decision it has missed"),
-        Replica<DecidesWhatItLearned>("decides-what-it-learned", "R2", "takes what its own acceptor has accepted for decided"),
-        Replica<ReadsLocally>("reads-locally", "linearizability", "answers questions from its own state, however far behind that is"),
-        Replica<ReadsTooEarly>("reads-too-early", "linearizability", "asks the leader for the slot to wait for, and does not wait"),
+        Replica<SkipsGaps>("skips-gaps", "R3", "skips a slot whose decision it missed"),
+        Replica<DecidesWhatItLearned>("decides-what-it-learned", "R2", "treats a value that its own acceptor accepted as decided"),
+        Replica<ReadsLocally>("reads-locally", "linearizability", "answers queries from its local state, however stale"),
+        Replica<ReadsTooEarly>("reads-too-early", "linearizability", "requests the read index from the leader but does not wait for it"),
         Replica<ProposesBeyondWindow>("proposes-beyond-window", "R4", "proposes for slots beyond the window"),
         Replica<ExecutesUnlikeOthers>("executes-unlike-others", "R3", "has a state machine whose outcome depends on the node"),
         Replica<SkipsReplayCheck>("skips-replay-check", "U1", "does not compare what it replays with the digests in its journal")
         with { Under = Releases },
-        Replica<SwallowsStorageErrors>("swallows-storage-errors", "U2", "takes a storage error in a read for a bug in the query")
+        Replica<SwallowsStorageErrors>("swallows-storage-errors", "U2", "treats a storage error in a read as a bug in the query")
         with { Under = drawn => drawn with { HasFiles = true, StorageErrors = TimeSpan.FromSeconds(0.5), Questions = 0.5 } },
-        Replica<BlamesTheDisk>("blames-the-disk", "U2", "takes user code's IOException or InvalidDataException for a disk fault")
+        Replica<BlamesTheDisk>("blames-the-disk", "U2", "treats user code's IOException or InvalidDataException as a disk fault")
         with { Under = drawn => drawn with { ThrowingCode = TimeSpan.FromSeconds(1) } },
         Snapshotter<SnapshotsWithoutSessions>("snapshots-without-sessions", "R3", "leaves the sessions out of its snapshots"),
-        Snapshotter<SnapshotsOneSlotLate>("snapshots-one-slot-late", "R3", "says that its snapshot holds one slot more than it does"),
+        Snapshotter<SnapshotsOneSlotLate>("snapshots-one-slot-late", "R3", "labels its snapshot one slot later than its contents"),
         Snapshotter<CountsWhatItWrites>("counts-what-it-writes", "A3",
-            "says that a snapshot is on disk while its chunks are on their way there"),
-        Snapshotter<TruncatesAtExecuted>("truncates-at-executed", "A3", "truncates what others have executed, and hold in no snapshot"),
-        Fetcher<NeverCatchesUp>("never-catches-up", "liveness", "does not take the decisions that it asked others for"),
-        Commander<CommandsFounders>("commands-founders", "M1", "the commander asks those that founded the cluster, whoever votes now")
+            "reports a snapshot as saved before its chunks are on disk"),
+        Snapshotter<TruncatesAtExecuted>("truncates-at-executed", "A3", "truncates slots that others have executed but not snapshotted"),
+        Fetcher<NeverCatchesUp>("never-catches-up", "liveness", "ignores the decisions that it fetched"),
+        Commander<CommandsFounders>("commands-founders", "M1", "the commander contacts the initial members, not the current voters")
         with { Under = Changes },
-        Scout<ScoutsFounders>("scouts-founders", "M1", "the scout asks those that founded the cluster, whoever votes now")
+        Scout<ScoutsFounders>("scouts-founders", "M1", "the scout contacts the initial members, not the current voters")
         with { Under = Changes },
-        Scout<ScoutsFirstConfiguration>("scouts-first-configuration", "M1", "the scout asks only who votes on the first of its slots")
+        Scout<ScoutsFirstConfiguration>("scouts-first-configuration", "M1", "the scout contacts only the voters of its first slot")
         with { Under = Changes },
-        Commander<CommandsLatest>("commands-latest", "M1", "the commander asks who votes on the latest slots, whichever the slot is")
+        Commander<CommandsLatest>("commands-latest", "M1", "the commander contacts the latest voters, regardless of the slot")
         with { Under = Changes },
-        Scout<ScoutsLatest>("scouts-latest", "M1", "the scout asks only who votes on the latest slots") with { Under = Changes },
-        Commander<CommandsOneSlotLate>("commands-one-slot-late", "M1", "the commander asks who votes on the slot before")
+        Scout<ScoutsLatest>("scouts-latest", "M1", "the scout contacts only the latest voters") with { Under = Changes },
+        Commander<CommandsOneSlotLate>("commands-one-slot-late", "M1", "the commander contacts the voters of the previous slot")
         with { Under = Changes },
-        Commander<CommandsLearners>("commands-learners", "M1", "the commander asks learners, too") with { Under = Changes },
-        Scout<ScoutsLearners>("scouts-learners", "M1", "the scout asks learners, too") with { Under = Changes },
+        Commander<CommandsLearners>("commands-learners", "M1", "the commander also contacts learners") with { Under = Changes },
+        Scout<ScoutsLearners>("scouts-learners", "M1", "the scout also contacts learners") with { Under = Changes },
         Leader<LeadsWhoeverVotes>("leads-whoever-votes", "M1",
-            "goes on under its ballot where others vote, whose promises it does not have") with { Under = Changes },
-        Leader<CommandsBeyondWindow>("commands-beyond-window", "M1", "has slots decided of which it cannot know who governs them")
+            "keeps its ballot after the voters change, without their promises") with { Under = Changes },
+        Leader<CommandsBeyondWindow>("commands-beyond-window", "M1", "starts commanders for slots whose configuration it cannot know yet")
         with { Under = Changes },
         Confirmer<ConfirmsByFounders>("confirms-by-founders", "linearizability",
-            "the confirmer asks those that founded the cluster, whoever votes now") with { Under = Changes },
+            "the confirmer contacts the initial members, not the current voters") with { Under = Changes },
         Snapshotter<TruncatesByFounders>("truncates-by-founders", "A3",
-            "truncates what those that founded the cluster have in snapshots, whoever votes now") with { Under = Changes },
+            "truncates by the snapshots of the initial members, not the current voters") with { Under = Changes },
         Snapshotter<TruncatesByLatest>("truncates-by-latest", "A3",
-            "truncates what those that vote last have in snapshots, though others vote on slots before") with { Under = Changes },
-        Snapshotter<SnapshotsWithoutMembers>("snapshots-without-members", "failure", "leaves out of its snapshots who governs which slot")
+            "truncates by the snapshots of the latest voters, though earlier slots have other voters") with { Under = Changes },
+        Snapshotter<SnapshotsWithoutMembers>("snapshots-without-members", "failure", "omits the membership history from its snapshots")
         with { Under = Changes },
-        Commander<CountsAnyDisk>("counts-any-disk", "R2", "the commander counts what comes from a disk that the log does not know")
+        Commander<CountsAnyDisk>("counts-any-disk", "R2", "the commander counts replies from a disk that is not recorded in the log")
         with { Under = Changes },
         Scout<CountsPromisesOfAnyDisk>("counts-promises-of-any-disk", "M1",
-            "the scout counts a promise from a disk that the log does not know") with { Under = Changes },
-        Replica<GovernsAtOnce>("governs-at-once", "M1", "takes a configuration to govern from the next slot on") with { Under = Changes },
-        Replica<ChangesOutOfTurn>("changes-out-of-turn", "M1", "takes a configuration that was made from an earlier one, too")
+            "the scout counts a promise from a disk that is not recorded in the log") with { Under = Changes },
+        Replica<GovernsAtOnce>("governs-at-once", "M1", "applies a new configuration from the next slot") with { Under = Changes },
+        Replica<ChangesOutOfTurn>("changes-out-of-turn", "M1", "applies a configuration that is based on an outdated one")
         with { Under = Changes },
-        Replica<ReadmitsAsVoter>("readmits-as-voter", "M1", "lets a node vote with a new disk as soon as that is admitted")
+        Replica<ReadmitsAsVoter>("readmits-as-voter", "M1", "lets a node vote as soon as its new disk is admitted")
         with { Under = Changes },
         Replica<AddsAsVoter>("adds-as-voter", "M1", "lets every learner vote as soon as it is added") with { Under = Changes },
-        Replica<ForgetsDisks>("forgets-disks", "M2", "forgets at a change which disks the members have, and counts any")
+        Replica<ForgetsDisks>("forgets-disks", "M2", "forgets the members' disks at a membership change, and counts any disk")
         with { Under = Changes },
-        Replica<LeavesWindowOpen>("leaves-window-open", "liveness", "does not fill the window behind a change with no-ops")
+        Replica<LeavesWindowOpen>("leaves-window-open", "liveness", "does not fill the window after a change with no-ops")
         with { Under = Changes },
-        Replica<ChangesVotesTooEarly>("changes-votes-too-early", "M3", "has others vote before a majority has on disk what was decided")
+        Replica<ChangesVotesTooEarly>("changes-votes-too-early", "M3", "changes voters before a majority has persisted earlier decisions")
         with { Under = Changes },
-        Replica<IgnoresConfigurations>("ignores-configurations", "M1", "lets those that founded the cluster govern for ever")
+        Replica<IgnoresConfigurations>("ignores-configurations", "M1", "keeps using the initial configuration")
         with { Under = Changes },
-        new("trusts-its-disk", "M2", "a node runs on its disk though others know that it is an older copy", new Dictionary<string, Type>())
+        new("trusts-its-disk", "M2", "a node uses its disk although its peers know that it is outdated", new Dictionary<string, Type>())
         {
             Under = OlderDisks
         },
         new("checkpoints-later-state", "failure",
-            "a state machine's files have the state as it is when they are synced, not the checkpoint's", new Dictionary<string, Type>())
+            "a state machine's files hold the state at sync time, not at the checkpoint", new Dictionary<string, Type>())
         {
             Under = Files
         },
-        Log("log-syncs-later", "acknowledges a commit, and syncs it before it does the next thing", f => new SyncsLater(f)),
+        Log("log-syncs-later", "acknowledges a commit, and syncs it only before the next operation", f => new SyncsLater(f)),
         Log("log-never-syncs", "acknowledges a commit without a sync", f => new NeverSyncs(f)),
-        Log("log-never-syncs-names", "begins a segment without a sync of its folder", f => new NeverSyncsNames(f)),
-        Log("log-begins-unsynced", "gives a segment its name before its head is on disk", f => new BeginsUnsynced(f)),
-        Log("log-trusts-second-sync", "tries a sync that failed again, and believes what that says", f => new TrustsSecondSync(f)),
+        Log("log-never-syncs-names", "starts a segment without syncing its directory", f => new NeverSyncsNames(f)),
+        Log("log-begins-unsynced", "names a segment before its header is on disk", f => new BeginsUnsynced(f)),
+        Log("log-trusts-second-sync", "retries a failed sync and trusts the result", f => new TrustsSecondSync(f)),
     ];
 
     /// <summary>
@@ -176,7 +176,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
     /// <summary>The mutant with this name.</summary>
     /// <exception cref="KeyNotFoundException">There is no such mutant.</exception>
     public static Mutant Named(string name) =>
-        All.FirstOrDefault(m => m.Name == name) ?? throw new KeyNotFoundException($"there is no mutant {name}");
+        All.FirstOrDefault(m => m.Name == name) ?? throw new KeyNotFoundException($"unknown mutant {name}");
 
     /// <inheritdoc/>
     public override string ToString() => Name;
@@ -267,7 +267,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         drawn with { HasFiles = true, SyncsLaterState = true, Crashes = TimeSpan.FromSeconds(1) };
 
     private static Mutant Log(string name, string flaw, Func<ILogFolder, ILogFolder> folder) =>
-        new(name, "S1", $"the journal's log {flaw}", new Dictionary<string, Type>()) { LogFlaw = folder };
+        new(name, "S1", $"the log journal {flaw}", new Dictionary<string, Type>()) { LogFlaw = folder };
 
     private static Mutant Of(string role, Type type, string name, string rule, string flaw) =>
         new(name, rule, flaw, new Dictionary<string, Type> { [role] = type });

@@ -12,10 +12,10 @@ namespace AkkaPaxos.TestKit.Playground;
 /// </summary>
 internal abstract class Judge(IReadOnlyList<(string Name, string Rule)> rules)
 {
-    protected static readonly (string, string) A1 = ("A1", "An acceptor's promised number only grows."),
-        A2 = ("A2", "An acceptor accepts nothing below the number that it has promised."),
-        A4 = ("A4", "Under one number acceptors accept one value."),
-        S2 = ("S2", "Nobody uses a number again after a restart.");
+    protected static readonly (string, string) A1 = ("A1", "An acceptor's promised ballot never decreases."),
+        A2 = ("A2", "An acceptor never accepts below its promised ballot."),
+        A4 = ("A4", "At most one value is accepted per ballot."),
+        S2 = ("S2", "A ballot is never reused after a restart.");
 
     private readonly Dictionary<string, (string Problem, int[] Lines)> _broken = [];
     private readonly Dictionary<string, (Ballot Ballot, int Line)> _promised = []; // by acceptor, the highest that it has spoken of
@@ -37,7 +37,7 @@ internal abstract class Judge(IReadOnlyList<(string Name, string Rule)> rules)
                 ? new InvariantLamp(name, RuleOf(name), broken.Problem, broken.Lines)
                 : new InvariantLamp(name, RuleOf(name), null, []))];
 
-    private string RuleOf(string name) => rules.FirstOrDefault(r => r.Name == name).Rule ?? "A role checks this itself.";
+    private string RuleOf(string name) => rules.FirstOrDefault(r => r.Name == name).Rule ?? "Checked by the role itself.";
 
     /// <summary>Something happens in the network.</summary>
     /// <param name="what">What it is.</param>
@@ -72,7 +72,7 @@ internal abstract class Judge(IReadOnlyList<(string Name, string Rule)> rules)
     {
         if (!_promised.TryGetValue(acceptor, out var known) || ballot > known.Ballot) _promised[acceptor] = (ballot, _line);
         else if (ballot < known.Ballot)
-            Broken("A1", $"{acceptor} has promised {known.Ballot}, and then says {ballot}", known.Line);
+            Broken("A1", $"{acceptor} promised {known.Ballot}, then reported {ballot}", known.Line);
     }
 
     /// <summary>An acceptor says that it has accepted something.</summary>
@@ -81,7 +81,7 @@ internal abstract class Judge(IReadOnlyList<(string Name, string Rule)> rules)
         if (!_accepted.Add((acceptor, slot, ballot))) return; // it says so again
         Asked(slot, ballot);
         if (_promised.TryGetValue(acceptor, out var known) && ballot < known.Ballot)
-            Broken("A2", $"{acceptor} has promised {known.Ballot}, and then accepts something under {ballot}", known.Line);
+            Broken("A2", $"{acceptor} promised {known.Ballot}, then accepted a value under {ballot}", known.Line);
         else _promised[acceptor] = (ballot, _line);
     }
 
@@ -93,7 +93,7 @@ internal abstract class Judge(IReadOnlyList<(string Name, string Rule)> rules)
     {
         var life = _lives.GetValueOrDefault(node, 1);
         if (_used.TryAdd(ballot, (life, _line)) || _used[ballot].Life == life) return;
-        Broken("S2", $"{node} uses {ballot} again after a restart", _used[ballot].Line);
+        Broken("S2", $"{node} reused {ballot} after a restart", _used[ballot].Line);
     }
 
     private void Broken(Breach breach)
@@ -118,9 +118,9 @@ internal sealed class SynodJudge(SynodProtocol protocol) : Judge(RulesOf(protoco
     private static (string, string)[] RulesOf(SynodProtocol protocol)
     {
         (string, string)[] always =
-            [(Breach.OneValue, "Only one value is ever chosen."), (Breach.AskedFor, "What is chosen is what a client asked for.")];
+            [(Breach.OneValue, "Only one value is ever chosen."), (Breach.AskedFor, "Only a requested value is chosen.")];
         return protocol.HasPromises
-            ? [.. always, A1, A2, A4, ("A5", "Once a value is chosen, acceptors accept no other one under higher numbers."), S2]
+            ? [.. always, A1, A2, A4, ("A5", "Once a value is chosen, no other value is accepted under a higher ballot."), S2]
             : [.. always, A4];
     }
 
@@ -152,7 +152,7 @@ internal sealed class ClusterJudge(MultiPaxosProtocol protocol) : Judge([.. Rule
     private static readonly (string Name, string Rule)[] Rules =
     [
         A1, A2, A4, S2,
-        ("C2", "Once a command is chosen for a slot, leaders propose no other one there under higher ballots."),
+        ("C2", "Once a command is chosen for a slot, higher ballots propose only that command for it."),
         ("R1", "No two replicas decide different commands for a slot."),
         (R2, "A replica has decided every slot that it has executed."),
         ("R3", "Replicas that have executed the same slots have the same state."),

@@ -22,7 +22,7 @@ public sealed class Recording(string title, Diagram diagram, (string Invariant, 
     public Moment Play(string text)
     {
         if (!Text.StartsWith(text.TrimEnd('\n'), StringComparison.Ordinal))
-            throw new InvalidOperationException("this recording is shown no more: load the page again");
+            throw new InvalidOperationException("this recording has expired: reload the page");
         var count = Math.Clamp(text.TrimEnd('\n').Split('\n').Length, 1, _lines.Length);
         List<DiagramRow> rows = [.. diagram.Rows.Take(count - 1)];
         var played = string.Join('\n', _lines[..count]) + "\n";

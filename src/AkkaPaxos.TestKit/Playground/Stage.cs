@@ -74,10 +74,10 @@ public sealed partial class Stage
         if (who[0].Role != "client")
         {
             if (isUp) hands.Add(new Hand("Crash", $"crash {name}"));
-            if (isUp && network.Unsynced(name) > 0) hands.Add(new Hand("Crash, with all on disk", $"crash {name} keeping all"));
-            if (!isUp) hands.AddRange([new Hand("Restart", $"restart {name}"), new Hand("Lose the disk", $"lose-disk {name}")]);
+            if (isUp && network.Unsynced(name) > 0) hands.Add(new Hand("Crash, keeping all writes", $"crash {name} keeping all"));
+            if (!isUp) hands.AddRange([new Hand("Restart", $"restart {name}"), new Hand("Wipe disk", $"lose-disk {name}")]);
             var others = run.Protocol.Participants.Select(p => p.Node).Where(n => n != name).Distinct().ToList();
-            if (isUp && others.Count > 0) hands.Add(new Hand("Cut off", $"partition {name} | {string.Join(' ', others)}"));
+            if (isUp && others.Count > 0) hands.Add(new Hand("Isolate", $"partition {name} | {string.Join(' ', others)}"));
         }
         return new PlayedNode(name, isUp, [.. who.Where(p => p.Role.Length > 0).Select(p => Role(run, p, isUp))], hands);
     }
@@ -90,10 +90,10 @@ public sealed partial class Stage
         if (who.Role == "client")
             foreach (var to in protocol.Participants.Where(p => p.Role is "proposer" or "replica"))
             {
-                hands.Add(new Hand($"Ask {to.Name}", $"propose {who.Name} -> {to.Name} ", TakesValue: true));
+                hands.Add(new Hand($"Send to {to.Name}", $"propose {who.Name} -> {to.Name} ", TakesValue: true));
                 if (protocol is MultiPaxosProtocol) hands.Add(new Hand($"Read from {to.Name}", $"ask {who.Name} -> {to.Name}"));
             }
-        if (protocol.MayElect(network, who)) hands.Add(new Hand("Begin phase 1", $"elect {who.Name}"));
+        if (protocol.MayElect(network, who)) hands.Add(new Hand("Start phase 1", $"elect {who.Name}"));
         foreach (var timer in network.Timers.Where(t => run.Owner(t) == who.Name).DistinctBy(t => t.Key))
             hands.Add(new Hand($"{timer.Key} in {(timer.Due - network.Now).TotalMilliseconds:0} ms", $"fire {who.Name} {timer.Key}"));
         return new PlayedRole(who.Name, who.Role,
@@ -120,8 +120,8 @@ public sealed partial class Stage
         return new PlayedMessage(message.Id, from.Name, to.Name, $"{label}",
             message.NotBefore > run.Network.Now ? message.NotBefore.TotalMilliseconds : null,
             [
-                new Hand("Deliver", $"deliver {which}"), new Hand("Drop", $"drop {which}"), new Hand("Repeat", $"duplicate {which}"),
-                new Hand("Hold", $"delay {which} by 100ms"),
+                new Hand("Deliver", $"deliver {which}"), new Hand("Drop", $"drop {which}"), new Hand("Duplicate", $"duplicate {which}"),
+                new Hand("Delay", $"delay {which} by 100ms"),
             ]);
     }
 
@@ -132,7 +132,7 @@ public sealed partial class Stage
             hands.AddRange(
                 [new Hand("Deliver all", "deliver all"), new Hand("Run until quiet", "run until quiet"), new Hand("Drop all", "drop all")]);
         if (run.Network.Nodes.Any(n => run.Network.Unsynced(n) > 0))
-            hands.Add(new Hand("Let the disks write", $"advance {run.Sync.TotalMilliseconds:0.###}ms"));
+            hands.Add(new Hand("Sync disks", $"advance {run.Sync.TotalMilliseconds:0.###}ms"));
         hands.AddRange([new Hand("Wait 100 ms", "advance 100ms"), new Hand("Wait 1 s", "advance 1s")]);
         if (_cut.Count > 0) hands.Add(new Hand("Heal the network", "heal"));
         return hands;

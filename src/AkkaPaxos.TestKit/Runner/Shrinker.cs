@@ -16,7 +16,7 @@ public sealed class Shrinker
 
     private Shrinker(SimulationOutcome failed, int mostRuns, Action<int>? tried, CancellationToken cancel)
     {
-        _invariant = failed.Violation?.Invariant ?? throw new ArgumentException("nothing is violated in this run", nameof(failed));
+        _invariant = failed.Violation?.Invariant ?? throw new ArgumentException("the run has no violation", nameof(failed));
         (Smallest, _mostRuns, _tried, _cancel) = (failed, mostRuns, tried, cancel);
     }
 

@@ -7,18 +7,17 @@ using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Runner;
 
-/// <summary>The profile of a run. The run's settings follow from this and from the seed.</summary>
+/// <summary>The profile of a run. With the seed, it determines the run's settings.</summary>
 public enum SimulationProfile
 {
-    /// <summary>A random subset of all faults happens (<see cref="SimulationSettings.Swarm"/>), then quiet.</summary>
+    /// <summary>A random subset of faults (<see cref="SimulationSettings.Swarm"/>), then none.</summary>
     Swarm,
 
-    /// <summary>Nothing goes wrong.</summary>
+    /// <summary>No faults.</summary>
     Calm,
 
     /// <summary>
-    /// Every fault happens (<see cref="SimulationSettings.Chaos"/>), then quiet. The cluster must then decide again within a bounded
-    /// virtual time.
+    /// Every fault (<see cref="SimulationSettings.Chaos"/>), then none. The cluster must recover within a bounded virtual time.
     /// </summary>
     Liveness,
 
@@ -30,8 +29,8 @@ public enum SimulationProfile
 }
 
 /// <summary>
-/// A run of a simulated cluster, described by a few words. The same words replay it, on a command line or from a file. Everything that they
-/// do not say follows from the seed and the profile.
+/// A simulation run, described by the options that replay it from a command line or a file. The seed and the profile determine everything
+/// else.
 /// </summary>
 /// <param name="Seed">The seed.</param>
 public sealed record SimulationCase(int Seed)
@@ -39,7 +38,7 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The name of the option for the seed.</summary>
     public const string SeedOption = "--seed";
 
-    /// <summary>The kinds of faults that can be left out.</summary>
+    /// <summary>The kinds of fault that can be disabled.</summary>
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
         "changed-release", "clock-drift", "clock-jump", "corrupt-record", "crash", "delay", "drop", "duplicate", "failing-disk",
@@ -47,7 +46,7 @@ public sealed record SimulationCase(int Seed)
         "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code", "torn-write",
     ];
 
-    /// <summary>Whether a text names a fault that can be left out: a kind, or one fault of a kind, as in <c>crash.2</c>.</summary>
+    /// <summary>Whether a text names a fault to disable: a kind, or a numbered fault such as <c>crash.2</c>.</summary>
     public static bool IsFault(string text) =>
         text.Split('.') is [var kind, .. var rest] && FaultKinds.Contains(kind)
         && (rest is [] || (rest is [var digits] && int.TryParse(digits, CultureInfo.InvariantCulture, out var number) && number > 0));
@@ -55,7 +54,7 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The profile from which the settings are drawn.</summary>
     public SimulationProfile Profile { get; init; }
 
-    /// <summary>The kind of journal that the nodes have. A mutant of the log runs on the log in any case.</summary>
+    /// <summary>The journal to simulate. A mutant of the log journal always uses the log.</summary>
     public JournalModel Journal { get; init; }
 
     /// <summary>Whether the state machine keeps files of its own, as in <see cref="SimulationSettings.HasFiles"/>.</summary>
@@ -74,8 +73,8 @@ public sealed record SimulationCase(int Seed)
     public QuorumSystem? Quorums { get; init; }
 
     /// <summary>
-    /// Roles of an experiment's own, as in <see cref="SimulationSettings.Roles"/>; null: those of the mutant or the product.
-    /// <see cref="Arguments"/> do not name them.
+    /// Custom roles, as in <see cref="SimulationSettings.Roles"/>; null for the mutant's or the standard ones. <see cref="Arguments"/>
+    /// omits them.
     /// </summary>
     public IReadOnlyDictionary<string, Type>? Roles { get; init; }
 
@@ -91,24 +90,22 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The virtual time until the faults end.</summary>
     public TimeSpan Time { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The faults that are left out, as in <see cref="SimulationSettings.Without"/>.</summary>
+    /// <summary>The disabled faults, as in <see cref="SimulationSettings.Without"/>.</summary>
     public IReadOnlyList<string> Without { get; init; } = [];
 
-    /// <summary>The number of clients; null: that of the profile.</summary>
+    /// <summary>The number of clients; null for the profile's.</summary>
     public int? Clients { get; init; }
 
-    /// <summary>The most operations that all clients together begin; null: as many as there is time for.</summary>
+    /// <summary>The maximum total number of client operations; null for no limit.</summary>
     public long? Operations { get; init; }
 
-    /// <summary>The virtual time from which messages are lost, repeated, late or reordered; null: the start.</summary>
+    /// <summary>The virtual time at which message faults start; null for the start of the run.</summary>
     public TimeSpan? MessageFaultsFrom { get; init; }
 
-    /// <summary>The virtual time until which messages are lost, repeated, late or reordered; null: the end.</summary>
+    /// <summary>The virtual time at which message faults end; null for no limit.</summary>
     public TimeSpan? MessageFaultsUntil { get; init; }
 
-    /// <summary>
-    /// The mutant whose wrong roles run in the place of the product's, by its <see cref="Mutants.Mutant.Name"/>; null: none.
-    /// </summary>
+    /// <summary>The <see cref="Mutants.Mutant.Name"/> of the mutant that replaces the standard roles; null for none.</summary>
     public string? Mutant { get; init; }
 
     /// <summary>The settings of the run.</summary>
@@ -153,7 +150,7 @@ public sealed record SimulationCase(int Seed)
     /// <summary>Runs the simulation.</summary>
     /// <param name="keepEvents">The number of last events to keep for a drawing.</param>
     /// <exception cref="KeyNotFoundException">There is no such mutant.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">There is no node.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The node count is below 1.</exception>
     public SimulationOutcome Run(int keepEvents = 0)
     {
         var outcome = Run(keepEvents, null);

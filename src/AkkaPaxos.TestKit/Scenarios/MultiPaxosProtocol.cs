@@ -41,8 +41,8 @@ internal sealed class MultiPaxosProtocol : Protocol
         if (clients.FirstOrDefault(c => c[0] != 'c') is { } wrong)
             throw new FormatException($"\"{wrong}\", expected a name like c1 for one of the clients");
         foreach (var kind in (string[])["proposers", "acceptors", "learners"])
-            if (declared.Of(kind).Count > 0) throw new FormatException($"protocol multipaxos has clients and nodes, no {kind}");
-        if (declared.Past.Count > 0) throw new FormatException("only proposers of synod have a past: elect and crash leaders instead");
+            if (declared.Of(kind).Count > 0) throw new FormatException($"protocol multipaxos has clients and nodes, not {kind}");
+        if (declared.Past.Count > 0) throw new FormatException("past applies only to synod proposers: use elect and crash instead");
         var config = ConfigurationFactory.ParseString(string.Join('\n', declared.Settings))
             .WithFallback(PaxosSettings.DefaultConfig().GetConfig("akkapaxos"));
         _settings = new ProtocolSettings(config);
@@ -56,7 +56,7 @@ internal sealed class MultiPaxosProtocol : Protocol
         Founding = MultiPaxosNode.Founding(Enumerable.Range(1, nodes.Count), _settings.Window, quorums, id => DiskOf(id, 0));
         _log = new ChosenLog(Founding);
         var mutant = declared.Mutant is not { } name ? null : Mutant.All.FirstOrDefault(m => m.Name == name && !m.IsOfLog)
-            ?? throw new FormatException($"there is no mutant {name} of the roles; akkapaxos simulate --mutants lists them");
+            ?? throw new FormatException($"unknown role mutant {name}; akkapaxos simulate --mutants lists them");
         _classes = new Dictionary<string, Type>(
             [.. new RoleRegistry(config.GetConfig("role"),
                 MultiPaxosNode.ProductRoles).Classes.Where(c => mutant?.Roles.ContainsKey(c.Key) != true),
@@ -159,7 +159,7 @@ internal sealed class MultiPaxosProtocol : Protocol
     public override void Elect(SteppingNetwork network, Participant who)
     {
         if (!MayElect(network, who))
-            throw new InvalidOperationException($"{who.Name} does not watch: it leads or tries to lead");
+            throw new InvalidOperationException($"{who.Name} is already leading or trying to lead");
         network.Ask(who.Node, who.Role, Lead.InsteadOfAnybody);
     }
 
@@ -222,7 +222,7 @@ internal sealed class MultiPaxosProtocol : Protocol
                 }
                 return $"promised={promised} accepted={List(accepted.Values.Select(Text))}";
             default:
-                throw new InvalidOperationException($"{who.Name} has no state of its own: its roles have");
+                throw new InvalidOperationException($"{who.Name} has no state of its own: name one of its roles");
         }
     }
 

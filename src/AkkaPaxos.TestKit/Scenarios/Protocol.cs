@@ -60,7 +60,7 @@ internal abstract class Protocol(Declarations declared)
     {
         foreach (var (kind, names) in declared.Names)
             if (names.GroupBy(Declarations.Number).FirstOrDefault(g => g.Count() > 1) is { } same)
-                throw new FormatException($"{string.Join(" and ", same)} are one and the same of the {kind}");
+                throw new FormatException($"{string.Join(" and ", same)} have the same number among the {kind}");
         var section = declared.Protocol == "multipaxos" ? "akkapaxos" : "akkapaxos.synod";
         foreach (var setting in declared.Settings)
         {
@@ -68,9 +68,9 @@ internal abstract class Protocol(Declarations declared)
             if (!PaxosSettings.DefaultConfig().HasPath($"{section}.{key}")
                 && !(section == "akkapaxos.synod" && SynodProtocol.ClassKeys.Contains(key))
                 && !(section == "akkapaxos" && key == MultiPaxosProtocol.Stamps))
-                throw new FormatException($"there is no setting {section}.{key}");
+                throw new FormatException($"unknown setting {section}.{key}");
             if (declared.Protocol == "multipaxos" && !MultiPaxosProtocol.Reads(key))
-                throw new FormatException($"nothing in a scenario reads {section}.{key}");
+                throw new FormatException($"{section}.{key} has no effect in a scenario");
         }
         return Make(declared);
     }
@@ -79,10 +79,10 @@ internal abstract class Protocol(Declarations declared)
     {
         "" =>
             throw new FormatException(
-                $"no protocol is declared: begin with one of {string.Join(", ", Known.Select(k => $"protocol {k}"))}"),
+                $"no protocol is declared: start with one of {string.Join(", ", Known.Select(k => $"protocol {k}"))}"),
         "multipaxos" => new MultiPaxosProtocol(declared),
         var name when Known.Contains(name) => new SynodProtocol(declared, WrongDesigns.WrongDesign.All.FirstOrDefault(d => d.Name == name)),
-        var name => throw new FormatException($"there is no protocol \"{name}\", expected one of {string.Join(", ", Known)}"),
+        var name => throw new FormatException($"unknown protocol \"{name}\", expected one of {string.Join(", ", Known)}"),
     };
 
     /// <summary>All who take part, by the order of the drawing.</summary>
@@ -100,7 +100,7 @@ internal abstract class Protocol(Declarations declared)
     /// <summary>A client wants to know what has been decided.</summary>
     /// <exception cref="InvalidOperationException">The protocol has no such questions.</exception>
     public virtual void Ask(SteppingNetwork network, Participant client, Participant to) =>
-        throw new InvalidOperationException($"protocol {Declared.Protocol} has no questions, only multipaxos has");
+        throw new InvalidOperationException($"protocol {Declared.Protocol} does not support ask; only multipaxos does");
 
     /// <summary>Whether a role is one that can be made to run phase 1, and can be so now.</summary>
     public abstract bool MayElect(SteppingNetwork network, Participant who);

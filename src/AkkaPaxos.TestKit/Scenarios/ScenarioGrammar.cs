@@ -67,7 +67,7 @@ internal static class ScenarioGrammar
     private static readonly Parser<string> Ballot = Parse.Regex(@"[0-9]+\.[0-9]+(?!\S)", "a ballot such as 2.1");
 
     private static readonly Parser<(string, string)> Part =
-        from key in Parse.Regex(@"[A-Za-z][A-Za-z0-9-]*", "a part of the state such as promised")
+        from key in Parse.Regex(@"[A-Za-z][A-Za-z0-9-]*", "a variable such as promised")
         from sign in Parse.Regex("=", "=")
         from value in Parse.Regex(@"\([^)]*\)|\[[^\]]*\]|[^\s()\[\]]+", "a value such as none, 2.1, 2.1:X or [1; 2]")
         select (key, value);
@@ -183,7 +183,7 @@ internal static class ScenarioGrammar
         throw Wrong(at, at < text.Length ? text[at..].Split(' ')[0] : "", string.Join(" or ", expected));
 
         ScenarioException Wrong(int column, string found, string wanted) =>
-            new(file, line, column + 1, $"{(found.Length > 0 ? $"\"{found}\"" : "the line ends")}, expected {wanted}");
+            new(file, line, column + 1, $"{(found.Length > 0 ? $"\"{found}\"" : "unexpected end of line")}, expected {wanted}");
     }
 
     private static long EpochOf(string? ballot) => ballot?.Split('.') is [var round, var leader]

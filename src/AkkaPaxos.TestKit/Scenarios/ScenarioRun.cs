@@ -69,7 +69,7 @@ public sealed class ScenarioRun
     {
         var run = new ScenarioRun(file, declared) { _followed = happened };
         while (run.Step()) { }
-        if (run._network is null) throw new ScenarioException(file.Name, 1, 1, "the file ends, expected a command");
+        if (run._network is null) throw new ScenarioException(file.Name, 1, 1, "the file ends before its first command");
         return run;
     }
 
@@ -100,7 +100,7 @@ public sealed class ScenarioRun
     internal void Begin()
     {
         if (_network is null)
-            Start(_file.Lines.LastOrDefault() ?? throw new ScenarioException(_file.Name, 1, 1, "the text ends, expected a protocol"));
+            Start(_file.Lines.LastOrDefault() ?? throw new ScenarioException(_file.Name, 1, 1, "the text is empty, expected a protocol"));
     }
 
     /// <summary>Whether a scenario only adds commands to this one.</summary>
@@ -143,7 +143,8 @@ public sealed class ScenarioRun
     internal string? Against(string expectation)
     {
         var line = ScenarioFile.Parse("the task", expectation).Lines.Single();
-        if (line.Statement is not (ExpectChosen or ExpectNoDecision or ExpectState)) throw Wrong(line, expectation, "expected an expect");
+        if (line.Statement is not (ExpectChosen or ExpectNoDecision or ExpectState))
+            throw Wrong(line, expectation, "expected an expect command");
         try
         {
             Obey(line, line.Statement);
@@ -197,7 +198,7 @@ public sealed class ScenarioRun
     private bool Declare(ScenarioLine line)
     {
         if (line.Statement is not Declaration) return false;
-        if (_network is not null) throw Wrong(line, line.Text.Trim().Split(' ')[0], "expected no declaration after the first command");
+        if (_network is not null) throw Wrong(line, line.Text.Trim().Split(' ')[0], "declarations must precede the first command");
         switch (line.Statement)
         {
             case ProtocolDeclaration s:
@@ -234,7 +235,7 @@ public sealed class ScenarioRun
     {
         var run = new ScenarioRun(file, new Declarations { Doubles = doubles });
         var command = file.Lines.FirstOrDefault(line => !run.Declare(line))
-            ?? throw new ScenarioException(file.Name, 1, 1, "the file ends, expected a command");
+            ?? throw new ScenarioException(file.Name, 1, 1, "the file ends before its first command");
         run.Complete(command);
         return (run._protocol, run._declared);
     }
@@ -258,7 +259,7 @@ public sealed class ScenarioRun
         _page = new TextDiagram(_drawing.Build().Lifelines);
         _network = new SteppingNetwork(_declared.Sync);
         _protocol.Start(_network);
-        if (_network.Failures is [var failure, ..]) throw Incomplete(line, $"{failure.Node} does not start: {failure.Cause.Message}");
+        if (_network.Failures is [var failure, ..]) throw Incomplete(line, $"{failure.Node} failed to start: {failure.Cause.Message}");
         foreach (var message in _network.InFlight) Count(message);
         _network.Happened += Happened;
         if (_followed is not null) _network.Happened += _followed;
@@ -360,7 +361,7 @@ public sealed class ScenarioRun
     // ---- words ----
 
     private ScenarioException Incomplete(ScenarioLine line, string problem) =>
-        new(_file.Name, line.Number, 1, $"the declarations above make no cluster: {problem}");
+        new(_file.Name, line.Number, 1, $"invalid declarations: {problem}");
 
     private ScenarioException Wrong(ScenarioLine line, string word, string problem)
     {
@@ -370,7 +371,7 @@ public sealed class ScenarioRun
 
     private static string Difference(IReadOnlyList<string> expected, IReadOnlyList<string> happened) =>
         string.Join('\n', expected.Except(happened).Select(l => $"  - {l}").Concat(happened.Except(expected).Select(l => $"  + {l}"))
-            .DefaultIfEmpty("  the lines are in another order"));
+            .DefaultIfEmpty("  the lines are in a different order"));
 
     // ---- what a line commands ----
 
@@ -419,7 +420,7 @@ public sealed class ScenarioRun
             case Fire s:
                 Who(line, s.Name);
                 var timer = _network!.Timers.FirstOrDefault(t => t.Key == s.Timer && Owner(t) == s.Name) ?? throw new ScenarioFailure(
-                    $"{s.Name} has no timer {s.Timer}; there are {string.Join(", ", _network.Timers.Select(t => $"{Owner(t)} {t.Key}"))}",
+                    $"{s.Name} has no timer {s.Timer}; timers: {string.Join(", ", _network.Timers.Select(t => $"{Owner(t)} {t.Key}"))}",
                     true);
                 _network.Fire(timer.Id);
                 return null;
@@ -450,7 +451,7 @@ public sealed class ScenarioRun
 
     private void Reconfigure(ScenarioLine line, ChangeMembers change)
     {
-        if (_protocol is not MultiPaxosProtocol protocol) throw Wrong(line, "reconfigure", "expected only with protocol multipaxos");
+        if (_protocol is not MultiPaxosProtocol protocol) throw Wrong(line, "reconfigure", "requires protocol multipaxos");
         foreach (var node in change.Changes.SelectMany(c => c.Nodes))
             if (Who(line, node) is { Role.Length: > 0 }) throw Wrong(line, node, "expected a node");
         protocol.Reconfigure(_network!, Who(line, change.From), Who(line, change.To), change.Changes);
@@ -509,7 +510,7 @@ public sealed class ScenarioRun
         if (found.Count > 0) return selector.OnlyFirst ? found[..1] : found;
         var waiting = string.Join("; ", Groups(_network.InFlight));
         throw new ScenarioFailure(
-            $"no message waits that is {selector}; {(waiting.Length > 0 ? $"there are {waiting}" : "none waits at all")}", true);
+            $"no pending message matches {selector}; {(waiting.Length > 0 ? $"pending: {waiting}" : "none is pending")}", true);
     }
 
     // ---- what a scenario expects: decisions, counted from what acceptors say, and states of roles ----

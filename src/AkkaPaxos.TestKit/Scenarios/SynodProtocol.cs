@@ -49,14 +49,14 @@ internal sealed class SynodProtocol : Protocol
             if (ClassIn(config, KeyOf(role), typeof(ActorBase)) is { } own)
                 _classes.Add(role, own.GetConstructor([typeof(SynodContext)]) is not null ? own
                     : throw new FormatException(
-                        $"{KeyOf(role)}: class {own.FullName} has no public constructor that takes a {nameof(SynodContext)}, as "
-                            + $"{type.Name} has"));
+                        $"{KeyOf(role)}: class {own.FullName} has no public constructor that takes a {nameof(SynodContext)}, like "
+                            + $"{type.Name}"));
         foreach (var kind in (string[])["clients", "proposers", "acceptors", "learners"])
             if (declared.Of(kind).Count == 0 && (Rules.HasLearners || kind != "learners"))
                 throw new FormatException($"no {kind} are declared");
-        if (declared.Mutant is not null) throw new FormatException("mutants are variants of multipaxos");
+        if (declared.Mutant is not null) throw new FormatException("mutants require protocol multipaxos");
         if (declared.Of("nodes").Count > 0)
-            throw new FormatException($"protocol {declared.Protocol} has clients, proposers, acceptors and learners, no nodes");
+            throw new FormatException($"protocol {declared.Protocol} has clients, proposers, acceptors and learners, not nodes");
         Participants =
             [.. Kinds.SelectMany(k => declared.Of(k.Kind)
                 .Select(n => new Participant(n, n, SynodLink.Name(k.Role), [LineOf(k.Group, n)])))];
@@ -103,7 +103,7 @@ internal sealed class SynodProtocol : Protocol
 
     public override void Propose(SteppingNetwork network, Participant client, Participant to, string value, long epoch)
     {
-        if (epoch > 0) throw new InvalidOperationException("a proposer of synod knows no epochs");
+        if (epoch > 0) throw new InvalidOperationException("protocol synod does not support epochs");
         network.Tell(client.Node, client.Role, new Submit(value, new NodeId(Declarations.Number(to.Name))));
     }
 

@@ -150,7 +150,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
                 }
                 Check("A3", e.BelowSlot <= view.TruncatedBelow || _members.History.Between(e.BelowSlot, e.BelowSlot + founding.Window - 1)
                     .All(c => c.IsKeptBy(HaveBelow(_saved, e.BelowSlot))), () => $"{node} truncated below {e.BelowSlot}, "
-                    + $"which a majority has no snapshots of: {string.Join(", ", _saved.Select(s => $"{s.Key} has below {s.Value}"))}");
+                    + $"beyond a majority's snapshots: {string.Join(", ", _saved.Select(s => $"{s.Key} has below {s.Value}"))}");
                 view.TruncatedBelow = Math.Max(view.TruncatedBelow, e.BelowSlot);
                 Adopted(node, e.Promised);
                 break;
@@ -180,7 +180,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         if (!digest.IsKnown || _digests.TryAdd(slot, (digest, node))) return;
         var (first, other) = _digests[slot];
-        Check(invariant, first.Matches(digest), () => $"before slot {slot} {node} has another state or other answers than {other} had");
+        Check(invariant, first.Matches(digest), () => $"before slot {slot}, the state or results of {node} differ from {other}'s");
     }
 
     private void Adopted(string node, Ballot ballot)
@@ -195,7 +195,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         var view = View(node);
         if (pvalue.Value.Stamp is { } stamp)
             Check("E1", stamp.Epoch <= pvalue.Ballot.Epoch,
-                () => $"{node} accepted {pvalue.Value} in slot {pvalue.Slot} under {pvalue.Ballot}, which is before that epoch");
+                () => $"{node} accepted {pvalue.Value} in slot {pvalue.Slot} under {pvalue.Ballot}, which precedes its epoch");
         Check("A2", pvalue.Ballot >= view.Promised,
             () => $"{node} accepted {pvalue.Ballot} in slot {pvalue.Slot} after it promised {view.Promised}");
         Adopted(node, pvalue.Ballot);
@@ -240,7 +240,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         var (slots, chosen) = _skipped.GetValueOrDefault(skipped.Ballot, ([], 0));
         _skipped[skipped.Ballot] = (slots, chosen);
-        foreach (var slot in skipped.Slots.Where(slots.Add)) Proposed(new PValue(skipped.Ballot, slot, Value.NoOp), $"{node} skipped, as");
+        foreach (var slot in skipped.Slots.Where(slots.Add)) Proposed(new PValue(skipped.Ballot, slot, Value.NoOp), $"{node} skipped with");
         ChooseSkipped(chosen, skipped.Ballot);
     }
 
@@ -292,14 +292,14 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
                 var scout = new Life(sender, start);
                 if (!_scouts.TryAdd((m.Ballot, disk(node)), scout))
                     Check("S2", _scouts[(m.Ballot, disk(node))] == scout,
-                        () => $"ballot {m.Ballot} is used by {scout}, and was by {_scouts[(m.Ballot, disk(node))]}");
+                        () => $"ballot {m.Ballot} is used by {scout}, and was already used by {_scouts[(m.Ballot, disk(node))]}");
                 break;
             case Accept m when sender is not null:
                 var commander = new Life(sender, start);
                 var key = (m.PValue.Ballot, m.PValue.Slot);
                 if (!_commanders.TryAdd(key, commander))
                     Check("C1", _commanders[key] == commander,
-                        () => $"slot {m.PValue.Slot} under {m.PValue.Ballot} has the commander {commander}, and had {_commanders[key]}");
+                        () => $"slot {m.PValue.Slot} under {m.PValue.Ballot} has two commanders: {commander} and {_commanders[key]}");
                 Proposed(m.PValue, $"{node} proposed");
                 CheckQuorums(m.PValue, to);
                 break;
@@ -320,7 +320,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
                 var slotOut = _slotOut.GetValueOrDefault(node, 1);
                 if (m.Value.Configuration is { } configuration) CheckChange(node, configuration);
                 Check("R4", m.Slot < slotOut + founding.Window,
-                    () => $"{node} proposes for slot {m.Slot}, its slotOut is {slotOut} and the window {founding.Window}");
+                    () => $"{node} proposes for slot {m.Slot}, but its slotOut is {slotOut} and the window is {founding.Window}");
                 break;
         }
     }
@@ -333,19 +333,19 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         var (chosen, value) = (Slot(decision.Slot).Chosen, decision.Value);
         Check("R2", chosen is not null,
-            () => $"{node} says that slot {decision.Slot} is decided under {decision.Ballot}, and nothing is chosen there");
+            () => $"{node} reports slot {decision.Slot} as decided under {decision.Ballot}, but no value is chosen for it");
         if (chosen is not null && value is not null)
-            Check("R1", value.Equals(chosen), () => $"{node} says that slot {decision.Slot} is decided as {value}; chosen is {chosen}");
+            Check("R1", value.Equals(chosen), () => $"{node} reports slot {decision.Slot} as decided with {value}, but {chosen} is chosen");
     }
 
     private void Promised(string node, Promise promise, string to, string toName)
     {
         var view = View(node);
         CheckWhole(node);
-        Check("S1", view.Promised >= promise.Promised, () => $"{node} says it promised {promise.Promised}, on its disk is {view.Promised}");
+        Check("S1", view.Promised >= promise.Promised, () => $"{node} promised {promise.Promised}, but its disk has {view.Promised}");
         foreach (var pvalue in promise.Accepted)
             Check("S1", view.Accepted.TryGetValue(pvalue.Slot, out var ballots) && ballots.Contains(pvalue.Ballot),
-                () => $"{node} says it accepted {pvalue.Ballot} in slot {pvalue.Slot}, which is not on its disk");
+                () => $"{node} reports accepting {pvalue.Ballot} in slot {pvalue.Slot}, which is not on its disk");
         // A promise must have all that the acceptor accepted before it (A3). The scout's name, scout-ROUND, shows whether this is a promise
         // or a refusal.
         if (!IsAbout(promise.Promised, to, toName, 2)) return;
@@ -358,7 +358,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
             var before = ballots.Where(b => b < promise.Promised).DefaultIfEmpty(Ballot.Bottom).Max();
             if (before == Ballot.Bottom) continue;
             Check("A3", said.TryGetValue(slot, out var ballot) && ballot >= before,
-                () => $"{node} promised {promise.Promised} and did not say that it had accepted {before} in slot {slot}");
+                () => $"{node} promised {promise.Promised} without reporting that it had accepted {before} in slot {slot}");
         }
     }
 
@@ -375,12 +375,12 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         var view = View(node);
         CheckWhole(node);
-        Check("S1", view.Promised >= answer.Promised, () => $"{node} says its ballot is {answer.Promised}, on its disk is {view.Promised}");
+        Check("S1", view.Promised >= answer.Promised, () => $"{node} reports ballot {answer.Promised}, but its disk has {view.Promised}");
         if (!IsAbout(answer.Promised, to, toName, 3)) return; // the acceptor refused
         Check("S1",
             answer.Slot < view.TruncatedBelow
             || (view.Accepted.TryGetValue(answer.Slot, out var ballots) && ballots.Contains(answer.Promised)),
-            () => $"{node} says it accepted {answer.Promised} in slot {answer.Slot}, which is not on its disk");
+            () => $"{node} reports accepting {answer.Promised} in slot {answer.Slot}, which is not on its disk");
     }
 
     private void Progressed(string node, Progress progress)
@@ -430,12 +430,12 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
                 () => $"{node} executed entry {entry:x} as number {position}, others executed {known.Entry:x}");
             Check("R3", !_results.TryGetValue(entry, out var first) || Equals(first.Result, result),
                 () => $"{node} answered entry {entry:x} with {result}, others with {first.Result}");
-            Check("E1", known.At == at, () => $"{node} was told {at} of number {position}, others {known.At}");
+            Check("E1", known.At == at, () => $"{node} saw {at} for number {position}, others saw {known.At}");
             return;
         }
         var before = _log.Count > 0 ? _log[^1].At : default;
         Check("E1", at.Slot >= before.Slot && at.Epoch >= before.Epoch && at.Time >= before.Time,
-            () => $"{node} was told {at} of number {position}, and {before} of the one before");
+            () => $"{node} saw {at} for number {position}, but {before} for the previous one");
         Check("R5", _results.TryAdd(entry, (position, result)),
             () => $"{node} executed entry {entry:x} a second time, as number {position}");
         CheckEpoch(node, entry, at);
@@ -448,7 +448,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     /// <summary>A replica took its state from a snapshot.</summary>
     public void Restored(string node, long position, ulong checksum) =>
         Check("R3", position >= 0 && position <= _log.Count && (position == 0 ? 0 : _log[(int)position - 1].Checksum) == checksum,
-            () => $"{node} restored a state after {position} entries that never was");
+            () => $"{node} restored a state after {position} entries that never existed");
 
     /// <summary>A client was told that its write stands at a position.</summary>
     /// <param name="client">The client.</param>
@@ -460,11 +460,11 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         if (_results.TryGetValue(entry, out var first))
             Check("U1", Equals(first.Result, result),
-                () => $"{client} was told {result} for entry {entry:x}, whose first execution answered {first.Result}");
+                () => $"{client} received {result} for entry {entry:x}, whose first execution returned {first.Result}");
         Check("linearizability", position >= 1 && position <= _log.Count && _log[(int)position - 1].Entry == entry,
-            () => $"{client} was told that entry {entry:x} was executed as number {position}, which it was not");
+            () => $"{client} was told that entry {entry:x} was executed as number {position}, but it was not");
         Check("linearizability", position > floor,
-            () => $"{client}'s entry {entry:x} was executed as number {position}, after somebody had been told of {floor}");
+            () => $"{client}'s entry {entry:x} was executed as number {position}, after number {floor} had been observed");
         _returned = Math.Max(_returned, position);
     }
 
@@ -472,9 +472,9 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     public void Read(string client, long length, ulong checksum, long floor)
     {
         Check("linearizability", length >= 0 && length <= _log.Count && (length == 0 ? 0 : _log[(int)length - 1].Checksum) == checksum,
-            () => $"{client} read a state after {length} entries that never was");
+            () => $"{client} read a state after {length} entries that never existed");
         Check("linearizability", length >= floor,
-            () => $"{client} read the state after {length} entries, when somebody had been told of {floor} before");
+            () => $"{client} read the state after {length} entries, but {floor} had already been observed");
         _returned = Math.Max(_returned, length);
     }
 
@@ -497,21 +497,21 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         _refused.Add(entry);
         Check("E2", present > epoch && !_results.ContainsKey(entry),
-            () => $"{client} was told that entry {entry:x} was not executed, as epoch {epoch} is over and it is {present}");
+            () => $"{client} was told that entry {entry:x} was not executed, because epoch {epoch} has ended (now {present})");
     }
 
     /// <summary>A client was told an epoch with the answer to a read.</summary>
     public void ReadIn(string client, long epoch, long floor)
     {
-        Check("E2", epoch >= floor, () => $"{client} read in epoch {epoch}, when somebody had been told of {floor} before");
+        Check("E2", epoch >= floor, () => $"{client} read in epoch {epoch}, but epoch {floor} had already been observed");
         Epoch = Math.Max(Epoch, epoch);
     }
 
     /// <summary>A node is the master, while these others are, too.</summary>
     public void IsMaster(string node, long epoch, IReadOnlyList<string> others)
     {
-        Check("E3", others.Count == 0, () => $"{node} is the master in epoch {epoch}, and {string.Join(", ", others)} still is");
-        Check("E3", epoch >= Epoch, () => $"{node} is the master in epoch {epoch}, when somebody had been told of {Epoch} before");
+        Check("E3", others.Count == 0, () => $"{node} is the master in epoch {epoch}, but {string.Join(", ", others)} still is");
+        Check("E3", epoch >= Epoch, () => $"{node} is the master in epoch {epoch}, but epoch {Epoch} had already been observed");
         Epoch = Math.Max(Epoch, epoch);
     }
 
@@ -519,7 +519,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         if (_named.TryGetValue(entry, out var epoch))
             Check("E2", epoch == at.Epoch && !_refused.Contains(entry),
-                () => $"{node} executed entry {entry:x}, which is for epoch {epoch}, in epoch {at.Epoch}");
+                () => $"{node} executed entry {entry:x}, which is fenced to epoch {epoch}, in epoch {at.Epoch}");
     }
 
     // ---- the members and their disks, as the chosen slots have them ----
@@ -599,7 +599,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
 
     private void CheckWhole(string node)
     {
-        if (areIntroduced) Check("M2", !_rolledBack.Contains(node), () => $"{node} votes with an older copy of its disk");
+        if (areIntroduced) Check("M2", !_rolledBack.Contains(node), () => $"{node} votes with an outdated copy of its disk");
     }
 
     /// <summary>All that a node had on disk is gone.</summary>
@@ -618,7 +618,7 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         if (next.Version != last.Version + 1) return; // a configuration out of turn has no effect
         foreach (var member in next.Members)
             Check("M2", member.Disk != DiskId.None || last.Find(member.Id) is not { Disk.Value: > 0 },
-                () => $"{next} knows no disk of node {member.Id}, and {last} did");
+                () => $"{next} records no disk for node {member.Id}, but {last} did");
     }
 
     // ---- changes that nobody insists on (M3) ----
@@ -632,8 +632,8 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
         if (next.HasQuorumsOf(last) || _insisted.Any(changes => next.Equals(MemberChange.Apply(last, changes, out _)))) return;
         Check("M3", governing.QuorumsFrom == 1 || last.Phase1.IsMetBy(HaveBelow(_saved, governing.QuorumsFrom)),
             () =>
-            $"{by} changes who votes from {last} to {next}, and what was decided before slot {governing.QuorumsFrom} is on no majority's "
-                + "disks");
+            $"{by} changes the voters from {last} to {next}, but the decisions before slot {governing.QuorumsFrom} are not on a "
+                + "majority's disks");
     }
 
     private static HashSet<NodeId> HaveBelow(SortedDictionary<string, long> snapshots, long slot) =>
@@ -643,11 +643,11 @@ internal sealed class ClusterObserver(Func<TimeSpan> now, Configuration founding
     {
         var governing = _members.At(pvalue.Slot);
         Check("M1", governing.HasVoter(Id(to)),
-            () => $"{to} is asked to accept {pvalue.Ballot} in slot {pvalue.Slot}, which {governing} governs");
+            () => $"{to} is asked to accept {pvalue.Ballot} in slot {pvalue.Slot}, governed by {governing}");
         Check("M1", _adopted.TryGetValue(pvalue.Ballot, out var by) && governing.Phase1.IsMetBy(Counted(governing, by)),
             () =>
-            $"slot {pvalue.Slot}, which {governing} governs, has a commander under {pvalue.Ballot}, which only "
-                + $"{string.Join(", ", by ?? [])} adopted");
+            $"slot {pvalue.Slot}, governed by {governing}, has a commander under {pvalue.Ballot}, adopted by only "
+                + string.Join(", ", by ?? []));
     }
 
     // An acceptor counts only where its answer comes from the disk that the configuration knows (M2).

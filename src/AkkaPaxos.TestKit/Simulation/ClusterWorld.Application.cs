@@ -82,7 +82,7 @@ internal sealed partial class ClusterWorld
         var application = ApplicationOf(group, node);
         application.UnreportedQueries++;
         Faults.After(TimeSpan.Zero, () =>
-            group.Observer.Check("U2", application.UnreportedQueries == 0, () => $"a query threw on {node}, and its caller was not told"));
+            group.Observer.Check("U2", application.UnreportedQueries == 0, () => $"a query threw on {node}, but its caller got no error"));
     }
 
     private void NoteFailedQueries(Frame frame)

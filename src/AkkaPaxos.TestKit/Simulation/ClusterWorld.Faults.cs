@@ -262,7 +262,7 @@ internal sealed partial class ClusterWorld
         role = SomeGroup(ref chance).Prefix + role;
         if (node.Current is not { } life || !life.TrySend(ActorPath.Parse(SimulatedNode.PathOf(node.Name, role)), new Terminate()))
             return false;
-        Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("the simulation ended it")));
+        Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("stopped by the simulation")));
         return true;
     }
 

@@ -95,11 +95,11 @@ internal sealed class EventTrail(int keep, long? slot)
                 break;
             case NodeCrashed e: drawing.Note(NoteKind.Crash, $"{e.Node} crashes", LinesOf(e.Node), e.At); break;
             case NodeStarted e: drawing.Note(NoteKind.Restart, $"{e.Node} restarts", LinesOf(e.Node), e.At); break;
-            case LinkCut e: drawing.Note(NoteKind.Remark, $"what {e.From} sends to {e.To} is lost from now on", [], e.At); break;
-            case LinkHealed e: drawing.Note(NoteKind.Remark, $"what {e.From} sends to {e.To} arrives again", [], e.At); break;
+            case LinkCut e: drawing.Note(NoteKind.Remark, $"link {e.From} to {e.To} is cut", [], e.At); break;
+            case LinkHealed e: drawing.Note(NoteKind.Remark, $"link {e.From} to {e.To} is restored", [], e.At); break;
             case TimerDue e:
                 var line = Line(e.Node, e.Role, "");
-                drawing.Note(NoteKind.Timeout, $"{line.Name} hears nobody lead", [line], e.At);
+                drawing.Note(NoteKind.Timeout, $"{line.Name} detects no leader", [line], e.At);
                 break;
             case RoleFailed e: drawing.Note(NoteKind.Crash, $"{e.Role} of {e.Node} fails", [Line(e.Node, e.Role, "")], e.At); break;
         }

@@ -56,8 +56,8 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
                 () => $"before slot {at.Slot} the snapshot of {machine.GetType()} on {node} differs from the first one on {first.Node}: "
                     + "make Apply and Snapshot deterministic, and change nothing in Query");
         observer.Check("R3", answer.Span.SequenceEqual(first.Answer),
-            () => $"in slot {at.Slot} {machine.GetType()} on {node} gave another answer than it first gave on {first.Node}: "
-                + "let Apply depend only on the operation, the state and AppliedAt");
+            () => $"in slot {at.Slot} {machine.GetType()} on {node} returned a different result than it first did on {first.Node}: "
+                + "make Apply depend only on the operation, the state and AppliedAt");
         return answer;
     }
 
@@ -72,7 +72,7 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
         }));
         if (restored is not null)
             observer.Check("snapshot", Hash(restored) == state && copy.Checksum == machine.Checksum,
-                () => $"the snapshot of {machine.GetType()} before slot {slot} restores to another state: Restore must read back all "
+                () => $"the snapshot of {machine.GetType()} before slot {slot} restores to a different state: Restore must read back all "
                     + "that Snapshot writes, and Snapshot must write the whole state");
     }
 

@@ -203,7 +203,7 @@ internal sealed class SimulatedClient(
                 OpenSession();
                 break;
             default:
-                observer.Violated("R5", $"{name} was told {reply.Status} of sequence {reply.Sequence}, for whose answer it still waits");
+                observer.Violated("R5", $"{name} received {reply.Status} for sequence {reply.Sequence}, which is still pending");
                 break;
         }
         Count();

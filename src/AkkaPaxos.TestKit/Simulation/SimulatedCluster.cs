@@ -12,8 +12,8 @@ namespace AkkaPaxos.TestKit.Simulation;
 public readonly record struct Traffic(string From, string To, long Messages, long Bytes);
 
 /// <summary>
-/// A whole cluster of real MultiPaxos roles on nodes n1, n2, ..., with clients, in virtual time and one thread. All faults, and the order
-/// in which everything runs, follow from the seed alone. The invariants of docs/lab/simulation.md are checked at every step.
+/// A cluster of real Multi-Paxos roles on nodes n1, n2, ..., with clients, on one thread in virtual time. The seed determines all faults
+/// and the execution order. The invariants in docs/lab/simulation.md are checked at every step.
 /// </summary>
 public sealed class SimulatedCluster
 {
@@ -22,20 +22,20 @@ public sealed class SimulatedCluster
     private SimulatedCluster(ClusterWorld world) => _world = world;
 
     /// <summary>Starts a cluster.</summary>
-    /// <param name="seed">All chance comes from it.</param>
+    /// <param name="seed">The source of all randomness.</param>
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="settings">The faults and other settings; no faults by default.</param>
-    /// <exception cref="ArgumentOutOfRangeException">There is no node.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The node count is below 1.</exception>
     public static SimulatedCluster Start(int seed, int nodes = 3, SimulationSettings? settings = null) =>
         Start(seed, nodes, settings ?? SimulationSettings.Calm, false);
 
-    /// <param name="seed">All chance comes from it.</param>
+    /// <param name="seed">The source of all randomness.</param>
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="settings">The faults and other settings.</param>
     /// <param name="keepsSystems">Whether to use actor systems of runs before this one, which ended in <see cref="End"/>.</param>
     internal static SimulatedCluster Start(int seed, int nodes, SimulationSettings settings, bool keepsSystems)
     {
-        if (nodes < 1) throw new ArgumentOutOfRangeException(nameof(nodes), nodes, "a cluster has at least one node");
+        if (nodes < 1) throw new ArgumentOutOfRangeException(nameof(nodes), nodes, "a cluster needs at least one node");
         ArgumentOutOfRangeException.ThrowIfLessThan(settings.Groups, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.GroupSize ?? nodes, nodes);
         var world = new ClusterWorld(seed, nodes, settings, keepsSystems);
@@ -49,10 +49,10 @@ public sealed class SimulatedCluster
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now => _world.Driver.Now;
 
-    /// <summary>The violations of invariants and other checks; empty where all is well.</summary>
+    /// <summary>The violations of invariants and other checks; empty if there are none.</summary>
     public IReadOnlyList<Violation> Violations => _world.Observer.Violations;
 
-    /// <summary>The history of the simulation's own clients where no order explains it; null otherwise.</summary>
+    /// <summary>The built-in clients' history if it is not linearizable; otherwise null.</summary>
     public HistoryReport? Unexplained => _world.Unexplained;
 
     /// <summary>The number of times that each invariant was checked.</summary>
@@ -61,51 +61,45 @@ public sealed class SimulatedCluster
     /// <summary>The number of times that each kind of fault happened.</summary>
     public IReadOnlyDictionary<string, long> Faults => _world.Faults.Counts;
 
-    /// <summary>
-    /// The faults that have a number, in the order in which they happened: <c>crash.1</c>, as <see cref="SimulationSettings.Without"/>
-    /// takes it.
-    /// </summary>
+    /// <summary>The numbered faults in order of occurrence, named as in <see cref="SimulationSettings.Without"/>: <c>crash.1</c>.</summary>
     public IReadOnlyList<string> NumberedFaults => _world.Faults.Happened;
 
-    /// <summary>A hash of all events, which is equal for equal seeds and settings, also in different processes.</summary>
+    /// <summary>A hash of all events. The same seed and settings give the same hash, even across processes.</summary>
     public ulong TraceHash => _world.Driver.Trace.Value;
 
     /// <summary>The number of messages that left a node.</summary>
     public long Messages => _world.Messages;
 
-    /// <summary>The traffic from each node to each other one, the clients' node included, by the messages' classes; in no order.</summary>
+    /// <summary>The traffic between each pair of nodes, including the clients' node, by message type; unordered.</summary>
     public IReadOnlyDictionary<(string From, string To, Type Message), Traffic> Traffic => _world.Traffic;
 
-    /// <summary>
-    /// The number of messages to actors that were not there, except those that are meant to be suppressed. It is 0 where no fault happens.
-    /// </summary>
+    /// <summary>The number of dead letters, excluding suppressed ones. It is 0 in a fault-free run.</summary>
     public long DeadLetters => _world.DeadLetters;
 
-    /// <summary>The number of mailbox runs, which take one message each.</summary>
+    /// <summary>The number of mailbox runs; each handles one message.</summary>
     public long Steps => _world.Driver.Steps;
 
     /// <summary>The number of slots in which a value is chosen.</summary>
     public long Chosen => _world.Groups.Sum(g => g.Observer.Chosen);
 
-    /// <summary>The number of operations that the simulation's own clients began.</summary>
+    /// <summary>The number of operations that the built-in clients started.</summary>
     public long Operations => _world.Groups.Sum(g => g.Clients.Begun);
 
-    /// <summary>The number of writes that were answered.</summary>
+    /// <summary>The number of completed writes.</summary>
     public long Written => _world.Groups.Sum(g => g.Clients.Written);
 
-    /// <summary>The number of linearizable reads that were answered.</summary>
+    /// <summary>The number of completed linearizable reads.</summary>
     public long Read => _world.Groups.Sum(g => g.Clients.Read);
 
     /// <summary>
-    /// The time that the cluster took, after the last fault, to answer every client and to bring all replicas to one slot; null before
-    /// <see cref="Quiet"/>.
+    /// The time from the last fault until all clients had responses and the replicas converged; null before <see cref="Quiet"/>.
     /// </summary>
     public TimeSpan? Recovery { get; private set; }
 
     /// <summary>Where liveness is violated, the lowest slot that a replica still waits for; null otherwise.</summary>
     internal long? Hanging { get; private set; }
 
-    /// <summary>The node whose leader is active, the one with the highest ballot where two believe that; null where none is.</summary>
+    /// <summary>The node with the active leader (if several, the one with the highest ballot); null if there is none.</summary>
     public string? Leader
     {
         get
@@ -115,7 +109,7 @@ public sealed class SimulatedCluster
         }
     }
 
-    /// <summary>Runs for that much virtual time, or until an invariant is violated.</summary>
+    /// <summary>Runs for the given virtual time, or until an invariant is violated.</summary>
     public void RunFor(TimeSpan time)
     {
         using var _ = _world.Driver.Enter();
@@ -123,7 +117,7 @@ public sealed class SimulatedCluster
     }
 
     /// <summary>Runs until a condition holds, which is checked every 10 ms of virtual time.</summary>
-    /// <returns>False where it did not hold within <paramref name="limit"/>, or an invariant is violated.</returns>
+    /// <returns>False if it did not hold within <paramref name="limit"/>, or an invariant was violated.</returns>
     public bool RunUntil(Func<bool> condition, TimeSpan limit)
     {
         for (var end = Now + limit; Violations.Count == 0 && Now < end; RunFor(TimeSpan.FromMilliseconds(10)))
@@ -132,8 +126,8 @@ public sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// Ends all faults. The cluster must then answer every client and bring all replicas to the same slot within
-    /// <see cref="SimulationSettings.TimeToDecide"/>, or liveness is violated. After that the clients' history is checked.
+    /// Ends all faults. Liveness is violated unless all clients get responses and the replicas converge within
+    /// <see cref="SimulationSettings.TimeToDecide"/>. Then checks the clients' history.
     /// </summary>
     public void Quiet()
     {
@@ -159,7 +153,7 @@ public sealed class SimulatedCluster
         _world.CheckWhole();
     }
 
-    /// <summary>Runs with faults for that much virtual time, and then does <see cref="Quiet"/>.</summary>
+    /// <summary>Runs with faults for the given virtual time, then calls <see cref="Quiet"/>.</summary>
     public SimulatedCluster Run(TimeSpan chaos)
     {
         RunFor(chaos);
@@ -167,20 +161,16 @@ public sealed class SimulatedCluster
         return this;
     }
 
-    /// <summary>
-    /// Gives the cluster an operation of <see cref="SimulationSettings.StateMachine"/>, which is executed once, while the cluster runs.
-    /// </summary>
+    /// <summary>Submits an operation for <see cref="SimulationSettings.StateMachine"/>. It is executed once, as the cluster runs.</summary>
     public SimulatedOperation Submit(ReadOnlyMemory<byte> operation) => Submit(operation, 1);
 
-    /// <summary>The same for one of several groups, by its number from 1.</summary>
+    /// <summary>Submits an operation to one group, numbered from 1.</summary>
     public SimulatedOperation Submit(ReadOnlyMemory<byte> operation, int group) => Give(new SimulatedOperation(operation, false), group);
 
-    /// <summary>
-    /// Gives the cluster a linearizable read of <see cref="SimulationSettings.StateMachine"/>, which is answered while the cluster runs.
-    /// </summary>
+    /// <summary>Starts a linearizable read of <see cref="SimulationSettings.StateMachine"/>. It completes as the cluster runs.</summary>
     public SimulatedOperation Ask(ReadOnlyMemory<byte> question) => Ask(question, 1);
 
-    /// <summary>The same for one of several groups, by its number from 1.</summary>
+    /// <summary>Starts a linearizable read in one group, numbered from 1.</summary>
     public SimulatedOperation Ask(ReadOnlyMemory<byte> question, int group) => Give(new SimulatedOperation(question, true), group);
 
     private SimulatedOperation Give(SimulatedOperation operation, int group)
@@ -204,14 +194,14 @@ public sealed class SimulatedCluster
         _world.Restart(node);
     }
 
-    /// <summary>Parts the nodes in <paramref name="side"/> from all others, clients excepted, until <see cref="Heal"/>.</summary>
+    /// <summary>Separates the nodes in <paramref name="side"/> from all others except clients, until <see cref="Heal"/>.</summary>
     public void Partition(params string[] side)
     {
         using var _ = _world.Driver.Enter();
         _world.Partition(side);
     }
 
-    /// <summary>Loses all messages from one node to another, until <see cref="Heal"/>. The other direction is not touched.</summary>
+    /// <summary>Drops all messages from one node to another until <see cref="Heal"/>. The other direction is unaffected.</summary>
     public void Cut(string from, string to)
     {
         using var _ = _world.Driver.Enter();
@@ -225,7 +215,7 @@ public sealed class SimulatedCluster
         _world.Heal();
     }
 
-    /// <summary>Tells a role of a node something, as from within that node.</summary>
+    /// <summary>Sends a node-local message to a role.</summary>
     /// <exception cref="InvalidOperationException">The node is down.</exception>
     public void Tell(string node, string role, object message)
     {
@@ -233,10 +223,7 @@ public sealed class SimulatedCluster
         _world.Tell(node, role, message);
     }
 
-    /// <summary>
-    /// Asks a role of a node directly, as from within that node. Returns the answers that need neither the network nor time, which may be
-    /// none.
-    /// </summary>
+    /// <summary>Sends a node-local request to a role. Returns the replies, if any, that need neither the network nor time.</summary>
     /// <exception cref="InvalidOperationException">The node is down.</exception>
     public IReadOnlyList<object> Ask(string node, string role, object question)
     {
@@ -245,8 +232,8 @@ public sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// Draws the latest events, <see cref="SimulationSettings.KeepEvents"/> of them, as a sequence diagram. Heartbeats and other messages
-    /// that are sent again and again are left out.
+    /// Draws the last <see cref="SimulationSettings.KeepEvents"/> events as a sequence diagram, without heartbeats and other periodic
+    /// messages.
     /// </summary>
     public string Draw(DiagramFormat format = DiagramFormat.Text) => _world.Events.Diagram().Draw(format);
 

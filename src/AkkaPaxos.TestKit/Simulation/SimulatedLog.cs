@@ -81,7 +81,7 @@ internal sealed class SimulatedLog(SimulatedDisk acknowledged, long segmentBytes
     {
         AppendEvents a => new LogAppend([.. a.Events.Select(e => EntryOf(e.Event))]),
         DeleteEvents d => new LogDelete(d.PersistenceId, d.To),
-        _ => throw new ArgumentException($"nothing for a journal: {operation}", nameof(operation)),
+        _ => throw new ArgumentException($"not a journal operation: {operation}", nameof(operation)),
     };
 
     private static LogEntry EntryOf(StoredEvent e) => new(
@@ -224,12 +224,12 @@ internal sealed class SimulatedLog(SimulatedDisk acknowledged, long segmentBytes
         foreach (var id in log.Index.PersistenceIds.Union(model.PersistenceIds))
         {
             var kept = model.Journal(id);
-            if (log.Index.Highest(id) != kept.Highest) return $"{id} ends at {log.Index.Highest(id)} and not at {kept.Highest}";
+            if (log.Index.Highest(id) != kept.Highest) return $"{id} ends at {log.Index.Highest(id)} instead of {kept.Highest}";
             var found = new List<LogEntry>();
             SegmentedLog.Read(log.Index.Find(id, 0, long.MaxValue, long.MaxValue), id, found.Add);
             if (!found.SequenceEqual(kept.Events.Values.Select(EntryOf)))
-                return $"{id} has [{string.Join(", ", found.Select(e => e.SequenceNr))}] and not "
-                    + $"[{string.Join(", ", kept.Events.Keys)}], or others with the numbers";
+                return $"{id} has [{string.Join(", ", found.Select(e => e.SequenceNr))}] instead of "
+                    + $"[{string.Join(", ", kept.Events.Keys)}], or different events with those numbers";
         }
         return null;
     }

@@ -40,7 +40,7 @@ internal sealed class SimulatedSystem
 
     /// <summary>The system that is being created on this thread. The classes that HOCON names find their simulation by it.</summary>
     public static SimulatedSystem Creating =>
-        _creating ?? throw new InvalidOperationException("this class runs only in an actor system that the simulation creates");
+        _creating ?? throw new InvalidOperationException("this class runs only in an actor system created by the simulation");
 
     public ExtendedActorSystem Actors { get; }
 

@@ -126,7 +126,7 @@ internal abstract class SimulatedWorld
 
     protected void Add(SimulatedNode node)
     {
-        if (!_nodes.TryAdd(node.Name, node)) throw new ArgumentException($"there is a node {node.Name} already");
+        if (!_nodes.TryAdd(node.Name, node)) throw new ArgumentException($"node {node.Name} already exists");
     }
 
     /// <summary>A node's present life.</summary>
@@ -140,7 +140,7 @@ internal abstract class SimulatedWorld
     protected SimulatedNode Node(string name) =>
         _nodes.TryGetValue(name, out var node)
             ? node
-            : throw new ArgumentException($"there is no node {name}; there are {string.Join(", ", _nodes.Keys)}");
+            : throw new ArgumentException($"unknown node {name}; expected one of {string.Join(", ", _nodes.Keys)}");
 
     private static string Name<T>() => typeof(T).AssemblyQualifiedName!;
 }

@@ -50,7 +50,7 @@ internal sealed class SimulationDriver
         var self = Environment.CurrentManagedThreadId;
         var before = Interlocked.CompareExchange(ref _thread, self, 0);
         if (before != 0 && before != self)
-            throw new InvalidOperationException($"thread {self} enters a simulation that thread {before} is in: one at a time");
+            throw new InvalidOperationException($"thread {self} entered a simulation that thread {before} is running; use one thread");
         var context = SynchronizationContext.Current;
         // Without a context, continuations stay on this thread.
         SynchronizationContext.SetSynchronizationContext(null);
@@ -62,7 +62,7 @@ internal sealed class SimulationDriver
     {
         if (Volatile.Read(ref _thread) == Environment.CurrentManagedThreadId) return;
         var leak = new InvalidOperationException(
-            "a simulated actor was reached from outside of the simulation's thread: a task that hopped to the thread pool, or a Tell "
+            "a simulated actor was reached from outside the simulation's thread: a task that hopped to the thread pool, or a Tell "
             + "from a test (send through the simulated network instead)");
         _leak ??= leak;
         throw leak;
@@ -106,7 +106,7 @@ internal sealed class SimulationDriver
         for (var steps = 0; TryTake(out var next); steps++)
         {
             if (steps == StepsWithoutEnd)
-                throw new InvalidOperationException($"{steps} mailboxes ran and no end: the last was {next.Path}");
+                throw new InvalidOperationException($"the simulation is still busy after {steps} mailbox runs; the last was {next.Path}");
             if (next.Owner.IsAlive)
             {
                 Steps++;

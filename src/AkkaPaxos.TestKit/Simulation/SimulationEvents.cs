@@ -1,15 +1,15 @@
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>A message on its way between two nodes.</summary>
+/// <summary>A message in flight between two nodes.</summary>
 /// <param name="Id">Its number, in the order of sending; a duplicate has one of its own.</param>
 /// <param name="From">The sender's node.</param>
-/// <param name="FromRole">The role that sent it, with its child where a child did: <c>leader/scout-1</c>; "" where there is none.</param>
+/// <param name="FromRole">The sending role or its child, such as <c>leader/scout-1</c>; "" if there is none.</param>
 /// <param name="To">The receiver's node.</param>
-/// <param name="ToRole">The receiver's role, with its child where a child is meant.</param>
+/// <param name="ToRole">The receiving role or its child.</param>
 /// <param name="Message">The message as it was sent. The receiver gets a copy that went through the serializer.</param>
 /// <param name="SentAt">The virtual time of sending.</param>
 /// <param name="NotBefore">
-/// The virtual time before which it does not arrive: later than <paramref name="SentAt"/> where it was delayed.
+/// The earliest virtual time of arrival; later than <paramref name="SentAt"/> if it was delayed.
 /// </param>
 public sealed record MessageInFlight(
     long Id, string From, string FromRole, string To, string ToRole, object Message, TimeSpan SentAt, TimeSpan NotBefore)
@@ -48,13 +48,13 @@ public sealed record MessageDropped(TimeSpan At, MessageInFlight Message, string
 /// <summary>The network made a second copy of a message.</summary>
 public sealed record MessageDuplicated(TimeSpan At, MessageInFlight Original, MessageInFlight Copy) : SimulationEvent(At);
 
-/// <summary>A message is to arrive later.</summary>
+/// <summary>A message was delayed.</summary>
 public sealed record MessageDelayed(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
 
-/// <summary>A role told another role of the same node, or its own child or parent, something; this takes no step of the network.</summary>
+/// <summary>A message was sent between roles of one node, or a role and its child. It bypasses the network.</summary>
 public sealed record ToldWithinNode(TimeSpan At, string Node, string FromRole, string ToRole, object Message) : SimulationEvent(At);
 
-/// <summary>A role was told something directly, as from within its node.</summary>
+/// <summary>A role received a node-local message from the caller.</summary>
 public sealed record ToldDirectly(TimeSpan At, string Node, string Role, object Message) : SimulationEvent(At);
 
 /// <summary>A role's timer was due.</summary>

@@ -9,12 +9,10 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <summary>The kinds of journal that a simulated cluster may have.</summary>
 public enum JournalModel
 {
-    /// <summary>A table, as a database has it. Each event is there or not, and a crash may tear apart the events of one write.</summary>
+    /// <summary>A database table. Events are atomic, but a crash can tear a write of several events.</summary>
     Sql,
 
-    /// <summary>
-    /// The log that real nodes have with <c>akkapaxos.journal = log</c>, on a disk that loses what was not synced, sector by sector.
-    /// </summary>
+    /// <summary>The real <c>akkapaxos.journal = log</c>, on a disk that loses unsynced sectors independently.</summary>
     Log,
 }
 
@@ -24,7 +22,7 @@ public enum JournalModel
 public sealed record SkippedSlots(Ballot Ballot, IReadOnlyList<long> Slots);
 
 /// <summary>
-/// The settings of a simulated cluster and of its faults. Rates are probabilities from 0 to 1. All chance is drawn from the seed.
+/// The settings and faults of a simulated cluster. Rates are probabilities from 0 to 1. The seed determines all randomness.
 /// </summary>
 public sealed record SimulationSettings
 {
@@ -34,22 +32,21 @@ public sealed record SimulationSettings
     /// <summary>The protocol's settings; null for the defaults.</summary>
     public ProtocolSettings? Protocol { get; init; }
 
-    /// <summary>The priority of each node as a leader, by its number; null where all have the same.</summary>
+    /// <summary>Each node's leader priority, by node number; null for equal priorities.</summary>
     public Func<int, int>? LeaderPriorities { get; init; }
 
     /// <summary>
-    /// The number of groups, which share the nodes with their disks and links, and have clients of their own. Every fault and
-    /// reconfiguration applies to every group.
+    /// The number of groups. They share nodes, disks and links, and each has its own clients. All faults apply to every group.
     /// </summary>
     public int Groups { get; init; } = 1;
 
     /// <summary>
-    /// The number of nodes that found a group: the second group has n2, which it prefers as its leader, and those after it. Null for all
-    /// nodes, with <see cref="LeaderPriorities"/>.
+    /// The number of initial members per group: the second group has n2, its preferred leader, and the following nodes. Null for all nodes,
+    /// with <see cref="LeaderPriorities"/>.
     /// </summary>
     public int? GroupSize { get; init; }
 
-    /// <summary>Whether each node wants to be the master, which takes a read lease.</summary>
+    /// <summary>Whether each node competes to be master, which requires a read lease.</summary>
     public bool HasMasters { get; init; }
 
     /// <summary>
@@ -58,32 +55,30 @@ public sealed record SimulationSettings
     /// </summary>
     public bool OldRelease { get; init; }
 
-    /// <summary>The quorums of the nodes that found the cluster; null for majorities.</summary>
+    /// <summary>The initial quorum system; null for majorities.</summary>
     public QuorumSystem? Quorums { get; init; }
 
     /// <summary>
-    /// Makes an empty application of a test's own, which keeps its state in memory, and gets its operations by
-    /// <c>SimulatedCluster.Submit</c>; null for the simulation's key-value store, on which <see cref="Clients"/> work. The simulation
-    /// compares the answers and snapshot bytes of its replicas, for which it takes snapshots and makes instances of its own.
+    /// Creates your in-memory state machine, which receives operations from <c>SimulatedCluster.Submit</c>; null for the built-in key-value
+    /// store that <see cref="Clients"/> use. The simulator takes its own snapshots and creates extra instances to compare the replicas'
+    /// results and snapshot bytes.
     /// </summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
-    /// Whether the simulation's key-value store keeps its state in files of its own, as an <see cref="IDurableStateMachine"/> does.
+    /// Whether the built-in key-value store keeps its state in its own files, like an <see cref="IDurableStateMachine"/>.
     /// </summary>
     public bool HasFiles { get; init; }
 
     /// <summary>Whether these files get the state as it is when they are synced, and not the checkpoint's, for a mutant.</summary>
     internal bool SyncsLaterState { get; init; }
 
-    /// <summary>
-    /// Roles of one's own by name, in place of the product's or beside them; see <see cref="MultiPaxosNode"/>.
-    /// </summary>
+    /// <summary>Custom roles by name, which replace or add to the standard ones; see <see cref="MultiPaxosNode"/>.</summary>
     public IReadOnlyDictionary<string, Type> Roles { get; init; } = new Dictionary<string, Type>();
 
     /// <summary>
-    /// The configuration that <see cref="Roles"/> read beside the defaults; null for none. Runs with the same object can share actor
-    /// systems, which take long to create.
+    /// Extra configuration for <see cref="Roles"/>; null for none. Runs with the same object can share actor systems, which are slow to
+    /// create.
     /// </summary>
     public Config? Config { get; init; }
 
@@ -93,13 +88,12 @@ public sealed record SimulationSettings
     public IReadOnlySet<string> Exempt { get; init; } = new HashSet<string>();
 
     /// <summary>
-    /// Finds the slots that a message skips, in a variant of the protocol in which slots have owners; null where they have none. The owner
-    /// of a skipped slot has proposed nothing there, and never will. The slot is decided as soon as a higher one is chosen under the same
-    /// ballot.
+    /// For variants in which slots have owners, returns the slots that a message skips; otherwise null. The owner never proposes in a
+    /// skipped slot, which is decided once a higher slot is chosen under the same ballot.
     /// </summary>
     public Func<object, SkippedSlots?>? Skips { get; init; }
 
-    /// <summary>The kind of journal that the nodes have.</summary>
+    /// <summary>The journal to simulate.</summary>
     public JournalModel Journal { get; init; }
 
     /// <summary>Makes a faulty folder out of a good one, for a mutant of the log; null for none.</summary>
@@ -108,139 +102,129 @@ public sealed record SimulationSettings
     /// <summary>Whether nodes run on their disks whatever others know of these, for a mutant.</summary>
     internal bool TrustsOwnDisk { get; init; }
 
-    /// <summary>The number of clients, which write and read all the time.</summary>
+    /// <summary>The number of clients, which write and read continuously.</summary>
     public int Clients { get; init; } = 3;
 
-    /// <summary>The largest number of writes, and also of reads, that a client has under way at once.</summary>
+    /// <summary>The maximum number of writes, and of reads, that a client has in flight.</summary>
     public int Outstanding { get; init; } = 2;
 
     /// <summary>The share of reads among the clients' operations.</summary>
     public double Questions { get; init; } = 0.25;
 
-    /// <summary>Whether a client stays with one replica for as long as that answers. If not, it picks one for each message.</summary>
+    /// <summary>Whether a client keeps using one replica while it responds. Otherwise it picks one per message.</summary>
     public bool Sticky { get; init; }
 
     /// <summary>The share of transactions over two keys among the writes.</summary>
     public double Transactions { get; init; } = 0.05;
 
-    /// <summary>The longest time that a client waits between two operations.</summary>
+    /// <summary>The maximum pause between a client's operations.</summary>
     public TimeSpan Think { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The largest number of operations that all clients together begin.</summary>
+    /// <summary>The maximum total number of client operations.</summary>
     public long Operations { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// The faults that do not happen although a rate below says so: a kind, as <see cref="SimulatedCluster.Faults"/> counts it, or one
-    /// fault by its number, <c>crash.2</c>. All others stay when and where they were, so that a failing run can be made smaller.
+    /// Faults to disable: a kind, as named in <see cref="SimulatedCluster.Faults"/>, or a numbered fault such as <c>crash.2</c>. The other
+    /// faults are unaffected, so a failing run can be shrunk.
     /// </summary>
     public IReadOnlySet<string> Without { get; init; } = new HashSet<string>();
 
-    /// <summary>The time that every message takes from one node to another; null for 0.1 to 3 ms, drawn for each.</summary>
+    /// <summary>The message delay between nodes; null for a random 0.1 to 3 ms per message.</summary>
     public TimeSpan? LinkDelay { get; init; }
 
     /// <summary>
-    /// The time for which a message between nodes keeps the sender's processor busy, and then the receiver's; zero where only links and
-    /// disks take time. A processor handles one message after the other, so the busiest node limits the cluster. Clients have processors
-    /// enough.
+    /// The CPU time that a message between nodes costs its sender and its receiver; zero if only links and disks take time. A node handles
+    /// one message at a time, so the busiest node limits throughput. Clients have unlimited CPU.
     /// </summary>
     public TimeSpan MessageCost { get; init; }
 
-    /// <summary>The time that a disk takes to make a write safe; null for 0.05 to 2 ms, drawn for each.</summary>
+    /// <summary>The duration of a disk sync; null for a random 0.05 to 2 ms per sync.</summary>
     public TimeSpan? SyncDelay { get; init; }
 
-    /// <summary>The virtual time from which messages are lost, repeated, late or reordered.</summary>
+    /// <summary>The virtual time at which message faults start.</summary>
     public TimeSpan MessageFaultsFrom { get; init; } = TimeSpan.Zero;
 
-    /// <summary>The virtual time until which messages are lost, repeated, late or reordered.</summary>
+    /// <summary>The virtual time at which message faults end.</summary>
     public TimeSpan MessageFaultsUntil { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>The rate at which messages are lost.</summary>
     public double Drop { get; init; }
 
-    /// <summary>The rate at which messages come twice.</summary>
+    /// <summary>The rate at which messages are duplicated.</summary>
     public double Duplicate { get; init; }
 
-    /// <summary>The rate at which messages are late, by up to <see cref="LongDelay"/>.</summary>
+    /// <summary>The rate at which messages are delayed, by up to <see cref="LongDelay"/>.</summary>
     public double Delay { get; init; }
 
-    /// <summary>The longest time by which a message is late.</summary>
+    /// <summary>The maximum extra delay of a message.</summary>
     public TimeSpan LongDelay { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Whether messages between two nodes overtake each other.</summary>
+    /// <summary>Whether messages between two nodes can be reordered.</summary>
     public bool Reorder { get; init; }
 
-    /// <summary>
-    /// The mean time between two crashes; null for none. A crash loses the writes that are not synced, or the last ones of them.
-    /// </summary>
+    /// <summary>The mean time between crashes; null for none. A crash loses all unsynced writes, or the latest of them.</summary>
     public TimeSpan? Crashes { get; init; }
 
     /// <summary>The longest time that a crashed node stays down.</summary>
     public TimeSpan Downtime { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// The mean time between two crashes of a single role, which starts again while its node's other roles go on; null for none.
-    /// </summary>
+    /// <summary>The mean time between crashes of a single role, which restarts while the others keep running; null for none.</summary>
     public TimeSpan? RoleCrashes { get; init; }
 
     /// <summary>The rate at which a crash leaves only some records of the last write on a disk.</summary>
     public double TornWrites { get; init; }
 
     /// <summary>
-    /// The mean time between two partitions; null for none. A partition makes two sides, makes one node deaf or mute, cuts one link, leaves
-    /// a chain, or leaves one node alone.
+    /// The mean time between partitions; null for none. A partition makes two sides, cuts a node off in one or both directions, cuts one
+    /// link, or leaves a chain.
     /// </summary>
     public TimeSpan? Partitions { get; init; }
 
     /// <summary>The longest time that a partition lasts.</summary>
     public TimeSpan PartitionTime { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>The mean time between two spells of a slow disk; null for none.</summary>
+    /// <summary>The mean time between slow-disk periods; null for none.</summary>
     public TimeSpan? SlowDisks { get; init; }
 
     /// <summary>
-    /// The mean time between two spells in which a disk refuses some writes; null for none. The disk may store such a write all the same.
-    /// The roles that hear of a refusal stop, and are started again.
+    /// The mean time between periods in which some disk writes fail; null for none. A failed write may still be stored. The affected roles
+    /// restart.
     /// </summary>
     public TimeSpan? FailingDisks { get; init; }
 
-    /// <summary>
-    /// The mean time between two crashes after which a node finds one bit of a record on its disk flipped; null for none. After a while the
-    /// bit is as it was.
-    /// </summary>
+    /// <summary>The mean time between crashes after which one bit of a record on disk is temporarily flipped; null for none.</summary>
     public TimeSpan? CorruptRecords { get; init; }
 
-    /// <summary>The mean time between two jumps of some node's wall clock, by up to an hour ahead or back; null for none.</summary>
+    /// <summary>The mean time between jumps of a node's wall clock, by up to an hour either way; null for none.</summary>
     public TimeSpan? ClockJumps { get; init; }
 
-    /// <summary>The largest share by which a node's timers take longer or shorter than virtual time: 0.2 is from 0.8 to 1.2.</summary>
+    /// <summary>The maximum drift of a node's timers from virtual time: 0.2 means a factor of 0.8 to 1.2.</summary>
     public double ClockDrift { get; init; }
 
     /// <summary>
-    /// The mean time between two requests to change the members; null for none. Two spare nodes are there, which may be added, promoted and
-    /// take the place of others. A removed member loses its disk, once a quorum of the others has on its disks what that member had.
+    /// The mean time between membership changes; null for none. Two spare nodes can be added, promoted and replace others. A removed
+    /// member's disk is wiped once a quorum of the others has persisted its data.
     /// </summary>
     public TimeSpan? Reconfigurations { get; init; }
 
     /// <summary>
-    /// The mean time between two crashes after which a node comes back with an empty disk; null for none. It happens only where a cluster
-    /// can bear it: a majority has, on disks that the log knows, all that was chosen.
+    /// The mean time between restarts with an empty disk; null for none. A disk is lost only if a majority has everything chosen on disks
+    /// that are recorded in the log.
     /// </summary>
     public TimeSpan? LostDisks { get; init; }
 
     /// <summary>
-    /// The mean time between two crashes after which a node's disk is as it was at an earlier crash; null for none. It happens only where a
-    /// cluster can bear it, and every other member has heard of this one since. Where <see cref="Crashes"/> is null, nodes also crash as
-    /// often as this.
+    /// The mean time between restarts with the disk of an earlier crash; null for none. This happens only if the cluster can tolerate it
+    /// and every other member knows of a later start. If <see cref="Crashes"/> is null, nodes also crash at this rate.
     /// <para>
-    /// With such faults nodes begin as real ones do: together they found the cluster, and at each start a majority has to welcome the disk.
-    /// Without them roles run as soon as their node does.
+    /// With this fault, nodes start like real ones: they bootstrap together, and a majority must acknowledge the disk at each start.
+    /// Without it, roles run as soon as their node starts.
     /// </para>
     /// </summary>
     public TimeSpan? RolledBackDisks { get; init; }
 
     /// <summary>
-    /// The mean time between two times that a client forgets its session, with the operations under way in it, and opens a new one; null
-    /// for never.
+    /// The mean time until a client abandons its session and pending operations, and opens a new session; null for never.
     /// </summary>
     public TimeSpan? Reconnects { get; init; }
 
@@ -262,18 +246,16 @@ public sealed record SimulationSettings
     /// </summary>
     public TimeSpan? ChangedReleases { get; init; }
 
-    /// <summary>
-    /// The virtual time that the cluster has, after the last fault, to answer every client and to bring all replicas to one slot.
-    /// </summary>
+    /// <summary>The virtual time allowed after the last fault for all clients to get responses and the replicas to converge.</summary>
     public TimeSpan TimeToDecide { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The number of the latest events that are kept, for <see cref="SimulatedCluster.Draw"/>.</summary>
+    /// <summary>The number of recent events to keep for <see cref="SimulatedCluster.Draw"/>.</summary>
     public int KeepEvents { get; init; }
 
     /// <summary>The slot whose events are kept, from its first message on and each once; null for the latest events of the run.</summary>
     internal long? KeepSlot { get; init; }
 
-    /// <summary>Whether no fault happens, except by the test's own calls.</summary>
+    /// <summary>Whether the only faults are those that the test injects itself.</summary>
     public bool IsCalm =>
         this is
         {
@@ -284,8 +266,8 @@ public sealed record SimulationSettings
         };
 
     /// <summary>
-    /// The settings for swarm testing: a random subset of all faults at random rates, and random settings of the protocol. Some of these
-    /// are small, so that windows fill, promises take pages, and replicas need snapshots.
+    /// Settings for swarm testing: a random subset of faults at random rates, and random protocol settings. Some are small, so that windows
+    /// fill, promises are paged and replicas need snapshots.
     /// </summary>
     public static SimulationSettings Swarm(int seed)
     {
@@ -324,8 +306,7 @@ public sealed record SimulationSettings
     }
 
     /// <summary>
-    /// The settings for chaos, after which a cluster must decide again. Every fault happens, but disks are rolled back only where
-    /// <see cref="Swarm"/> does so. The settings of the protocol are those that <see cref="Swarm"/> draws.
+    /// Settings with every fault, after which the cluster must recover. Protocol settings and disk rollbacks are as in <see cref="Swarm"/>.
     /// </summary>
     public static SimulationSettings Chaos(int seed) => WithReadLease(seed, Swarm(seed) with
     {
@@ -408,9 +389,7 @@ public sealed record SimulationSettings
             { ReadLease = lease, ClockDrift = ClockDrift / (1 - ClockDrift) }
         };
 
-    /// <summary>
-    /// These settings without any fault except the drift of clocks. A cluster gets them after chaos, to show that it decides again.
-    /// </summary>
+    /// <summary>These settings without any fault except clock drift. They apply after chaos, to check that the cluster recovers.</summary>
     public SimulationSettings WithoutFaults() => this with
     {
         Drop = 0,

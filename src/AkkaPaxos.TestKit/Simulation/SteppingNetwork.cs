@@ -4,13 +4,13 @@ using Akka.Configuration;
 namespace AkkaPaxos.TestKit.Simulation;
 
 /// <summary>
-/// This network lets a test or a lesson go step by step: its nodes have real roles, and it does nothing by itself. Every message between
-/// two nodes waits in <see cref="InFlight"/> until the caller delivers, drops, duplicates or delays it. Time moves only when the caller
-/// says so (<see cref="Advance"/>). Within a node everything runs at once. Two equal sequences of calls have equal outcomes.
+/// A network of real roles that the caller drives step by step. Each message between nodes waits in <see cref="InFlight"/> until it is
+/// delivered, dropped, duplicated or delayed. Time moves only on request (<see cref="Advance"/>). Messages within a node are handled
+/// immediately. The same calls always give the same outcome.
 /// </summary>
 /// <remarks>
-/// Everything runs on the calling thread, inside of these calls. Use one network from one thread at a time. Roles may use no tasks, threads
-/// or wall clocks. A node's name, such as n1 or client, has letters, digits, - and _, as it also names the node's actor system.
+/// Everything runs on the calling thread, inside these calls. Use a network from one thread at a time. Roles must not use tasks, threads
+/// or wall clocks. A node's name, such as n1 or client, has letters, digits, - and _, because it also names the node's actor system.
 /// </remarks>
 public sealed class SteppingNetwork
 {
@@ -18,41 +18,39 @@ public sealed class SteppingNetwork
 
     /// <summary>A network without nodes, at virtual time 0.</summary>
     /// <param name="syncDelay">
-    /// The time that a disk takes to make a write safe; zero where it is safe at once. A crash loses writes that are not safe.
+    /// The duration of a disk sync; zero if writes are durable immediately. A crash loses unsynced writes.
     /// </param>
     /// <param name="config">More HOCON for the nodes' actor systems.</param>
     public SteppingNetwork(TimeSpan syncDelay = default, Config? config = null) => _world = new World(this, syncDelay, config);
 
-    /// <summary>Passes on each event as it happens.</summary>
+    /// <summary>Raised for each event as it happens.</summary>
     public event Action<SimulationEvent>? Happened;
 
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now => _world.Driver.Now;
 
-    /// <summary>The messages that wait, in the order of sending.</summary>
+    /// <summary>The pending messages, in the order they were sent.</summary>
     public IReadOnlyList<MessageInFlight> InFlight => [.. _world.Waiting.Values.Select(w => w.Message)];
 
-    /// <summary>The roles' timers, by the time at which they are due.</summary>
+    /// <summary>The roles' timers, ordered by due time.</summary>
     public IReadOnlyList<PendingTimer> Timers => [.. _world.Driver.Timers.Where(World.IsOfRole).Select(World.Describe)];
 
     /// <summary>The roles that threw, with their exceptions. They are stopped.</summary>
     public IReadOnlyList<RoleFailed> Failures => _world.Failures;
 
-    /// <summary>
-    /// The nodes' warnings and errors, unhandled messages, and dead letters except those that are meant to be suppressed.
-    /// </summary>
+    /// <summary>The nodes' warnings, errors, unhandled messages and unsuppressed dead letters.</summary>
     public IReadOnlyList<string> Log => _world.Published;
 
-    /// <summary>The nodes, clients among them, by name.</summary>
+    /// <summary>The names of all nodes, including clients.</summary>
     public IReadOnlyList<string> Nodes => [.. _world.Nodes.Keys];
 
-    /// <summary>A hash of all events, which is equal for equal runs, also in different processes.</summary>
+    /// <summary>A hash of all events. Equal runs give the same hash, even across processes.</summary>
     public ulong TraceHash => _world.Driver.Trace.Value;
 
     /// <summary>Adds a node and starts it.</summary>
     /// <param name="name">Its name.</param>
-    /// <param name="roles">Makes its roles, at this start and after each restart.</param>
-    /// <param name="holdOwnMessages">Whether messages between its own roles by <see cref="NodeStart.Peer"/> wait as well.</param>
+    /// <param name="roles">Creates its roles, at this start and after each restart.</param>
+    /// <param name="holdOwnMessages">Whether messages between its own roles via <see cref="NodeStart.Peer"/> wait as well.</param>
     public void AddNode(string name, Func<NodeStart, IEnumerable<SimulatedRole>> roles, bool holdOwnMessages = false)
     {
         using var _ = _world.Driver.Enter();
@@ -81,9 +79,9 @@ public sealed class SteppingNetwork
 
     /// <summary>The messages that a client has received, in order.</summary>
     public IReadOnlyList<object> Received(string client) =>
-        _world.Received.TryGetValue(client, out var received) ? received : throw new ArgumentException($"there is no client {client}");
+        _world.Received.TryGetValue(client, out var received) ? received : throw new ArgumentException($"unknown client {client}");
 
-    /// <summary>Tells a role of a node something directly, as from within that node.</summary>
+    /// <summary>Sends a node-local message to a role.</summary>
     public void Tell(string node, string role, object message)
     {
         using var _ = _world.Driver.Enter();
@@ -92,10 +90,7 @@ public sealed class SteppingNetwork
         _world.Driver.RunReady();
     }
 
-    /// <summary>
-    /// Asks a role of a node directly, as from within that node. Returns the answers that need neither the network nor time, which may be
-    /// none.
-    /// </summary>
+    /// <summary>Sends a node-local request to a role. Returns the replies, if any, that need neither the network nor time.</summary>
     public IReadOnlyList<object> Ask(string node, string role, object question)
     {
         using var _ = _world.Driver.Enter();
@@ -106,16 +101,16 @@ public sealed class SteppingNetwork
     /// <summary>A role of a node that is up.</summary>
     internal IActorRef Role(string node, string role) => _world.Up(node).Role(role);
 
-    /// <summary>Delivers a message, and runs its node until nothing there is left to do.</summary>
-    /// <exception cref="ArgumentException">No message with this id waits.</exception>
+    /// <summary>Delivers a message, and runs the receiving node until it is idle.</summary>
+    /// <exception cref="ArgumentException">No pending message has this id.</exception>
     public void Deliver(long id)
     {
         using var _ = _world.Driver.Enter();
         _world.Deliver(id);
     }
 
-    /// <summary>Loses a message.</summary>
-    /// <exception cref="ArgumentException">No message with this id waits.</exception>
+    /// <summary>Drops a message.</summary>
+    /// <exception cref="ArgumentException">No pending message has this id.</exception>
     public void Drop(long id)
     {
         using var _ = _world.Driver.Enter();
@@ -124,49 +119,44 @@ public sealed class SteppingNetwork
 
     /// <summary>Makes a second copy of a message.</summary>
     /// <returns>The copy's id.</returns>
-    /// <exception cref="ArgumentException">No message with this id waits.</exception>
+    /// <exception cref="ArgumentException">No pending message has this id.</exception>
     public long Duplicate(long id)
     {
         using var _ = _world.Driver.Enter();
         return _world.Duplicate(id);
     }
 
-    /// <summary>Holds a message back. It arrives when that much time has passed, unless it is delivered or dropped before.</summary>
-    /// <exception cref="ArgumentException">No message with this id waits.</exception>
+    /// <summary>Delays a message. It arrives after the given time, unless it is delivered or dropped first.</summary>
+    /// <exception cref="ArgumentException">No pending message has this id.</exception>
     public void Delay(long id, TimeSpan delay)
     {
         using var _ = _world.Driver.Enter();
         _world.Delay(id, delay);
     }
 
-    /// <summary>
-    /// Moves time on, and fires each timer that comes due on the way. New messages wait, and delayed ones arrive when they are due.
-    /// </summary>
+    /// <summary>Advances time and fires due timers. New messages stay pending; delayed ones arrive when due.</summary>
     public void Advance(TimeSpan by) => RunTo(Now + by, false);
 
-    /// <summary>Moves time on as <see cref="Advance"/> does, and delivers every message as soon as it is sent.</summary>
+    /// <summary>Advances time like <see cref="Advance"/>, and delivers every message as soon as it is sent.</summary>
     public void RunFor(TimeSpan by) => RunTo(Now + by, true);
 
-    /// <summary>
-    /// Delivers the waiting messages in the order of sending, and those that are sent meanwhile, until only delayed ones wait. Time does
-    /// not move.
-    /// </summary>
-    /// <param name="limit">The number of messages after which it gives up.</param>
+    /// <summary>Delivers pending and new messages in order, until only delayed ones remain. Time does not advance.</summary>
+    /// <param name="limit">The maximum number of messages to deliver.</param>
     /// <returns>The number of messages that were delivered.</returns>
-    /// <exception cref="InvalidOperationException">There is no end: <paramref name="limit"/> messages were delivered.</exception>
+    /// <exception cref="InvalidOperationException">Still not quiet after <paramref name="limit"/> messages.</exception>
     public int RunUntilQuiet(int limit = 100_000)
     {
         using var _ = _world.Driver.Enter();
         return _world.DeliverAll(limit);
     }
 
-    /// <summary>Fires a timer now, without moving time: for example an election of one node's leader.</summary>
+    /// <summary>Fires a timer without advancing time, for example to start an election.</summary>
     /// <exception cref="ArgumentException">There is no such timer.</exception>
     public void Fire(long timer)
     {
         using var _ = _world.Driver.Enter();
         var found = _world.Driver.Timers.FirstOrDefault(t => t.Number == timer)
-            ?? throw new ArgumentException($"there is no timer {timer}");
+            ?? throw new ArgumentException($"unknown timer {timer}");
         _world.Driver.Fire(found);
         _world.Driver.RunReady();
     }
@@ -177,9 +167,9 @@ public sealed class SteppingNetwork
     /// <summary>Whether a node is up.</summary>
     public bool IsUp(string node) => _world.Find(node).Current is not null;
 
-    /// <summary>A node loses its memory, and the writes that are not safe. Messages that it has sent are still on their way.</summary>
+    /// <summary>Crashes a node, which loses its memory and unsynced writes. Messages that it sent stay in flight.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="keepUnsynced">The number of the oldest unsafe writes that reached the disk all the same.</param>
+    /// <param name="keepUnsynced">The number of the oldest unsynced writes that survive.</param>
     public void Crash(string node, int keepUnsynced = 0)
     {
         using var _ = _world.Driver.Enter();
@@ -193,28 +183,28 @@ public sealed class SteppingNetwork
         _world.Restart(node);
     }
 
-    /// <summary>A node that is down loses its disk. This is for lessons, as Paxos does not survive an acceptor that forgets.</summary>
+    /// <summary>Erases the disk of a node that is down. For teaching: Paxos does not tolerate an acceptor that loses state.</summary>
     public void LoseDisk(string node)
     {
         using var _ = _world.Driver.Enter();
         _world.LoseDisk(node);
     }
 
-    /// <summary>From now on messages from one node to another are lost, those on their way too.</summary>
+    /// <summary>Drops all messages from one node to another, including those in flight.</summary>
     public void CutOneWay(string from, string to)
     {
         using var _ = _world.Driver.Enter();
         _world.Cut(from, to);
     }
 
-    /// <summary>From now on messages between two nodes are lost, those on their way too.</summary>
+    /// <summary>Drops all messages between two nodes, including those in flight.</summary>
     public void Cut(string a, string b)
     {
         CutOneWay(a, b);
         CutOneWay(b, a);
     }
 
-    /// <summary>Ends what <see cref="Cut"/> and <see cref="CutOneWay"/> did between two nodes.</summary>
+    /// <summary>Undoes <see cref="Cut"/> and <see cref="CutOneWay"/> between two nodes.</summary>
     public void Heal(string a, string b)
     {
         using var _ = _world.Driver.Enter();
@@ -222,19 +212,19 @@ public sealed class SteppingNetwork
         _world.Heal(b, a);
     }
 
-    /// <summary>The safe events in the journal of a persistent actor, in order.</summary>
+    /// <summary>The durable events in a persistent actor's journal, in order.</summary>
     public IReadOnlyList<object> Journal(string node, string persistenceId)
     {
         using var _ = _world.Driver.Enter();
         var (found, reader) = (_world.Find(node), _world.Nodes.Values.FirstOrDefault(n => n.Current is not null)?.Current);
-        if (reader is null) throw new InvalidOperationException("no node is up whose serializers could read a journal");
+        if (reader is null) throw new InvalidOperationException("cannot read a journal: at least one node must be up to deserialize it");
         return [.. found.Disk.Journal(persistenceId).Events.Values.Select(e => e.Object.Load(reader.System))];
     }
 
     private void RunTo(TimeSpan until, bool deliver)
     {
         using var _ = _world.Driver.Enter();
-        if (until < Now) throw new ArgumentOutOfRangeException(nameof(until), "time does not go back");
+        if (until < Now) throw new ArgumentOutOfRangeException(nameof(until), "time cannot go backwards");
         do
         {
             if (deliver) _world.DeliverAll(int.MaxValue);
@@ -322,7 +312,7 @@ public sealed class SteppingNetwork
             while (Next() is { } id)
             {
                 if (delivered == limit)
-                    throw new InvalidOperationException($"{limit} messages were delivered and no end; the next is {Waiting[id].Message}");
+                    throw new InvalidOperationException($"still not quiet after {limit} messages; the next is {Waiting[id].Message}");
                 Deliver(id);
                 delivered++;
             }

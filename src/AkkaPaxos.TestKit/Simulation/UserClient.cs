@@ -5,7 +5,7 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>An operation or read that a test has given to a <see cref="SimulatedCluster"/>.</summary>
+/// <summary>An operation or read that a test submitted to a <see cref="SimulatedCluster"/>.</summary>
 public sealed class SimulatedOperation
 {
     internal SimulatedOperation(ReadOnlyMemory<byte> bytes, bool isRead) => (Bytes, IsRead) = (bytes, isRead);
@@ -14,15 +14,13 @@ public sealed class SimulatedOperation
 
     internal bool IsRead { get; }
 
-    /// <summary>Whether the cluster has answered.</summary>
+    /// <summary>Whether it has completed.</summary>
     public bool IsDone { get; private set; }
 
-    /// <summary>
-    /// Whether the cluster has forgotten the session in which it was sent. It may have been executed or not, and will never be done.
-    /// </summary>
+    /// <summary>Whether its session expired. It may or may not have been executed, and will never complete.</summary>
     public bool IsLost { get; private set; }
 
-    /// <summary>The state machine's answer; empty while there is none.</summary>
+    /// <summary>The state machine's result; empty until it completes.</summary>
     public ReadOnlyMemory<byte> Answer { get; private set; }
 
     internal void Done(ReadOnlyMemory<byte> answer) => (IsDone, Answer) = (true, answer);

@@ -15,7 +15,7 @@ public sealed record WrongDesign(string Name, Type Proposer, Type Acceptor, stri
 {
     /// <summary>The easiest design: one acceptor, which chooses the first value that it receives.</summary>
     public static readonly WrongDesign SingleAcceptor = new("single-acceptor", typeof(OnePhaseProposer), typeof(SingleAcceptor.Acceptor),
-        "when the acceptor crashes the chosen value is gone with it");
+        "the chosen value is lost if the acceptor crashes");
 
     /// <summary>Split votes: there are several acceptors, each of which accepts only the first value that it receives.</summary>
     public static readonly WrongDesign AcceptFirst = new("accept-first", typeof(OnePhaseProposer), typeof(AcceptFirst.Acceptor),
@@ -24,7 +24,7 @@ public sealed record WrongDesign(string Name, Type Proposer, Type Acceptor, stri
     /// <summary>Conflicting choices: there are several acceptors, each of which accepts every value that it receives.</summary>
     public static readonly WrongDesign AcceptEverything =
         new("accept-everything", typeof(OnePhaseProposer), typeof(AcceptEverything.Acceptor),
-        "one value after another may get a majority");
+        "several values may each get a majority");
 
     /// <summary>All wrong designs, from the easiest on.</summary>
     public static IReadOnlyList<WrongDesign> All { get; } = [SingleAcceptor, AcceptFirst, AcceptEverything];

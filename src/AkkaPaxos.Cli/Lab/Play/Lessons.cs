@@ -17,7 +17,7 @@ internal static class Beginnings
         new("Single-decree Paxos", Synod("synod")),
         new("Multi-Paxos on three nodes", MultiPaxos(3)),
         new("Multi-Paxos that decides on a minority", MultiPaxos(3) + "mutant decides-on-minority\n"),
-        .. WrongDesign.All.Select(d => new Beginning($"Wrong design: {d.Name}", Synod(d.Name))),
+        .. WrongDesign.All.Select(d => new Beginning($"Incorrect design: {d.Name}", Synod(d.Name))),
     ];
 
     /// <summary>Single-decree Paxos, or a wrong design.</summary>

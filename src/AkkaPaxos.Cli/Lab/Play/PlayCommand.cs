@@ -20,21 +20,21 @@ internal static class PlayCommand
     {
         var file = new Argument<string?>("file")
         {
-            Description = "A scenario file to begin with. Default: single-decree Paxos, with nothing done yet.",
+            Description = "A scenario file to start from. Default: an empty run of single-decree Paxos.",
             HelpName = "FILE",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var synod = new Option<bool>("--synod") { Description = "Begin with single-decree Paxos." };
-        var multi = new Option<int?>("--multi") { Description = "Begin with Multi-Paxos on so many nodes.", HelpName = "N" };
+        var synod = new Option<bool>("--synod") { Description = "Start with single-decree Paxos." };
+        var multi = new Option<int?>("--multi") { Description = "Start with Multi-Paxos on N nodes.", HelpName = "N" };
         var live = new Option<bool>("--live")
         {
-            Description = $"Show how the nodes that --endpoints names decided their last {LiveSlots} slots. They remember it where "
-                + "akkapaxos.trace-slots is set. To load the page again shows what has happened since.",
+            Description = $"Show the last {LiveSlots} slots of the nodes at --endpoints. The nodes must have "
+                + "akkapaxos.trace-slots set. Reload the page for newer slots.",
         };
         var endpointOptions = new EndpointOptions();
         var port = new Option<int>("--port")
         {
-            Description = "The port of the page, on this machine only.",
+            Description = "The port to listen on. Only this machine can connect.",
             HelpName = "PORT",
             DefaultValueFactory = _ => DefaultPort,
         };
@@ -42,12 +42,12 @@ internal static class PlayCommand
         var (ofRun, runOf) = SimulateCommand.OfOneRun();
         foreach (var option in ofRun) option.Hidden = option.Name != SimulationCase.SeedOption;
         ofRun.Single(o => !o.Hidden).Description =
-            $"Show the last {KeptEvents} events of a simulated run. Takes the options of akkapaxos simulate as well.";
+            $"Show the last {KeptEvents} events of a simulated run. Also accepts the options of akkapaxos simulate.";
         var command = new Command("play", """
-            Lets you break Paxos by hand, in a browser.
+            Serves an interactive Paxos playground for your browser.
 
-            Deliver, drop and repeat the messages of real actors, crash them, and see
-            what still holds. Ctrl-C ends it.
+            Deliver, drop and duplicate the messages of real actors, crash nodes, and
+            see which invariants still hold. Press Ctrl-C to stop.
             """)
         {
             file, synod, multi, live, port, open,
@@ -60,13 +60,13 @@ internal static class PlayCommand
             var run = runOf(parsed);
             var isLive = parsed.GetValue(live);
             if (new[] { path is not null, parsed.GetValue(synod), nodes is not null, run is not null, isLive }.Count(given => given) > 1)
-                throw new CliException("give one of FILE, --synod, --multi, --seed and --live", 2);
+                throw new CliException("specify only one of FILE, --synod, --multi, --seed and --live", 2);
             if (!isLive && endpointOptions.AreGiven(parsed.CommandResult))
-                throw new CliException("--endpoints names the nodes to show: give --live as well", 2);
+                throw new CliException("--endpoints requires --live", 2);
             if (run is null && ofRun.FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false }) is { } lone)
-                throw new CliException($"{lone.Name} says how a simulated run goes: give --seed as well", 2);
+                throw new CliException($"{lone.Name} is a simulation option and requires --seed", 2);
             if (nodes is < 1 or > MostNodes) throw new CliException($"--multi: {nodes} is not between 1 and {MostNodes}", 2);
-            if (parsed.GetValue(port) is < 0 or > 65535) throw new CliException($"--port: {parsed.GetValue(port)} is no port", 2);
+            if (parsed.GetValue(port) is < 0 or > 65535) throw new CliException($"--port: {parsed.GetValue(port)} is out of range", 2);
             var start = path is not null ? Read(path) : nodes is { } n ? Beginnings.MultiPaxos(n) : Beginnings.Synod("synod");
             using var endpoints = isLive ? endpointOptions.Open(parsed) : null;
             var simulated = run is null ? null : Record(run);
@@ -75,7 +75,7 @@ internal static class PlayCommand
                 : endpoints is not null ? loading => TraceCommand.Record(endpoints, LiveSlots, loading) : null;
             if (record is not null) await record(cancel); // what is wrong with it is said here
             await using var server = await PlayServer.Start(parsed.GetValue(port), start, record);
-            terminal.Text.WriteLine($"{server.Address} (Ctrl-C ends it)");
+            terminal.Text.WriteLine($"{server.Address} (press Ctrl-C to stop)");
             terminal.Text.Flush();
             if (parsed.GetValue(open)) Process.Start(new ProcessStartInfo(server.Address) { UseShellExecute = true })?.Dispose();
             await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
@@ -88,7 +88,7 @@ internal static class PlayCommand
     {
         var outcome = run.Run(KeptEvents);
         var violation = outcome.Violation;
-        return new Recording($"{run}: {(violation is null ? "no violation" : $"{violation.Invariant} does not hold")}", outcome.Diagram,
+        return new Recording($"{run}: {(violation is null ? "no violation" : $"{violation.Invariant} violated")}", outcome.Diagram,
             violation is null ? null : (violation.Invariant, Program.OneLine($"{violation}")));
     }
 

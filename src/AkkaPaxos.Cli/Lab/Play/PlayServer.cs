@@ -81,7 +81,7 @@ internal sealed class PlayServer : IAsyncDisposable
         catch (IOException e)
         {
             await server.DisposeAsync();
-            throw new CliException($"port {port} cannot be listened on, choose another one by --port: {e.Message}");
+            throw new CliException($"cannot listen on port {port}; choose another with --port: {e.Message}");
         }
         var address = new Uri(server._application.Urls.Single());
         server.Address = $"http://127.0.0.1:{address.Port}/";
@@ -108,7 +108,7 @@ internal sealed class PlayServer : IAsyncDisposable
         var origin = request.Headers.Origin.ToString();
         if (!_hosts.Contains(request.Host.Value) || (origin.Length > 0 && !_hosts.Any(h => origin == $"http://{h}")))
         {
-            await Answer(context, 403, new Refusal($"this page is at {Address} only"));
+            await Answer(context, 403, new Refusal($"this page is served only at {Address}"));
             return;
         }
         response.Headers.ContentSecurityPolicy = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'";
@@ -140,7 +140,7 @@ internal sealed class PlayServer : IAsyncDisposable
         }
         else
         {
-            await Answer(context, 404, new Refusal($"there is no {request.Method} {path}"));
+            await Answer(context, 404, new Refusal($"not found: {request.Method} {path}"));
         }
     }
 
@@ -170,8 +170,8 @@ internal sealed class PlayServer : IAsyncDisposable
     {
         var found = Explorer.Explore(ScenarioFile.Parse("run", order.Text), new ExplorationSettings { Time = TimeToFind });
         if (found.Violation is { } violation) return new Search(violation, found.Counterexample);
-        var more = found.IsComplete ? ", and there are no more" : "; there are more";
-        return new Search(string.Create(CultureInfo.InvariantCulture, $"Nothing breaks it in {found.States:N0} states{more}."), null);
+        var more = found.IsComplete ? "; the search is complete" : "; the search is incomplete";
+        return new Search(string.Create(CultureInfo.InvariantCulture, $"No violation in {found.States:N0} states{more}."), null);
     }
 
     private static Task Answer<T>(HttpContext context, int status, T answer)

@@ -21,7 +21,7 @@ const say = text => { $('say').textContent = text; };
 
 async function get(path, order) {
   const answer = await fetch(path, order && { method: 'POST', body: JSON.stringify(order) }).catch(() => null);
-  if (!answer) throw new Error('The program that this page belongs to has ended: start akkapaxos play again.');
+  if (!answer) throw new Error('The playground server has stopped. Run akkapaxos play again.');
   const content = await answer.json();
   if (!answer.ok) throw new Error(content.problem);
   return content;
@@ -147,11 +147,11 @@ function scroll() {
 function renderLamps() {
   fill($('lamps'), moment.invariants.map(({ name, rule, problem }) => ({ name, rule, isBroken: problem !== null })), i => {
     const lamp = make('li', i.name, { title: i.rule, class: i.isBroken ? 'bad' : '' });
-    lamp.append(make('span', i.isBroken ? ' is broken' : ' holds', { class: 'hidden' }));
+    lamp.append(make('span', i.isBroken ? ' is violated' : ' holds', { class: 'hidden' }));
     return lamp;
   });
   const by = numbers => numbers.map(n => `“${lines[n - 1].trim()}” (line ${n})`).join(' and ');
-  fill($('broken'), moment.invariants.filter(i => i.problem).map(i => `${i.rule} Broken: ${i.problem}, by ${by(i.lines)}.`),
+  fill($('broken'), moment.invariants.filter(i => i.problem).map(i => `${i.rule} Violated: ${i.problem}, by ${by(i.lines)}.`),
     text => make('p', text));
 }
 
@@ -160,12 +160,12 @@ function renderAsks(values) {
   const next = [...'XYZUVWABCDEFGH'].find(v => !values.includes(v)) ?? `X${values.length}`;
   const askers = moment.nodes.flatMap(n => n.roles).filter(r => r.hands.some(h => h.takesValue));
   fill($('asks'), askers.map(({ name, hands }) => ({ name, hands, next })), ({ name, hands, next }) => {
-    const row = make('div'), value = make('input', '', { value: next, 'aria-label': `The value that ${name} wants` });
+    const row = make('div'), value = make('input', '', { value: next, 'aria-label': `Value proposed by ${name}` });
     const asks = hands.filter(h => h.takesValue).map(h => [h, button(h)]), reads = hands.filter(h => h.line.startsWith('ask '));
     const complete = () => asks.forEach(([h, b]) => { b.dataset.line = h.line + value.value.trim(); });
     value.addEventListener('input', complete);
     complete();
-    row.append(make('span', `${name} wants`), value, ...asks.map(([, b]) => b), ...reads.map(button));
+    row.append(make('span', `${name} proposes`), value, ...asks.map(([, b]) => b), ...reads.map(button));
     return row;
   });
 }
@@ -298,7 +298,7 @@ async function open() {
   $('begin').value = lesson === null ? '' : `lesson ${lesson}`;
   renderLesson();
   if (link.has('run')) {
-    const text = await unpacked(link.get('run')).catch(() => { throw new Error('The link is not whole: no run is in it.'); });
+    const text = await unpacked(link.get('run')).catch(() => { throw new Error('The link is incomplete or corrupt.'); });
     return load(text, Math.min(+link.get('at') || 0, text.trimEnd().split('\n').length) || undefined);
   }
   if (lesson !== null) return load(course.lessons[lesson].start);
@@ -340,7 +340,7 @@ $('next').addEventListener('click', () => {
   $('title').scrollIntoView({ block: 'nearest' });
 });
 $('find').addEventListener('click', () => inTurn(async () => {
-  say('Trying everything that may happen from here on, for 20 seconds at most …');
+  say('Searching all states reachable from here, for up to 20 seconds …');
   const found = await get('find', { text: textTo(at) });
   if (found.text) {
     const before = moment.lines.length;
@@ -350,7 +350,7 @@ $('find').addEventListener('click', () => inTurn(async () => {
   say(found.text ? `Found: ${found.says}. Step forward, or press Play.` : found.says);
 }));
 const copy = (text, what) => navigator.clipboard.writeText(text)
-  .then(() => say(`${what} is copied.`), () => say('The browser does not let this page copy.'));
+  .then(() => say(`${what} was copied.`), () => say('The browser denied access to the clipboard.'));
 $('link').addEventListener('click', () => keep().then(() => copy(location.href, 'The link')));
 $('copy').addEventListener('click', () => copy(moment.file, 'The scenario'));
 $('save').addEventListener('click', () => {

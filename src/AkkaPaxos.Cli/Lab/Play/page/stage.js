@@ -78,7 +78,7 @@ export function draw(stage, moment, values, how, act, light) {
   const ink = new Map(moment.messages.map(message => [message.id, colour(message.text, values)]));
   const box = `0 0 ${width} ${height}`;
   if (stage.getAttribute('viewBox') !== box) stage.setAttribute('viewBox', box); // it would be laid out anew
-  stage.setAttribute('aria-label', `${moment.nodes.length} nodes, ${moment.messages.length} messages on their way: see the lists below`);
+  stage.setAttribute('aria-label', `${moment.nodes.length} nodes, ${moment.messages.length} messages in flight: see the lists below`);
 
   const cuts = moment.cuts.map(cut =>
     [cut.one, cut.other].map(name => place.get(moment.nodes.find(node => node.name === name).roles[0].name)));
