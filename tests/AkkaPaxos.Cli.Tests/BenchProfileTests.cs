@@ -55,7 +55,7 @@ public sealed class BenchProfileTests
     public void What_a_command_costs_is_what_all_nodes_used_more_by_the_commands()
     {
         var costs = Text(BenchProfile.Costs(Used(1, 100), Used(3, 400), 100));
-        Assert.Contains("| processor time, µs | 60000 | 20000 |", costs); // 9 s less 3 s
+        Assert.Contains("| CPU time, µs | 60000 | 20000 |", costs); // 9 s less 3 s
         Assert.Contains("| allocated, bytes | 60 | 20 |", costs);
         Assert.Contains("| journal commits | 6 | |", costs);
         Assert.Contains("| journal commits | not counted | |", Text(BenchProfile.Costs(Used(1, null), Used(3, null), 100)));
@@ -67,6 +67,6 @@ public sealed class BenchProfileTests
         var collections = Text(BenchProfile.Collections(Used(1, null), Used(3, null)));
         Assert.Contains("| up to generation 0 | 24 | 8 |", collections);
         Assert.Contains("| up to generation 2 | 6 | 2 |", collections);
-        Assert.Contains("| stood still, % of the time | 1.50 | 1.00 |", collections); // 60 ms of two nodes in 2 s, 20 ms of the client
+        Assert.Contains("| paused, % of the time | 1.50 | 1.00 |", collections); // 60 ms of two nodes in 2 s, 20 ms of the client
     }
 }

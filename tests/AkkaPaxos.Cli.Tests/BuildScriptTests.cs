@@ -43,7 +43,7 @@ public sealed class BuildScriptTests : IDisposable
         var calls = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Build("--program")));
         Assert.All(calls, call => Assert.True(call.Code == 0, call.Error));
         // Only one of the calls says that it builds.
-        Assert.Equal("scripts/build: builds the program first, which takes a minute or two\n",
+        Assert.Equal("scripts/build: building the program first; this takes a minute or two\n",
             string.Concat(calls.Select(call => call.Error)));
         var folder = Assert.Single(calls.Select(c => c.Output).Distinct());
         Assert.Equal("first", File.ReadAllText(Path.Combine(folder.Trim(), "AkkaPaxos.Cli.dll")));
@@ -71,7 +71,7 @@ public sealed class BuildScriptTests : IDisposable
         var (code, output, error) = await Build("--program");
         Assert.Equal(0, code);
         Assert.True(File.Exists(Path.Combine(output.Trim(), "AkkaPaxos.Cli.dll")));
-        Assert.Matches(@"\nscripts/build: the compiler package \(Microsoft\.NETCore\.App\.Crossgen2\) cannot be had: .*starts slower\n$",
+        Assert.Matches(@"\nscripts/build: cannot restore Microsoft\.NETCore\.App\.Crossgen2: .*startup will be slower\n$",
             error);
         Assert.Contains("PublishReadyToRun=false", Assert.Single(Published));
     }
@@ -84,7 +84,7 @@ public sealed class BuildScriptTests : IDisposable
         Write("sdk/version", "9.0.300");
         var (code, output, error) = await Build(argument);
         Assert.Equal((2, ""), (code, output));
-        Assert.Equal("scripts/build: .NET SDK 9.0.300 is too old: install .NET 10 or later (https://dot.net/download) and call again\n",
+        Assert.Equal("scripts/build: .NET SDK 9.0.300 is too old: install .NET 10 or later (https://dot.net/download) and retry\n",
             error);
     }
 

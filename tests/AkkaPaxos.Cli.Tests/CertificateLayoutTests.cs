@@ -14,7 +14,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>Which certificate layouts are accepted between nodes, at the client port and by commands.</summary>
 public sealed class CertificateLayoutTests : CertificateTestBase
 {
-    private const string OtherAuthority = "it is from another authority";
+    private const string OtherAuthority = "it is signed by an unknown authority";
     private static readonly (double, double) Expired = (-10, -1);
 
     private static readonly TestCertificate Root = Authority("root"), OldRoot = Authority("old root") with { Days = Expired };
@@ -88,8 +88,9 @@ public sealed class CertificateLayoutTests : CertificateTestBase
         ["expired intermediate"] = ("its issuer CN=mid is not valid now", () => new([Leaf, Mid with { Days = Expired }], [Root])),
         ["expired trusted intermediate"] = ("its issuer CN=mid is not valid now", () => new([Leaf], [Mid with { Days = Expired }])),
         ["expired root"] = ("its issuer CN=root is not valid now", () => new([Leaf, Mid], [Root with { Days = Expired }])),
-        ["leaf for code signing"] = ("it is for another use", () => UnderMid(Leaf with { Uses = ["1.3.6.1.5.5.7.3.3"] })),
-        ["issuer for code signing"] = ("it is for another use", () => new([Leaf], [Mid with { Uses = ["1.3.6.1.5.5.7.3.3"] }])),
+        ["leaf for code signing"] = ("its key usage does not allow this use", () => UnderMid(Leaf with { Uses = ["1.3.6.1.5.5.7.3.3"] })),
+        ["issuer for code signing"] =
+            ("its key usage does not allow this use", () => new([Leaf], [Mid with { Uses = ["1.3.6.1.5.5.7.3.3"] }])),
     };
 
     public static TheoryData<string> ValidLayouts => [.. Valid.Keys];
@@ -190,7 +191,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     public void A_node_does_not_start_with_an_invalid_layout(string layout)
     {
         var refusal = Assert.Throws<SettingException>(() => NodeTls.Read(ConfigOf(Write(Invalid[layout].Layout()))));
-        Assert.Contains($"other nodes would not let this one in: {Invalid[layout].Reason}", refusal.Message);
+        Assert.Contains($"other nodes would reject this certificate: {Invalid[layout].Reason}", refusal.Message);
     }
 
     [Theory]
@@ -204,8 +205,8 @@ public sealed class CertificateLayoutTests : CertificateTestBase
         var judge = Write(new Layout(good.Pem, good.KeyPem, invalid.Authority), "judge");
         var suspect = Write(invalid with { Authority = good.Pem }, "suspect");
         var (judging, suspected) = (new NodeTls(Read(judge), Resolver()), new NodeTls(Read(suspect), Resolver()));
-        Assert.Contains($"is not good here: {reason}", (await Handshake(judging, suspected)).Server);
-        Assert.Contains($"is not good here: {reason}", (await Handshake(suspected, judging)).Client);
+        Assert.Contains($"was rejected: {reason}", (await Handshake(judging, suspected)).Server);
+        Assert.Contains($"was rejected: {reason}", (await Handshake(suspected, judging)).Client);
         await using (var gateway = await StartGateway(judge)) Assert.NotNull(await Request(gateway, suspect));
         await using (var gateway = await StartGateway(suspect)) Assert.Contains($"is not trusted: {reason}", await Request(gateway, judge));
     }
@@ -216,15 +217,15 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     public async Task Peer_ports_refuse_a_certificate_with_only_one_use(string use)
     {
         var (node, other) = (Peer(new([Leaf], [Mid]), "node"), Peer(new([Leaf with { Uses = [use] }], [Mid]), "other"));
-        Assert.EndsWith("it is for another use", (await Handshake(node, other)).Server);
+        Assert.EndsWith("its key usage does not allow this use", (await Handshake(node, other)).Server);
     }
 
     [Fact]
     public void An_expired_leaf_is_refused_even_if_it_is_pinned()
     {
         var leaf = Certificates.All((Leaf with { Days = Expired }).Pem);
-        Assert.StartsWith("it is good from", new Authorities(Certificates.All(Mid.Pem)).Verify(leaf[0], []).Problem);
-        Assert.StartsWith("it is good from", new Authorities(leaf).Verify(leaf[0], []).Problem);
+        Assert.StartsWith("it is valid from", new Authorities(Certificates.All(Mid.Pem)).Verify(leaf[0], []).Problem);
+        Assert.StartsWith("it is valid from", new Authorities(leaf).Verify(leaf[0], []).Problem);
     }
 
     [Theory]
@@ -245,7 +246,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
         names.Remember("n1.db.example");
         var (node, other) = (Peer(UnderMid(Leaf), "node", names), Peer(UnderMid(Leaf with { Names = [name] }), "other"));
         string? Refusal(bool isAccepted, string of) =>
-            isAccepted ? null : $"its certificate, CN=node, is not good here: it does not name {of}";
+            isAccepted ? null : $"its certificate, CN=node, was rejected: it is not valid for {of}";
         Assert.Equal(Refusal(isAdmitted, from), (await Handshake(node, other, from: from)).Server);
         Assert.Equal(Refusal(isDialed, host), (await Handshake(other, node, host)).Client);
     }
@@ -256,7 +257,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     {
         var files = Write(new([Leaf with { Names = ["10.9.8.7"] }], [Mid]));
         await using var gateway = await StartGateway(files);
-        Assert.EndsWith("it does not name the endpoint's host", await Request(gateway, files));
+        Assert.EndsWith("it does not match the endpoint's host name", await Request(gateway, files));
     }
 
     [Fact]
@@ -285,7 +286,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
         var refusal = Assert.Throws<SettingException>(() =>
             new GatewaySettings(ConfigOf(Write(UnderMid(Leaf) with { Authority = authority }))));
         Assert.Equal("akkapaxos.gateway.tls.authority", refusal.Key);
-        Assert.Contains("there is no certificate in it", refusal.Message);
+        Assert.Contains("no certificate found", refusal.Message);
     }
 
     [Fact]

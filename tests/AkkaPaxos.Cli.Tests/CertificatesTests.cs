@@ -42,12 +42,12 @@ public sealed class CertificatesTests : IDisposable
         Assert.Equal("OK\n", (await Run(["put", "a", "1", "--endpoints", gateway.Address, .. all])).Output);
         Assert.Equal("a\n1\n", await Cli(gateway.Address, all));
         Assert.Equal("a\n1\n", await Cli(node, all)); // certificates on the command line mean TLS
-        Assert.StartsWith("1 akkapaxos: no endpoint answers: https://node: no TLS with it: ", await Cli(gateway.Address));
-        Assert.Equal("1 akkapaxos: no endpoint answers: https://node: it closed the connection without an answer, as it does where it "
-            + "does not trust a client's certificate (--cert)\n", await Cli(gateway.Address, authority));
-        Assert.Equal("1 akkapaxos: no endpoint answers: node: it closed the connection without an answer: is that the port for clients, "
-            + "and without TLS (https://)?\n", await Cli($"http://{node}", all));
-        Assert.Equal("2 akkapaxos: --key: needs --cert, whose key it is\n", await Cli(node, "--key", In("root.key")));
+        Assert.StartsWith("1 akkapaxos: no endpoint answers: https://node: TLS handshake failed: ", await Cli(gateway.Address));
+        Assert.Equal("1 akkapaxos: no endpoint answers: https://node: the server closed the connection without a response: it may "
+            + "not trust the client certificate (--cert)\n", await Cli(gateway.Address, authority));
+        Assert.Equal("1 akkapaxos: no endpoint answers: node: the server closed the connection without a response: check that this "
+            + "is the client port, and whether it needs https://\n", await Cli($"http://{node}", all));
+        Assert.Equal("2 akkapaxos: --key requires --cert\n", await Cli(node, "--key", In("root.key")));
         Assert.StartsWith($"2 akkapaxos: --cacert {In("no.crt")}: ", await Cli(node, "--cacert", In("no.crt")));
         Assert.StartsWith($"2 akkapaxos: --cert {In("root.crt")}: ", await Cli(node, "--cert", In("root.crt"), "--key", In("node.key")));
     }
@@ -79,12 +79,12 @@ public sealed class CertificatesTests : IDisposable
         var made = await Run(command);
         var end = DateTimeOffset.UtcNow.AddDays(3);
         Assert.Equal((0, 3), (made.Code, made.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length));
-        Assert.Contains($"{In("db1.crt")}, db1.key: a node at db1.example.com, 10.0.0.1, until {end:yyyy-MM-dd}\n", made.Output);
-        Assert.Contains($"{In("ann.crt")}, ann.key: the user ann, until", made.Output);
+        Assert.Contains($"{In("db1.crt")}, db1.key: node at db1.example.com, 10.0.0.1, valid until {end:yyyy-MM-dd}\n", made.Output);
+        Assert.Contains($"{In("ann.crt")}, ann.key: user ann, valid until", made.Output);
         var (authority, first) = (File.ReadAllText(In("ca.crt")), File.ReadAllText(In("ann.crt")));
 
         var again = await Run(command);
-        Assert.Equal((2, $"akkapaxos: {In("db1.crt")} is there already, and nothing was written: --overwrite replaces it\n"),
+        Assert.Equal((2, $"akkapaxos: {In("db1.crt")} already exists, so nothing was written: use --overwrite to replace it\n"),
             (again.Code, again.Error));
         Assert.Equal(first, File.ReadAllText(In("ann.crt")));
         Assert.Equal(0, (await Run([.. command, "--overwrite"])).Code);
@@ -93,10 +93,10 @@ public sealed class CertificatesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--node: \"db1\" is not like node1=db1.example.com,10.0.0.1", "--node", "db1")]
-    [InlineData("\"../ann\" cannot be the name of a file here: letters, digits, dots, hyphens, underscores and @ can",
+    [InlineData("--node: \"db1\" must have the form node1=db1.example.com,10.0.0.1", "--node", "db1")]
+    [InlineData("\"../ann\" is not a valid name: use only letters, digits, dots, hyphens, underscores and @",
         "--client", "../ann")]
-    [InlineData("ca: each certificate needs its own name, and ca is the authority's", "--client", "ca")]
+    [InlineData("ca: each certificate needs a unique name; ca is reserved for the CA", "--client", "ca")]
     [InlineData("--days: 0 is not a whole number from 1 to 3650", "--days", "0")]
     public async Task What_cannot_be_made_is_one_line(string error, params string[] options)
     {

@@ -38,7 +38,7 @@ public sealed class CheckHistoryCommandTests : IDisposable
         Assert.Equal(1, outcome.Code);
         Assert.Equal(
             """
-            violation: no order of these 3 operations explains them
+            violation: these 3 operations cannot be linearized
               client  from  to  call     answer
               0       1     2   write 1  ok
               0       3     4   write 2  ok
@@ -55,14 +55,14 @@ public sealed class CheckHistoryCommandTests : IDisposable
         var outcome = await CommandLine.Run("check-history", _file, "--model", "register", "--time", "0", "--html", _page);
 
         Assert.Equal(3, outcome.Code);
-        Assert.Contains("not known whether linearizable", File.ReadAllText(_page));
+        Assert.Contains("linearizability unknown", File.ReadAllText(_page));
         Assert.StartsWith("unknown: ", outcome.Output);
     }
 
     [Theory]
-    [InlineData("stack", "60", "akkapaxos: --model: there is no model stack, but register, cas-register, kv, queue, lock")]
+    [InlineData("stack", "60", "akkapaxos: --model: unknown model stack; expected one of register, cas-register, kv, queue, lock")]
     [InlineData("register", "-1", "akkapaxos: --time: -1 is not between 0 and 1000000")]
-    [InlineData("register", "60", "akkapaxos: {0}:2: the model has no function :cas, but :read, :write")]
+    [InlineData("register", "60", "akkapaxos: {0}:2: unknown function :cas; expected :read, :write")]
     public async Task What_cannot_be_checked_is_wrong_usage(string model, string time, string error)
     {
         Write("0 :invoke :write 1", "1 :invoke :cas [1 2]");
@@ -82,7 +82,7 @@ public sealed class CheckHistoryCommandTests : IDisposable
         var outcome = await CommandLine.Run("check-history", _file, "--model", "register");
 
         Assert.Equal(2, outcome.Code);
-        Assert.Equal($"akkapaxos: {_file}: it is not UTF-8\n", outcome.Error);
+        Assert.Equal($"akkapaxos: {_file}: the file is not UTF-8\n", outcome.Error);
     }
 
     [Fact]

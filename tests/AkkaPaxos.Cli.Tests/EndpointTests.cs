@@ -60,7 +60,7 @@ public sealed class EndpointTests : IAsyncLifetime
         Assert.Equal(0, (await Run("get", "k", "--endpoints", endpoints)).Code);
         var write = await Run("put", "k", "v", "--endpoints", endpoints);
         Assert.Equal(1, write.Code);
-        Assert.Contains("the write may still happen later", Assert.Single(write.ErrorLines));
+        Assert.Contains("the write may still be applied", Assert.Single(write.ErrorLines));
         Assert.Equal((1, 0), (minority.Submitted, _node.Submitted));
     }
 
@@ -74,7 +74,8 @@ public sealed class EndpointTests : IAsyncLifetime
         var read = await Run("get", "k", "--endpoints", Hung, "--command-timeout", "100ms");
         var question = await RunWith("\nget k", "txn", "--endpoints", Hung, "--command-timeout", "100ms");
         Assert.Equal((1, 1, 1), (write.Code, read.Code, question.Code));
-        Assert.Contains("no answer in 2 s (--command-timeout); the write may have happened, or may still", Assert.Single(write.ErrorLines));
+        Assert.Contains("no answer in 2 s (--command-timeout); the write may have been applied, or may still be",
+            Assert.Single(write.ErrorLines));
         foreach (var asked in (Outcome[])[read, question])
         {
             Assert.Contains($"no endpoint answers: {Hung}: no answer in 0.1 s", Assert.Single(asked.ErrorLines));
@@ -97,7 +98,7 @@ public sealed class EndpointTests : IAsyncLifetime
         {
             var outcome = await Run([.. command, "--endpoints", other.LocalEndpoint.ToString()!]);
             Assert.Equal(1, outcome.Code);
-            Assert.Contains("no gateway of AkkaPaxos", Assert.Single(outcome.ErrorLines));
+            Assert.Contains("not an AkkaPaxos gateway", Assert.Single(outcome.ErrorLines));
         }
         other.Stop();
         await Assert.ThrowsAnyAsync<SocketException>(() => serving);

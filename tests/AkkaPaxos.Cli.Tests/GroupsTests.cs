@@ -28,7 +28,8 @@ public sealed class GroupsTests : NodeTestBase
     public Task Status_readiness_and_metrics_know_each_group() =>
         WhileNodeRuns(Config($"akkapaxos.groups.rooms {{ {Machine}, count = 2 }}"), async () =>
         {
-            Assert.EndsWith("other groups, which --group shows: rooms-1, rooms-2\n", (await Run("status", "--endpoints", Endpoint)).Output);
+            Assert.EndsWith("other groups (use --group to show one): rooms-1, rooms-2\n",
+                (await Run("status", "--endpoints", Endpoint)).Output);
             var one = JsonNode.Parse((await Run("status", "--group", "rooms-2", "--json", "--endpoints", Endpoint)).Output)!["status"]!;
             Assert.Equal(("rooms-2", 1), ((string?)one["group"], (int)one["leader"]!));
             var none = await Run("status", "--group", "halls", "--endpoints", Endpoint);
@@ -46,6 +47,6 @@ public sealed class GroupsTests : NodeTestBase
     {
         var refused = await Run(command, word, Folder, "--config", Config($"akkapaxos.{Machine}"));
         Assert.Equal(2, refused.Code);
-        Assert.Contains("Echoes keeps files of its own", Assert.Single(refused.ErrorLines));
+        Assert.Contains("Echoes manages its own files", Assert.Single(refused.ErrorLines));
     }
 }

@@ -67,6 +67,6 @@ public sealed class HealthCheckTests : IDisposable
             ("AKKAPAXOS__GATEWAY__TLS__AUTHORITY", "ca.crt"));
         var (code, output) = await Health("db1");
         Assert.True(code == 0, output);
-        Assert.Contains("is unhealthy: no TLS with it", (await Health("db2")).Output);
+        Assert.Contains("is unhealthy: TLS handshake failed", (await Health("db2")).Output);
     }
 }

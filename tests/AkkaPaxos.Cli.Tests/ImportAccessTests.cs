@@ -52,7 +52,7 @@ public sealed class ImportAccessTests : NodeTestBase
         {
             Assert.Contains("--from-cacert", (await Import("--from", secure)).Error);
             Assert.Contains("--from-cert", (await Import(from)).Error);
-            Assert.Contains("an import needs a user with the role root", (await ImportAs("ann")).Error);
+            Assert.Contains("an import needs a user with the root role", (await ImportAs("ann")).Error);
             var outcome = await ImportAs("root");
             Assert.True(outcome.Code == 0, outcome.Error);
             Assert.Equal("a\n1\n", await AsRoot(Endpoint, "get", "a"));
@@ -74,7 +74,7 @@ public sealed class ImportAccessTests : NodeTestBase
             var (output, error) = (new LineWriter(), new StringWriter());
             var import = Program.Run(["import", "--from", etcd.Address, "--from-user", "root:secret", "--endpoints", Endpoint,
                 "--user", "root:secret", .. Timeouts], new Terminal(input, Stream.Null, output, error));
-            await Eventually.Holds(() => import.IsCompleted || output.Lines.Any(line => line.StartsWith("follows")), error.ToString);
+            await Eventually.Holds(() => import.IsCompleted || output.Lines.Any(line => line.StartsWith("following")), error.ToString);
             await RevokeTokens(Endpoint);
             await AsRoot(Endpoint, "auth", "enable");
             await AsRoot(etcd.Address, "user", "add", "ann:a");
@@ -116,6 +116,6 @@ public sealed class ImportAccessTests : NodeTestBase
         await WhileNodeRuns(async () => Assert.Contains(
             "key \"k0\" has a value of 1,200,000 bytes, too large for the store: raise akkapaxos.max-request-bytes",
             (await Import("--from", etcd.Address)).Error), "--set", "akkapaxos.max-request-bytes=1 MiB");
-        await WhileNodeRuns(async () => Assert.Contains("the import has ended", (await Import("--from", etcd.Address)).Output));
+        await WhileNodeRuns(async () => Assert.Contains("the import is complete", (await Import("--from", etcd.Address)).Output));
     }
 }

@@ -60,8 +60,8 @@ public sealed class ImportLimitTests
     }
 
     [Theory]
-    [InlineData("copies ", "key \"a\" does not fit in the store: ")]
-    [InlineData("both hold the same", "all keys are copied, but the store refuses further writes: ")]
+    [InlineData("copying ", "key \"a\" does not fit in the store: ")]
+    [InlineData("both stores match", "all keys are copied, but the store rejects further writes: ")]
     public async Task A_full_quota_is_named_with_the_setting(string fullAfter, string error)
     {
         Put("a", 1);

@@ -37,7 +37,7 @@ public sealed class ImportTests : NodeTestBase
         var (said, error) = (new LineWriter(), new StringWriter());
         var import = Program.Run(["import", "--from", etcd.Address, "--endpoints", Endpoint],
             new Terminal(Stream.Null, Stream.Null, said, error), cancel);
-        await Eventually.Holds(() => import.IsCompleted || said.Lines.Any(line => line.StartsWith("follows", StringComparison.Ordinal)));
+        await Eventually.Holds(() => import.IsCompleted || said.Lines.Any(line => line.StartsWith("following", StringComparison.Ordinal)));
         Assert.False(import.IsCompleted, error.ToString());
         return (import, error);
     }
@@ -56,7 +56,7 @@ public sealed class ImportTests : NodeTestBase
         await Said(etcd.Address, "user", "grant-role", "ann", "reader");
         await WhileNodeRuns(async () =>
         {
-            await Refused(2, "lead to the same cluster", "--from", $"http://{Endpoint}");
+            await Refused(2, "refer to the same cluster", "--from", $"http://{Endpoint}");
             await Refused(1, "no endpoint answers: ", "--from", $"127.0.0.1:{Ports.Free()}");
             using var leavesOff = new CancellationTokenSource();
             var (first, error) = await Follows(etcd, leavesOff.Token);
@@ -64,15 +64,15 @@ public sealed class ImportTests : NodeTestBase
             await Eventually.Holds(async () => (await Said(Endpoint, "get", "k1")).Contains("followed"));
             await leavesOff.CancelAsync();
             Assert.Equal(Signals.Ended, await first);
-            Assert.Contains("copied so far: everything up to etcd's revision 23; run the same command again", error.ToString());
+            Assert.Contains("copied so far: everything up to etcd revision 23; run the same command again", error.ToString());
 
             await Said(etcd.Address, "put", "k2", "changed meanwhile");
             await Said(etcd.Address, "del", "k3");
             await Said(etcd.Address, "lease", "revoke", revoked);
             var (overtaken, why) = await Follows(etcd, CancellationToken.None);
             var output = await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal");
-            Assert.Contains("so set one by `akkapaxos user passwd NAME` for ann", output);
-            Assert.Matches(@"both hold the same at etcd's revision 25:\n  etcd +20 keys +\d+ bytes +hash (\w+)\n  AkkaPaxos +20 .* \1\n",
+            Assert.Contains("so set them with `akkapaxos user passwd NAME` for ann", output);
+            Assert.Matches(@"both stores match at etcd revision 25:\n  etcd +20 keys +\d+ bytes +hash (\w+)\n  AkkaPaxos +20 .* \1\n",
                 output);
             await HoldsTheSameAs(etcd);
             Assert.Equal(await Said(etcd.Address, "role", "get", "reader"), await Said(Endpoint, "role", "get", "reader"));
@@ -83,13 +83,14 @@ public sealed class ImportTests : NodeTestBase
                     $@"^lease {lease} granted with TTL\(1000s\), remaining\(9\d\ds\), attached keys\(\[leased\]\)"));
             await Eventually.Holds(async () => !(await Said(Endpoint, "lease", "list")).Contains(revoked));
             // Who has seen etcd's revisions is told to read anew.
-            Assert.Contains("what came next has been compacted", (await Run("watch", "k1", "--rev", "25", "--endpoints", Endpoint)).Error);
-            Assert.Contains("an earlier import has ended", await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal"));
+            Assert.Contains("the required revision has been compacted",
+                (await Run("watch", "k1", "--rev", "25", "--endpoints", Endpoint)).Error);
+            Assert.Contains("import was already complete", await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal"));
             // An import that still runs writes nothing once another one has ended.
             await Said(etcd.Address, "put", "k4", "too late");
             Assert.Equal(1, await overtaken);
-            Assert.Contains("another import writes to the store", why.ToString());
-            await Refused(2, "has 20 keys, and no import is under way there", "--from", etcd.Address);
+            Assert.Contains("another import is writing to the store", why.ToString());
+            await Refused(2, "has 20 keys and no import in progress", "--from", etcd.Address);
             Assert.Equal("k4\nvalue 4\n", await Said(Endpoint, "get", "k4"));
         });
     }

@@ -96,7 +96,7 @@ public sealed class JournalCommandTests : NodeTestBase
         var last = Assert.Single(await Dump("--from", $"{slots.Count}", "--group", "default"));
         Assert.Equal("b", Kv.Operation.Parser.ParseFrom(System.Convert.FromBase64String($"{last["commands"]![0]!["operation"]}"))
             .Put.Key.ToStringUtf8());
-        Assert.Equal(new Outcome(2, "", "akkapaxos: --group: name one of the journal's groups: default\n"),
+        Assert.Equal(new Outcome(2, "", "akkapaxos: --group: specify one of the journal's groups: default\n"),
             await Run("journal", "dump", "--config", Config(), "--group", "orders"));
 
         async Task<List<JsonNode>> Dump(params string[] options) =>
@@ -153,13 +153,13 @@ public sealed class JournalCommandTests : NodeTestBase
     }
 
     [Theory]
-    [InlineData("sql", "log", "a journal in SQLite")]
-    [OuterData("log", "sql", "a log")]
+    [InlineData("sql", "log", "a SQLite journal")]
+    [OuterData("log", "sql", "a log journal")]
     public async Task A_node_does_not_begin_an_empty_journal_beside_its_old_one(string old, string other, string words)
     {
         await RunOn(old, "key");
         var refusal = await Refusal(On(other));
-        Assert.Contains($"akkapaxos.data-directory {Data} holds {words} with entries, and akkapaxos.journal = {other}", refusal);
+        Assert.Contains($"akkapaxos.data-directory {Data} contains {words} with entries, but akkapaxos.journal = {other}", refusal);
         Assert.Contains($"akkapaxos journal convert --to {other}", refusal);
         await WhileNodeRuns(() => Has("key", "value of key"), On(old));
     }
@@ -201,14 +201,14 @@ public sealed class JournalCommandTests : NodeTestBase
     [Fact]
     public async Task What_cannot_be_converted_is_refused_in_one_line()
     {
-        await Refused(2, "either --config or --data-directory", "--to", "log");
-        await Refused(2, "there is no folder", "--to", "log", "--data-directory", Data);
+        await Refused(2, "with --config or --data-directory", "--to", "log");
+        await Refused(2, $"directory {Data} does not exist", "--to", "log", "--data-directory", Data);
         Directory.CreateDirectory(Data);
         await Refused(1, "there is no journal in", "--to", "log", "--data-directory", Data);
         await Refused(2, "akkapaxos.journal-log.directory is set", "--to", "log", "--config", Config(), "--set",
             "akkapaxos.journal-log.directory=elsewhere");
         await RunOn("sql", "key");
-        await Refused(1, "is a journal in SQLite already: set akkapaxos.journal = sql", "--to", "sql", "--data-directory", Data);
+        await Refused(1, "is already a SQLite journal: set akkapaxos.journal = sql", "--to", "sql", "--data-directory", Data);
         await WhileNodeRuns(() => Refused(2, $"is in use: process {Environment.ProcessId} works on it", "--to",
             "log", "--data-directory", Data), On("sql"));
         SqliteConnection.ClearAllPools();
@@ -217,23 +217,23 @@ public sealed class JournalCommandTests : NodeTestBase
         File.Copy(Sql, $"{Sql}.kept");
         Assert.Equal(0, (await Run("journal", "convert", "--to", "log", "--data-directory", Data)).Code);
         File.Move($"{Sql}.kept", Sql);
-        await Refused(1, "holds journals of both kinds", "--to", "log", "--data-directory", Data);
-        Assert.Contains("holds a log with entries", await Refusal(On("sql")));
+        await Refused(1, "has journals in both formats", "--to", "log", "--data-directory", Data);
+        Assert.Contains("contains a log journal with entries", await Refusal(On("sql")));
         File.Delete(Sql);
         var segment = Directory.EnumerateFiles(Log, "*.log").Order().First();
         var bytes = File.ReadAllBytes(segment);
         bytes[8192 + 40] ^= 1;
         File.WriteAllBytes(segment, bytes);
-        await Refused(1, $"nothing was changed: the journal's file {segment} is not what was written", "--to",
+        await Refused(1, $"nothing was changed: journal file {segment} is corrupt", "--to",
             "sql", "--data-directory", Data);
-        Assert.Contains($"the journal's file {segment} is not what was written, from offset 8192 on", await Refusal(On("log")));
+        Assert.Contains($"journal file {segment} is corrupt at offset 8192", await Refusal(On("log")));
     }
 
     private Task<CommandLine.Outcome> Look(string how) => Run(["journal", how, "--config", Config(), .. Small]);
 
     [Theory]
-    [OuterData("sql", "in SQLite, ")]
-    [InlineData("log", "a log, segments 1 to 1, ")]
+    [OuterData("sql", "SQLite journal, ")]
+    [InlineData("log", "log journal, segments 1 to 1, ")]
     public async Task What_is_in_a_journal_is_shown_and_all_of_it_reads_back(string journal, string words)
     {
         await RunOn(journal, "a", "b", "c");
@@ -249,7 +249,7 @@ public sealed class JournalCommandTests : NodeTestBase
         Assert.Matches("^LeaderRound [1-9][0-9]*$", rows[2][6]);
         Assert.Equal(long.Parse(rows[0][4]) - long.Parse(rows[0][3]) + 1, long.Parse(rows[0][2]));
         var entries = rows.Sum(row => long.Parse(row[2]));
-        Assert.StartsWith($"ok: {entries} entries of 3 actors read back as they were written (", verified.Output);
+        Assert.StartsWith($"ok: {entries} entries of 3 actors verified (", verified.Output);
         await WhileNodeRuns(() => Has("a", "value of a"), On(journal));
     }
 
@@ -259,9 +259,9 @@ public sealed class JournalCommandTests : NodeTestBase
         await RunOn("sql", "a", "b", "c");
         Break("UPDATE journal SET message = zeroblob(length(message)) WHERE persistence_id = 'paxos-default-1-acceptor' AND "
             + "sequence_number = 2");
-        await IsBroken($"{Sql} is not as it was written: entry 2 of paxos-default-1-acceptor cannot be read: ");
+        await IsBroken($"{Sql} is corrupt: entry 2 of paxos-default-1-acceptor cannot be read: ");
         Break("DELETE FROM journal WHERE persistence_id = 'paxos-default-1-acceptor' AND sequence_number = 2");
-        await IsBroken($"{Sql} is not as it was written: after entry 1 of paxos-default-1-acceptor comes 3: those between are missing");
+        await IsBroken($"{Sql} is corrupt: entries of paxos-default-1-acceptor between 1 and 3 are missing");
         Directory.Delete(Data, recursive: true); // the next journal needs snapshots of its own
 
         await RunOn("log", "a", "b", "c");
@@ -269,7 +269,7 @@ public sealed class JournalCommandTests : NodeTestBase
         var bytes = File.ReadAllBytes(segment);
         bytes[8192 + 40] ^= 1;
         File.WriteAllBytes(segment, bytes);
-        await IsBroken($"{Log} is not as it was written: the journal's file {segment} is not what was written, from offset 8192 on");
+        await IsBroken($"{Log} is corrupt: journal file {segment} is corrupt at offset 8192");
         Assert.Equal(1, (await Look("stats")).Code);
 
         async Task IsBroken(string how)

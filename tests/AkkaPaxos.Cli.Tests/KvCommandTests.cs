@@ -136,7 +136,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         {
             var outcome = await Run(command);
             Assert.Equal(2, outcome.Code);
-            Assert.Contains("not UTF-8", Assert.Single(outcome.ErrorLines));
+            Assert.Contains("not valid UTF-8", Assert.Single(outcome.ErrorLines));
         }
     }
 
@@ -147,7 +147,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         Assert.Equal("k\n", (await Run($"--endpoints=http://{Endpoint}/", "get", "k", "--keys-only")).Output);
         var wrong = await Run("--endpoints", Endpoint, "node", "--config", "none");
         Assert.Equal(2, wrong.Code);
-        Assert.Contains("no option --endpoints", wrong.Error);
+        Assert.Contains("no such option --endpoints", wrong.Error);
     }
 
     // Failures -----------------------------------------------------------------------------------------------------------
@@ -160,7 +160,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         Assert.Contains("required revision is a future revision", Assert.Single(outcome.ErrorLines));
         Assert.Equal(1, (await Cli("put", "", "v")).Code);
         _node.Stalled = true;
-        Assert.Contains("may still happen later", Assert.Single((await Cli("put", "k", "v")).ErrorLines));
+        Assert.Contains("may still be applied", Assert.Single((await Cli("put", "k", "v")).ErrorLines));
     }
 
     [Fact]
@@ -169,9 +169,10 @@ public sealed class KvCommandTests : IAsyncLifetime
         _node.Stalled = true;
         var outcome = await Cli("status");
         Assert.Equal(1, outcome.Code);
-        Assert.Contains("no majority answers", Assert.Single(outcome.ErrorLines));
+        Assert.Contains("no majority is reachable", Assert.Single(outcome.ErrorLines));
         Assert.Contains("follower, not ready", outcome.Output);
-        Assert.Contains("no majority answers", (string?)JsonNode.Parse((await Cli("status", "--json")).Output)!["status"]!["problem"]);
+        Assert.Contains("no majority is reachable",
+            (string?)JsonNode.Parse((await Cli("status", "--json")).Output)!["status"]!["problem"]);
     }
 
     [Fact]
@@ -200,7 +201,7 @@ public sealed class KvCommandTests : IAsyncLifetime
     public async Task Move_leader_says_who_leads_then_or_why_it_does_not()
     {
         var moved = await Cli("move-leader", "1");
-        Assert.Equal((0, "node 1 leads\n"), (moved.Code, moved.Output));
+        Assert.Equal((0, "node 1 is the leader\n"), (moved.Code, moved.Output));
         Assert.Equal(1, _node.Leader);
         var nobody = await Cli("move-leader", "9");
         Assert.Equal((1, ""), (nobody.Code, nobody.Output));
@@ -214,7 +215,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         // The node reports two members.
         var outcome = await Run("status", "--endpoints", $"{ClosedEndpoint()},{Endpoint}");
         Assert.Equal(1, outcome.Code);
-        Assert.Contains("no majority answers: of 2 voters not node 1", outcome.ErrorLines[^1]);
+        Assert.Contains("no majority is reachable: no answer from node 1 (2 voters)", outcome.ErrorLines[^1]);
     }
 
     [Fact]

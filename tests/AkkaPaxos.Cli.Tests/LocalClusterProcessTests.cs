@@ -38,7 +38,7 @@ public sealed class LocalClusterProcessTests : IDisposable
     {
         var (code, output) = await Programs.Run(_folder, Line("cluster", "1", "--set", "akkapaxos.window=0"), ("PATH", ""));
         Assert.Equal(1, code);
-        Assert.Contains("node 1 ended: akkapaxos: setting 'akkapaxos.window=0'", output);
+        Assert.Contains("node 1 exited: akkapaxos: setting 'akkapaxos.window=0'", output);
     }
 
     [Fact]

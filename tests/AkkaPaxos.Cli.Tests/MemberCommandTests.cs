@@ -30,11 +30,11 @@ public sealed class MemberCommandTests : IAsyncLifetime
     public async Task Members_are_added_promoted_moved_and_removed()
     {
         await Succeeds("node 4 is a learner; voters: 1, 2; learners: 4", "add", "4", At4);
-        await Succeeds("node 4 votes; voters: 1, 2, 4; learners: none", "promote", "4");
-        await Succeeds($"node 4 is at {At4}5; voters: 1, 2, 4; learners: none", "update", "4", At4 + "5");
-        await Succeeds("node 4 is removed; voters: 1, 2; learners: none", "remove", "4");
+        await Succeeds("node 4 is a voter; voters: 1, 2, 4; learners: none", "promote", "4");
+        await Succeeds($"node 4 is now at {At4}5; voters: 1, 2, 4; learners: none", "update", "4", At4 + "5");
+        await Succeeds("node 4 was removed; voters: 1, 2; learners: none", "remove", "4");
         Assert.Empty(_node.Forced);
-        await Succeeds("node 1 is removed; voters: 2; learners: none", "remove", "1", "--force");
+        await Succeeds("node 1 was removed; voters: 2; learners: none", "remove", "1", "--force");
         Assert.Single(_node.Forced);
     }
 
@@ -49,11 +49,11 @@ public sealed class MemberCommandTests : IAsyncLifetime
         Assert.Equal(
         [
             "node address role disk slot behind",
-            "1 akka.tcp://akkapaxos@127.0.0.1:4051 voter - 12 5 nothing is heard of it",
-            "2 akka.tcp://akkapaxos@127.0.0.1:4052 voter 0000000000000007 17 0 leads",
+            "1 akka.tcp://akkapaxos@127.0.0.1:4051 voter - 12 5 unreachable",
+            "2 akka.tcp://akkapaxos@127.0.0.1:4052 voter 0000000000000007 17 0 leader",
             $"4 {At4} learner - 17 0",
         ], rows);
-        Assert.EndsWith("configuration 1, as node 2 has it\n", outcome.Output);
+        Assert.EndsWith("configuration 1, as reported by node 2\n", outcome.Output);
     }
 
     [Fact]
@@ -77,9 +77,9 @@ public sealed class MemberCommandTests : IAsyncLifetime
     [InlineData(1, "node 2 votes already", "promote", "2")]
     [InlineData(1, "node 9 is no member; members are 1, 2", "promote", "9")]
     [InlineData(1, "node 9 is no member; members are 1, 2", "remove", "9")]
-    [InlineData(1, "node 9 is no member; members are 1, 2", "replace", "9", "4", At4)]
-    [InlineData(2, "a node's number is positive, not 0", "add", "0", At4)]
-    [InlineData(2, "node 2 cannot take its own place", "replace", "2", "2", At4)]
+    [InlineData(1, "node 9 is not a member; the members are 1, 2", "replace", "9", "4", At4)]
+    [InlineData(2, "the node ID must be positive, not 0", "add", "0", At4)]
+    [InlineData(2, "node 2 cannot replace itself", "replace", "2", "2", At4)]
     [InlineData(2, "Cannot parse argument 'four'", "add", "four", At4)]
     [InlineData(2, "Required argument 'ADDRESS' missing", "add", "4")]
     public async Task What_is_refused_says_why_in_one_line(int code, string why, params string[] arguments)
@@ -106,7 +106,7 @@ public sealed class MemberCommandTests : IAsyncLifetime
         foreach (var why in (string[])["the disk of node 4 is not known yet: start the node first",
             "nothing is heard of node 4: a node is promoted when it is there and has caught up"]) _node.Refusals.Enqueue(why);
         var outcome = await Member("promote", "4");
-        Assert.Equal((0, "node 4 votes; voters: 1, 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
+        Assert.Equal((0, "node 4 is a voter; voters: 1, 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
         Assert.All(outcome.ErrorLines, line => Assert.StartsWith("waiting: ", line));
         Assert.Equal(2, outcome.ErrorLines.Length);
         await Member("add", "5", At4 + "5");
@@ -125,14 +125,14 @@ public sealed class MemberCommandTests : IAsyncLifetime
             "node 4 is 500 slots behind: it is promoted when it has caught up"])
             _node.Refusals.Enqueue(behind);
         var outcome = await Member("replace", "1", "4", At4);
-        Assert.Equal((0, "node 4 votes in the place of node 1; voters: 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
+        Assert.Equal((0, "node 4 has replaced node 1 as a voter; voters: 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
         // The same reason for waiting is printed once.
         Assert.EndsWith("node 4 is 500 slots behind: it is promoted when it has caught up", Assert.Single(outcome.ErrorLines));
         Assert.StartsWith("waiting: ", outcome.Error);
         Assert.Equal((2, 2), (_node.Members.Version, _node.Members.Voters.Count));
 
         var again = await Member("replace", "1", "4", At4);
-        Assert.Equal((0, "node 4 votes in the place of node 1\n", ""), (again.Code, again.Output, again.Error));
+        Assert.Equal((0, "node 4 has replaced node 1 as a voter\n", ""), (again.Code, again.Output, again.Error));
         Assert.Equal(2, _node.Members.Version);
     }
 
@@ -146,8 +146,9 @@ public sealed class MemberCommandTests : IAsyncLifetime
         foreach (var _ in Enumerable.Range(0, 1000)) _node.Refusals.Enqueue("nothing is heard of node 5");
         var outcome = await Member("replace", "2", "5", At4 + "5", "--timeout", "500ms");
         Assert.Equal((1, ""), (outcome.Code, outcome.Output));
-        Assert.Matches("^akkapaxos: it is not so after 0.5 s .--timeout. that node 5 votes in the place of node 2: node 5 may still be "
-            + "promoted, so check `akkapaxos member list`; the last answer was: .*: nothing is heard of node 5$", outcome.ErrorLines[^1]);
+        Assert.Matches("^akkapaxos: timed out after 0.5 s .--timeout. waiting until node 5 has replaced node 2 as a voter: node 5 may "
+            + "still be promoted, so check `akkapaxos member list`; last response: .*: nothing is heard of node 5$",
+            outcome.ErrorLines[^1]);
         Assert.Equal([2, 4], _node.Members.Voters.Select(v => v.Value));
         Assert.False(_node.Members.Find(new NodeId(5))!.Votes);
     }

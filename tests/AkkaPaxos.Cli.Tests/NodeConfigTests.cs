@@ -58,14 +58,14 @@ public sealed class NodeConfigTests : IDisposable
     [InlineData("akkapaxos.leader.clock-drift = 1", ":5:1: akkapaxos.leader.clock-drift: expected a number from 0 to 0.9, found \"1\"")]
     [InlineData("akkapaxos.window = 0", ":5:1: akkapaxos.window: expected a whole number above 0, found \"0\"")]
     [InlineData("akkapaxos.window = null",
-        ":5:1: akkapaxos.window: expected a whole number above 0, found null (leave the key out for its default)")]
+        ":5:1: akkapaxos.window: expected a whole number above 0, found null (omit the key to use its default)")]
     [InlineData("akkapaxos.sessions = 3000000000", ":5:1: akkapaxos.sessions: expected a whole number above 0, found \"3000000000\"")]
     [InlineData("akkapaxos.batch = 5", ":5:1: akkapaxos.batch: expected a section { ... }, found \"5\"")]
-    [InlineData("akkapaxos.roles = acceptor", ":5:1: akkapaxos.roles: expected a list of texts (like [a, b]), found \"acceptor\"")]
+    [InlineData("akkapaxos.roles = acceptor", ":5:1: akkapaxos.roles: expected a list of strings (like [a, b]), found \"acceptor\"")]
     [InlineData("akkapaxos.roles = [acceptor, oracle]",
         ":5:1: akkapaxos.roles: there is no role \"oracle\"; known roles: acceptor, admission, fetcher, leader, replica, snapshotter")]
     [InlineData("akkapaxos.role.leader = \"No.Such, Class\"",
-        ":5:1: akkapaxos.role.leader: class \"No.Such, Class\" is not found; write it as \"Namespace.Class, Assembly\"")]
+        ":5:1: akkapaxos.role.leader: class \"No.Such, Class\" was not found; write it as \"Namespace.Class, Assembly\"")]
     [InlineData("akkapaxos.members = akka",
         ":5:1: akkapaxos.members: expected a list of members like { id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }, found "
             + "\"akka\"")]
@@ -73,7 +73,7 @@ public sealed class NodeConfigTests : IDisposable
         ":5:1: akkapaxos.members: each is like { id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }, not { id, adress }")]
     [InlineData("akkapaxos.node-id = 0", ":5:1: akkapaxos.node-id is not set; give this node its number among akkapaxos.members")]
     [InlineData("akkapaxos.node-id = 3", ":5:1: akkapaxos.node-id = 3: not among akkapaxos.members, which are 1")]
-    [InlineData("akkapaxos.data-directory = [a]", ":5:1: akkapaxos.data-directory: expected a text, found a list")]
+    [InlineData("akkapaxos.data-directory = [a]", ":5:1: akkapaxos.data-directory: expected a string, found a list")]
     [InlineData("\nakkapaxos.gateway { host = h, port = http }",
         ":6:31: akkapaxos.gateway.port: expected a whole number from 0 to 65535, found \"http\"")]
     [InlineData("akkapaxos.max-request-bytes = 1 GiB",
@@ -83,14 +83,14 @@ public sealed class NodeConfigTests : IDisposable
         Assert.Equal(error, await Error(hocon));
 
     [Theory]
-    [InlineData("akkapaxos.winodw = 7", ":5:1: akkapaxos.winodw: there is no such key; the nearest is akkapaxos.window")]
+    [InlineData("akkapaxos.winodw = 7", ":5:1: akkapaxos.winodw: unknown key; the closest match is akkapaxos.window")]
     [InlineData("akkapaxos { leader { time-out = 1s } }",
-        ":5:22: akkapaxos.leader.time-out: there is no such key; the nearest is akkapaxos.leader.timeout")]
+        ":5:22: akkapaxos.leader.time-out: unknown key; the closest match is akkapaxos.leader.timeout")]
     [InlineData("akkapaxos.heartbeat-interval = 1s",
-        ":5:1: akkapaxos.heartbeat-interval: there is no such key; the nearest is akkapaxos.leader.heartbeat-interval")]
-    [InlineData("akkapaxos.gatway.port = 1", ":5:1: akkapaxos.gatway: there is no such key; the nearest is akkapaxos.gateway")]
-    [InlineData("akkapaxos.window.size = 1", ":5:1: akkapaxos.window.size: there is no such key; the nearest is akkapaxos.window")]
-    [InlineData("akkapaxos.role.leader { a = 1 }", ":5:1: akkapaxos.role.leader: expected a text, found a section")]
+        ":5:1: akkapaxos.heartbeat-interval: unknown key; the closest match is akkapaxos.leader.heartbeat-interval")]
+    [InlineData("akkapaxos.gatway.port = 1", ":5:1: akkapaxos.gatway: unknown key; the closest match is akkapaxos.gateway")]
+    [InlineData("akkapaxos.window.size = 1", ":5:1: akkapaxos.window.size: unknown key; the closest match is akkapaxos.window")]
+    [InlineData("akkapaxos.role.leader { a = 1 }", ":5:1: akkapaxos.role.leader: expected a string, found a section")]
     public async Task A_key_that_nothing_reads_is_refused_with_the_one_that_may_be_meant(string hocon, string error) =>
         Assert.Equal(error, await Error(hocon));
 
@@ -100,7 +100,7 @@ public sealed class NodeConfigTests : IDisposable
         File.WriteAllText(Conf, Good);
         foreach (var (setting, error) in ((string, string)[])[
             ("akkapaxos.window=wide", "akkapaxos.window: expected a whole number above 0, found \"wide\""),
-            ("akkapaxos.windows=7", "akkapaxos.windows: there is no such key; the nearest is akkapaxos.window"),
+            ("akkapaxos.windows=7", "akkapaxos.windows: unknown key; the closest match is akkapaxos.window"),
             ("akkapaxos.role.acceptor=\"AkkaPaxos.TestKit.Mutants.AcceptsLowerBallot, AkkaPaxos.TestKit\"",
                 "akkapaxos.role.acceptor: class AkkaPaxos.TestKit.Mutants.AcceptsLowerBallot breaks the protocol on purpose, for "
                 + "simulations, and no node runs it; leave this key out, or name another class"),
@@ -132,8 +132,8 @@ public sealed class NodeConfigTests : IDisposable
 
     [Theory]
     [InlineData("AKKAPAXOS__LEADER__READ_LAESE", "1s",
-        "akkapaxos.leader.read-laese: there is no such key; the nearest is AKKAPAXOS__LEADER__READ_LEASE")]
-    [InlineData("AKKAPAXOS__GATWAY__PORT", "1", "akkapaxos.gatway: there is no such key; the nearest is AKKAPAXOS__GATEWAY")]
+        "akkapaxos.leader.read-laese: unknown key; the closest match is AKKAPAXOS__LEADER__READ_LEASE")]
+    [InlineData("AKKAPAXOS__GATWAY__PORT", "1", "akkapaxos.gatway: unknown key; the closest match is AKKAPAXOS__GATEWAY")]
     [InlineData("AKKAPAXOS__ROLES", "[acceptor", "akkapaxos.roles: array is not closed: expected ']', found the end of the text")]
     public void A_wrong_variable_of_the_environment_is_named(string name, string value, string error)
     {
@@ -166,7 +166,7 @@ public sealed class NodeConfigTests : IDisposable
             """, "akkapaxos.oracle.depth=4");
         Assert.Equal(4, config.GetInt("akkapaxos.oracle.depth"));
         Assert.Equal("b", config.GetString("akkapaxos.oracle.words.a"));
-        Assert.Contains("akkapaxos.leader.depth: there is no such key",
+        Assert.Contains("akkapaxos.leader.depth: unknown key",
             Assert.Throws<HoconFileException>(() => Load("akkapaxos { role.leader = \"My.Leader, Mine\", leader.depth = 3 }")).Message);
     }
 

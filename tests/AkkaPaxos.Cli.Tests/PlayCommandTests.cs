@@ -108,11 +108,11 @@ public sealed class PlayCommandTests
     }
 
     [Theory]
-    [InlineData("give one of FILE, --synod, --multi, --seed and --live", "--synod", "--multi", "3")]
-    [InlineData("--nodes says how a simulated run goes: give --seed as well", "--nodes", "3")]
-    [InlineData("--endpoints names the nodes to show: give --live as well", "--endpoints", "127.0.0.1:1")]
+    [InlineData("specify only one of FILE, --synod, --multi, --seed and --live", "--synod", "--multi", "3")]
+    [InlineData("--nodes is a simulation option and requires --seed", "--nodes", "3")]
+    [InlineData("--endpoints requires --live", "--endpoints", "127.0.0.1:1")]
     [InlineData("--multi: 10 is not between 1 and 9", "--multi", "10")]
-    [InlineData("--port: 70000 is no port", "--port", "70000")]
+    [InlineData("--port: 70000 is out of range", "--port", "70000")]
     public async Task Wrong_options_are_said_in_one_line(string problem, params string[] options)
     {
         var outcome = await CommandLine.Run(["play", .. options]);
@@ -147,6 +147,6 @@ public sealed class PlayCommandTests
         var outcome = await CommandLine.Run("play", "--port", $"{port}");
 
         Assert.Equal(1, outcome.Code);
-        Assert.StartsWith($"akkapaxos: port {port} cannot be listened on, choose another one by --port: ", outcome.Error);
+        Assert.StartsWith($"akkapaxos: cannot listen on port {port}; choose another with --port: ", outcome.Error);
     }
 }

@@ -67,7 +67,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
         await page.WaitForSelectorAsync("#solved");
 
         await page.ClickAsync("#copy");
-        await Says(page, "#say", "The scenario is copied.");
+        await Says(page, "#say", "The scenario was copied.");
         var copied = await page.EvaluateExpressionAsync<string>("navigator.clipboard.readText()");
         Assert.Empty(ScenarioRun.Of(ScenarioFile.Parse("copied", copied)).Problems);
     }
@@ -83,7 +83,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
         await Says(page, "#drawing", "Prepare(1.2)");
         await page.WaitForFunctionAsync("() => document.querySelector('.later') && location.hash.includes('run=')");
         await page.ClickAsync("#link");
-        await Says(page, "#say", "The link is copied.");
+        await Says(page, "#say", "The link was copied.");
         var link = new Uri(await page.EvaluateExpressionAsync<string>("navigator.clipboard.readText()"));
 
         var other = await Open(link.Fragment);
@@ -128,7 +128,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
         await Do(page, "propose c1 -> p1 X", true);
         foreach (var (line, problem) in new[]
         {
-            ("crash a9", "run:7:7: \"a9\", expected one of"), ("deliver Promise", "no message waits that is Promise"),
+            ("crash a9", "run:7:7: \"a9\", expected one of"), ("deliver Promise", "no pending message matches Promise"),
             ("hello", "run:7:1: \"hello\", expected one of"),
         })
         {
@@ -232,7 +232,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<IPage> OpenWrongDesign()
     {
         var page = await Open("");
-        await page.SelectAsync("#begin", $"run {Beginnings.All.ToList().FindIndex(b => b.Title == "Wrong design: accept-everything")}");
+        await page.SelectAsync("#begin", $"run {Beginnings.All.ToList().FindIndex(b => b.Title == "Incorrect design: accept-everything")}");
         await Says(page, "#lines", "protocol accept-everything");
         await Do(page, "propose c1 -> p1 X", true);
         await Do(page, "propose c2 -> p2 Y", true);
@@ -281,7 +281,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
         var before = await Count(page);
         // A value is typed, and then whoever is to get it is clicked.
         if (line.Split(' ') is ["propose", var client, _, _, var value])
-            await page.Locator($"[aria-label='The value that {client} wants']").FillAsync(value);
+            await page.Locator($"[aria-label='Value proposed by {client}']").FillAsync(value);
         var button = $"button[data-line='{line}']";
         if (await page.QuerySelectorAsync(button) is null) await Type(page, line);
         else if (byClick) await page.Locator(button).ClickAsync();

@@ -89,7 +89,7 @@ public sealed class ProcessTests : NodeTestBase
             "exec \"$@\"", "bench", "--contact-points", $"akka.tcp://akkapaxos@{KvCommandTests.ClosedEndpoint()}",
             "--command-timeout", "3s"));
         Assert.Equal((1, ""), (ended.Code, ended.Output));
-        Assert.Equal("akkapaxos: the cluster did not take the first writes within 3 s (--command-timeout)\n", ended.Error);
+        Assert.Equal("akkapaxos: the first writes were not acknowledged within 3 s (--command-timeout)\n", ended.Error);
     }
 
     [Fact]

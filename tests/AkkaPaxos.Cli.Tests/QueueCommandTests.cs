@@ -111,7 +111,7 @@ public sealed class QueueCommandTests : IAsyncLifetime
         Assert.Equal(130, await watch.Stop());
         await Do("compaction 4");
         var late = await Run("watch", "a", "--rev", "2", "--endpoints", _gateway.Address);
-        Assert.Equal((1, "akkapaxos: what came next has been compacted: the lowest revision that can be watched from is 4"),
+        Assert.Equal((1, "akkapaxos: the required revision has been compacted: the oldest revision that can be watched is 4"),
             (late.Code, late.ErrorLines[0]));
     }
 
@@ -143,7 +143,7 @@ public sealed class QueueCommandTests : IAsyncLifetime
         // The command prints its key once it has the lock, and not only a place in the queue.
         await held.Prints($"{(await Do("get --prefix name/ --keys-only")).TrimEnd('\n')}\n\n");
         await RevokeLease();
-        await held.Fails("the lock is lost, as its lease was not renewed in time: etcdserver: requested lease not found");
+        await held.Fails("the lock was lost because its lease was not renewed in time: etcdserver: requested lease not found");
     }
 
     [Theory]
@@ -160,7 +160,8 @@ public sealed class QueueCommandTests : IAsyncLifetime
         var end = hasSignal ? held.Stop() : held.End();
         await RevokeLease();
         await held.Warns(
-            "the lock is lost, as its lease was not renewed in time: etcdserver: requested lease not found; sh goes on without it");
+            "the lock was lost because its lease was not renewed in time: etcdserver: requested lease not found; "
+            + "sh is still running without the lock");
         await File.WriteAllTextAsync(Path.Combine(folder, "go"), "");
         Assert.Equal(7, await end);
         Directory.Delete(folder, recursive: true);
@@ -184,7 +185,7 @@ public sealed class QueueCommandTests : IAsyncLifetime
         Assert.EndsWith("two\n", two);
         await second.Prints(two);
         await listens.Prints(one + two);
-        Assert.Equal((2, "akkapaxos: either PROPOSAL or --listen is wanted"), await Run("elect", "name") is var wrong
+        Assert.Equal((2, "akkapaxos: specify either PROPOSAL or --listen"), await Run("elect", "name") is var wrong
             ? (wrong.Code, wrong.ErrorLines[0]) : default);
     }
 }

@@ -54,12 +54,12 @@ public sealed class RestoreTests : NodeTestBase
         ];
         var restored = await Cli(["snapshot", "restore", "backup"], node);
         Assert.Contains($"start the node with akkapaxos.data-directory = {Data}\n", restored);
-        Assert.DoesNotContain("this one node", restored);
-        Assert.Contains($"({Data}/log: a log", await Cli(["journal", "verify"], node));
+        Assert.DoesNotContain("only this node", restored);
+        Assert.Contains($"({Data}/log: log journal", await Cli(["journal", "verify"], node));
         await Cli(["journal", "convert", "--to", "sql"], node);
         AssertPrivate(Data);
         await WhileNodeRuns(async () => Assert.Equal("a\n1\n", (await Run("get", "a", "--endpoints", Endpoint)).Output));
-        Assert.StartsWith($"{Folder}/new begins before slot ", await Cli(["recover", "--from", "old", "--data-directory", "new"], node));
+        Assert.StartsWith($"recovered {Folder}/new from ", await Cli(["recover", "--from", "old", "--data-directory", "new"], node));
     }
 
     [Fact]
@@ -112,10 +112,10 @@ public sealed class RestoreTests : NodeTestBase
         await Save();
         Directory.Delete(Data, recursive: true);
         var restored = await Cli(["snapshot", "restore", "backup"]);
-        Assert.StartsWith($"{Data}/node-1 begins before slot ", restored);
+        Assert.StartsWith($"restored {Data}/node-1 with ", restored);
         Assert.Contains($"only if it starts in {Folder}; ", restored);
-        Assert.Contains($"it needs akkapaxos.data-directory = {Data}/node-1\n", restored);
-        Assert.Contains("the restored cluster has this one node", restored);
+        Assert.Contains($"set akkapaxos.data-directory = {Data}/node-1\n", restored);
+        Assert.Contains("the restored cluster has only this node", restored);
         Assert.StartsWith($"{Backup}: group default", await Cli(["snapshot", "status", "backup"]));
     }
 

@@ -6,7 +6,7 @@ public sealed class ScenarioCommandTests : IDisposable
 {
     private const string Declarations = "protocol synod\nclients c\nproposers p1\nacceptors a1 a2 a3\nlearners l1 l2\n";
 
-    private const string NoFormat = "akkapaxos: --format: there is no format \"png\"; there are text, svg, mermaid";
+    private const string NoFormat = "akkapaxos: --format: unknown format \"png\"; expected one of text, svg, mermaid";
 
     private readonly string _file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.scenario");
 
@@ -33,7 +33,7 @@ public sealed class ScenarioCommandTests : IDisposable
         Assert.Equal(
             [
                 $"{_file}:6: propose c -> p1 V", "  - sent: c -> p1 Request(W)", "  + sent: c -> p1 Request(V)",
-                $"akkapaxos: {_file}: 1 of its commands did not go as it says",
+                $"akkapaxos: {_file}: 1 of its commands failed",
             ], outcome.ErrorLines);
     }
 
@@ -74,7 +74,7 @@ public sealed class ScenarioCommandTests : IDisposable
     [Theory]
     [InlineData("deliver p1 -> 5 Prepare\n", ":6:15: \"5\", expected * or a name such as p1, a2 or n3")]
     [InlineData("crash a4\n", ":6:7: \"a4\", expected one of c, p1, a1, a2, a3, l1, l2")]
-    [InlineData("# nothing\n", ":1:1: the file ends, expected a command")]
+    [InlineData("# nothing\n", ":1:1: the file ends before its first command")]
     public async Task A_file_that_is_no_scenario_is_wrong_usage(string text, string error)
     {
         Write(text);

@@ -38,8 +38,8 @@ public sealed class SettingMistakesTests : IDisposable
 
     [Theory]
     [InlineData("AkkaPaxos.kv.quota = 1 GiB", "write akkapaxos.kv.quota ")]
-    [InlineData("akkapaxos.KV.quota = 1 GiB", "the nearest is akkapaxos.kv")]
-    [InlineData("akkapaxos.dataDirectory = x", "the nearest is akkapaxos.data-directory")]
+    [InlineData("akkapaxos.KV.quota = 1 GiB", "the closest match is akkapaxos.kv")]
+    [InlineData("akkapaxos.dataDirectory = x", "the closest match is akkapaxos.data-directory")]
     [InlineData("akka { akkapaxos { window = 8 } }", "write akkapaxos.window ")]
     [InlineData("akka.remote.akkapaxos.window = 8", "write akkapaxos.window ")]
     [InlineData("akka.paxos.window = 8", "write akkapaxos.window ")]

@@ -48,7 +48,7 @@ public sealed class SimulateCommandTests : IDisposable
 
         Assert.Equal(1, failed.Code);
         Assert.StartsWith("seeds 1 to 50, profile swarm, journal log, mutant accepts-before-persist: seed ", failed.Output);
-        Assert.Matches(" S1 does not hold: akkapaxos simulate .*--journal log", failed.Error);
+        Assert.Matches(" S1 violated: akkapaxos simulate .*--journal log", failed.Error);
     }
 
     [Fact]
@@ -67,18 +67,18 @@ public sealed class SimulateCommandTests : IDisposable
             "simulate", "--runs", "50", "--seed", "1", "--mutant", "promises-before-persist", "--keep", _folder);
 
         Assert.Equal(1, failed.Code);
-        Assert.Contains("\nmade smaller in ", failed.Output);
+        Assert.Contains("\nshrunk in ", failed.Output);
         Assert.Contains("Promise(", failed.Output);
-        var command = failed.Error.TrimEnd('\n').Split(" does not hold: akkapaxos ")[1];
+        var command = failed.Error.TrimEnd('\n').Split(" violated: akkapaxos ")[1];
         var replayed = await CommandLine.Run(command.Split(' '));
         Assert.Equal(1, replayed.Code);
-        Assert.Contains(" S1 does not hold: ", replayed.Error);
+        Assert.Contains(" S1 violated: ", replayed.Error);
 
         var file = Assert.Single(Directory.GetFiles(_folder));
         var lines = await File.ReadAllLinesAsync(file);
         Assert.StartsWith("# ", lines[0]);
         Assert.Equal(command, $"simulate {lines[1]}");
-        Assert.Contains($"\nto go through these events on a page: akkapaxos play {lines[1]}\n", failed.Output);
+        Assert.Contains($"\nto step through these events in a browser: akkapaxos play {lines[1]}\n", failed.Output);
     }
 
     [Trait("Circle", "outer")]
@@ -123,17 +123,17 @@ public sealed class SimulateCommandTests : IDisposable
         var outcome = await CommandLine.Run("simulate", "--mutants", "--nodes", "3");
 
         Assert.Equal(2, outcome.Code);
-        Assert.StartsWith("akkapaxos: --nodes cannot be given with --mutants", outcome.Error);
+        Assert.StartsWith("akkapaxos: --nodes cannot be combined with --mutants", outcome.Error);
     }
 
     [Theory]
-    [InlineData("--profile", "storm", "there is no profile \"storm\"; there are swarm, calm, liveness, all")]
-    [InlineData("--journal", "tape", "there is no journal \"tape\"; there are sql, log")]
-    [InlineData("--time", "soon", "\"soon\" is no duration, like 15s, 500ms, 2m or 1h")]
+    [InlineData("--profile", "storm", "unknown profile \"storm\"; expected one of swarm, calm, liveness, all")]
+    [InlineData("--journal", "tape", "unknown journal \"tape\"; expected one of sql, log")]
+    [InlineData("--time", "soon", "\"soon\" is not a valid duration, such as 15s, 500ms, 2m or 1h")]
     [InlineData("--nodes", "0", "--nodes: 0 is less than 1")]
     [InlineData("--runs", "0", "--runs: 0 is less than 1")]
-    [InlineData("--without", "flood", "\"flood\" is no fault")]
-    [InlineData("--mutant", "nobody", "there is no mutant nobody")]
+    [InlineData("--without", "flood", "unknown fault \"flood\"")]
+    [InlineData("--mutant", "nobody", "unknown mutant nobody")]
     public async Task What_makes_no_sense_is_wrong_usage(string option, string value, string says)
     {
         var outcome = await CommandLine.Run("simulate", option, value);

@@ -61,9 +61,9 @@ public sealed class SnapshotCommandTests : NodeTestBase
         var outcome = await Run("recover", "--from", lost, "--config", Config(), "--set", other);
         Assert.True(outcome.Code == 0, outcome.Error);
         Assert.Contains("which also has the data of group audit", outcome.Error);
-        Assert.Matches($"^{Data} begins before slot [0-9]+ with what is in {lost}, [0-9]+ slots of it as they were accepted there: node "
-            + "1 may start once every other node has", outcome.Output);
-        Assert.Contains("the store goes on at revision 1000000024", outcome.Output);
+        Assert.Matches($"^recovered {Data} from {lost}, next slot [0-9]+, including [0-9]+ accepted slots from the journal: start node "
+            + "1 once all other nodes have", outcome.Output);
+        Assert.Contains("the store continues at revision 1000000024", outcome.Output);
         SqliteConnection.ClearAllPools();
         await WhileNodeRuns(
             async () =>
@@ -78,7 +78,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
         Assert.Contains("is not empty",
             Assert.Single((await Run("recover", "--from", lost, "--config", Config(), "--set", other)).ErrorLines));
         File.Delete(Path.Combine(lost, "node.lock"));
-        Assert.Contains("does not say whose it was",
+        Assert.Contains("cannot tell which node owned",
             Assert.Single((await Run("recover", "--from", lost, "--config", Config(), "--set", other)).ErrorLines));
     }
 
@@ -91,7 +91,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
             async () =>
             {
                 for (var i = 0; i < 20; i++) await Put($"k{i}", $"value {i}");
-                Assert.StartsWith($"{Backup} holds the state before slot ", await Said("save", Backup, "--endpoints", Endpoint));
+                Assert.StartsWith($"saved {Backup}: state before slot ", await Said("save", Backup, "--endpoints", Endpoint));
                 await Put("k3", "too late");
             },
             "--set", $"akkapaxos.journal={journal}");
@@ -102,9 +102,9 @@ public sealed class SnapshotCommandTests : NodeTestBase
 
         SqliteConnection.ClearAllPools();
         var other = $"akkapaxos.journal={otherJournal}";
-        await Refused(2, "is not empty: move its content away", "restore", Backup, "--config", Config(), "--set", other);
+        await Refused(2, "is not empty: if no node needs", "restore", Backup, "--config", Config(), "--set", other);
         Directory.Delete(Data, recursive: true);
-        Assert.StartsWith($"{Data} begins before slot ", await Said("restore", Backup, "--config", Config(), "--set", other));
+        Assert.StartsWith($"restored {Data} with ", await Said("restore", Backup, "--config", Config(), "--set", other));
         SqliteConnection.ClearAllPools();
         await WhileNodeRuns(
             async () =>
@@ -113,7 +113,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
                 // A client that saw the lost write at revision 22 would otherwise miss the next one, which would have that revision, too.
                 var watch = await Run("watch", "--prefix", "k", "--rev", "23", "--endpoints", Endpoint);
                 Assert.Equal(1, watch.Code);
-                Assert.Contains("what came next has been compacted", watch.Error);
+                Assert.Contains("the required revision has been compacted", watch.Error);
                 await Put("k20", "goes on");
                 Assert.InRange(await EpochRound(), 1_000_002, 1_000_100);
             },
@@ -152,7 +152,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
         // The limit shows that the next restore counts from the epoch in the new backup.
         await Refused(2, "leaves too few epochs for later leaders: use at most 9103", "restore", again, "--config", Config(),
             "--bump-epoch", $"{long.MaxValue}");
-        foreach (var (wrong, why) in ((string[], string)[])[(["--bump-revision=-1"], "is a number from 0 on"),
+        foreach (var (wrong, why) in ((string[], string)[])[(["--bump-revision=-1"], "must be a non-negative number"),
             (["--bump-epoch", "0"], "--bump-epoch must be at least 1"),
             (["--bump-revision", "0", "--mark-compacted"], "--mark-compacted needs a --bump-revision above 0")])
         {
@@ -168,12 +168,12 @@ public sealed class SnapshotCommandTests : NodeTestBase
     {
         await Refused(2, "cannot be read: ", "status", Backup);
         await File.WriteAllTextAsync(Backup, "no snapshot at all");
-        await Refused(1, "is no snapshot: it does not begin with a line that says so; `akkapaxos snapshot save` makes one",
+        await Refused(1, "is not a snapshot: the header line is missing or invalid; create a snapshot with `akkapaxos snapshot save`",
             "status", Backup);
-        await Refused(1, "is no snapshot", "restore", Backup, "--config", Config());
+        await Refused(1, "is not a snapshot", "restore", Backup, "--config", Config());
         // etcd's file, too, has a page's number, its kind and its size before the mark of a database of bbolt.
         await File.WriteAllBytesAsync(Backup, [.. new byte[16], 0xED, 0xDA, 0x0C, 0xED, .. new byte[4096]]);
-        await Refused(1, "is a snapshot of etcd, whose files this program does not read: start etcd from it, and copy what etcd serves "
+        await Refused(1, "is an etcd snapshot, which this program cannot read: start etcd from it, and copy its data "
             + "with `akkapaxos import --from http://HOST:2379`", "restore", Backup, "--config", Config());
         await File.WriteAllTextAsync(Backup, "no snapshot at all");
         Assert.False(Directory.Exists(Data));
@@ -189,10 +189,10 @@ public sealed class SnapshotCommandTests : NodeTestBase
             });
         var bytes = await File.ReadAllBytesAsync(Backup);
         await File.WriteAllBytesAsync(Backup, bytes[..^3]);
-        await Refused(1, "is not whole, or not as it was written: ", "status", Backup);
+        await Refused(1, "is truncated or corrupt: ", "status", Backup);
         bytes[^1] ^= 1;
         await File.WriteAllBytesAsync(Backup, bytes);
-        await Refused(1, "is not whole, or not as it was written: ", "status", Backup);
-        await Refused(1, "is not whole, or not as it was written: ", "restore", Backup, "--config", Config());
+        await Refused(1, "is truncated or corrupt: ", "status", Backup);
+        await Refused(1, "is truncated or corrupt: ", "restore", Backup, "--config", Config());
     }
 }

@@ -42,7 +42,7 @@ public sealed class StoreCommandTests : IAsyncLifetime
         await Prints("1 akkapaxos: etcdserver: requested lease not found", "lease keep-alive 123");
         await Prints($"lease {id} revoked", $"lease revoke {id}");
         await Prints("1 akkapaxos: node: etcdserver: requested lease not found", $"lease revoke {id}");
-        await Prints("2 akkapaxos: LEASE: xyz is not the ID of a lease, a hexadecimal number", "lease revoke xyz");
+        await Prints("2 akkapaxos: LEASE: xyz is not a valid lease ID (a hexadecimal number)", "lease revoke xyz");
         await Prints("0", "get a --from-key --count-only");
     }
 

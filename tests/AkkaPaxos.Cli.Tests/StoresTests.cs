@@ -228,11 +228,11 @@ public sealed class StoresTests : NodeTestBase
             level is null ? null : new Gateway.DurabilityReport(level, "why"));
 
         Assert.True(BenchDurability.Of([Report(1, "full"), Report(2, "full")]).IsDurable);
-        Assert.Equal(new BenchDurability(false, "NOT KNOWN TO BE DURABLE: node 2 was not asked; name all of them by --endpoints"),
+        Assert.Equal(new BenchDurability(false, "NOT KNOWN TO BE DURABLE: node 2 was not queried; list all nodes in --endpoints"),
             BenchDurability.Of([Report(1, "full")]));
         Assert.Equal(new BenchDurability(false, "NOT DURABLE: node 2 is relaxed, why"),
             BenchDurability.Of([Report(2, "relaxed"), Report(1, "full")]));
-        Assert.Equal(new BenchDurability(false, "NOT KNOWN TO BE DURABLE: node 1 does not say; node 2 is unverified, why"),
+        Assert.Equal(new BenchDurability(false, "NOT KNOWN TO BE DURABLE: node 1 reports no level; node 2 is unverified, why"),
             BenchDurability.Of([Report(1, null), Report(2, "unverified")]));
         Assert.False(BenchDurability.Of([]).IsDurable);
     }

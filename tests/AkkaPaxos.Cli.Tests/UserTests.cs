@@ -37,7 +37,7 @@ public sealed class UserTests
             await Cli("get", "a", "--user", "root:r"));
         Assert.Equal("OK\n", await Cli("put", "a", "2", "--user", "root:r:r"));
         Assert.Equal("a\n2\n", await Cli("get", "a", "--user", "root:r:r"));
-        Assert.Equal("2 akkapaxos: --user: a name and a password are wanted, with a colon between\n",
+        Assert.Equal("2 akkapaxos: --user: expected name:password\n",
             await Cli("get", "a", "--user", "root"));
     }
 }

@@ -188,7 +188,7 @@ public sealed class ServicesTests : IAsyncLifetime
     {
         var refused = await Assert.ThrowsAsync<KvException>(() => _client.StatusAsync(Patience));
         Assert.Equal(KvErrors.Unimplemented, refused.Code);
-        Assert.Contains("serves no clients", refused.Message);
+        Assert.Contains("does not serve clients", refused.Message);
         Assert.Throws<InvalidOperationException>(() => new PaxosClient(PaxosSession.Open(_program, [ActorRefs.Nobody]))
             .StatusAsync(Patience).GetAwaiter().GetResult());
     }

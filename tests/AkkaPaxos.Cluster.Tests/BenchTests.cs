@@ -51,14 +51,14 @@ public class BenchTests : RealProcesses
     }
 
     [Theory]
-    [InlineData("--clients 1,x", "--clients: 1,x is not whole numbers from 1 to 100000 with commas between")]
+    [InlineData("--clients 1,x", "--clients: 1,x is not a comma-separated list of integers from 1 to 100000")]
     [InlineData("--op delete", "--op: delete is not put, get or put,get")]
-    [InlineData("--rounds 0", "--rounds: 0 is not a whole number from 1 to 1000")]
-    [InlineData("--plot /no/such/x.svg", "--plot: the folder of /no/such/x.svg does not exist")]
-    [InlineData("--embedded --against HEAD", "--embedded and --against cannot be given together")]
+    [InlineData("--rounds 0", "--rounds: 0 is not an integer from 1 to 1000")]
+    [InlineData("--plot /no/such/x.svg", "--plot: the directory of /no/such/x.svg does not exist")]
+    [InlineData("--embedded --against HEAD", "--embedded and --against cannot be combined")]
     [InlineData("--op put-idle", "--op: put-idle is not put, get or put,get")]
-    [InlineData("--grpc --op get-follower --nodes 1", "--op get-follower needs a node that does not lead: give --nodes 2 or more")]
-    [InlineData("--grpc --against HEAD", "--grpc and --against cannot be given together")]
+    [InlineData("--grpc --op get-follower --nodes 1", "--op get-follower requires a follower: use --nodes 2 or more")]
+    [InlineData("--grpc --against HEAD", "--grpc and --against cannot be combined")]
     public void What_options_cannot_be_is_said(string line, string error)
     {
         var command = new RootCommand();
@@ -72,8 +72,8 @@ public class BenchTests : RealProcesses
         var tenth = new Soak.Taken(200_000, 10_000, Disk: 100, Memory: 100, Restart: 2, RestartWork: 3);
         Assert.Empty((tenth with { Disk = 150, Memory = 90, Restart = 20, RestartWork = 3.1 }).GrownSince(tenth, 1.5));
         Assert.Equal(
-            ["a node's disk: 1.6 times what it was after 200,000 puts", "a node's memory: 2.0 times what it was after 200,000 puts",
-                "a node's restart: 2.0 times what it was after 200,000 puts"],
+            ["a node's disk: 1.6 times its value after 200,000 puts", "a node's memory: 2.0 times its value after 200,000 puts",
+                "a node's restart: 2.0 times its value after 200,000 puts"],
             (tenth with { Disk = 160, Memory = 200, Restart = 5, RestartWork = 6 }).GrownSince(tenth, 1.5));
     }
 

@@ -27,29 +27,30 @@ public sealed partial class DashboardTests : RealProcesses
             leader = await cluster.WaitForLeader(Patience);
             shown = cluster.Nodes.First(n => n != leader);
             page = await Page(shown);
-            return page.Contains($"\nServes\nGroup default, as node {shown.Id} has it: node {leader.Id} leads.", StringComparison.Ordinal);
+            return page.Contains($"\nHealthy\nGroup default, as seen by node {shown.Id}: node {leader.Id} is the leader.",
+                StringComparison.Ordinal);
         });
         var gone = cluster.Nodes.Last(n => n != leader);
-        Assert.Contains("There is nothing to do.", page);
-        Assert.Matches($@"\n{leader.Id} leads \d+ \d+ {Regex.Escape(leader.Http.BaseAddress!.ToString().TrimEnd('/'))}", page);
-        Assert.Matches($@"\n{shown.Id} \(this one\) follows \d", page);
+        Assert.Contains("No action needed.", page);
+        Assert.Matches($@"\n{leader.Id} leader \d+ \d+ {Regex.Escape(leader.Http.BaseAddress!.ToString().TrimEnd('/'))}", page);
+        Assert.Matches($@"\n{shown.Id} \(this node\) follower \d", page);
         Assert.Matches(@"keys 1\n", page);
         Assert.Matches(@"durability full\n", page);
 
         LocalCluster.Kill(gone);
         await Until($"node {shown.Id} still reaches node {gone.Id}", async () => !await Reaches(shown, gone));
         page = await Page(shown);
-        Assert.Contains($"\n{gone.Id} not heard of ", page);
-        Assert.Contains("\nServes with one down\n", page);
-        Assert.Contains($"Start node {gone.Id} again. If it is gone for good: akkapaxos member replace {gone.Id} ", page);
-        Assert.Contains("Until then stop no other node: nothing could be written.", page);
+        Assert.Contains($"\n{gone.Id} unreachable ", page);
+        Assert.Contains("\nDegraded: 1 node down\n", page);
+        Assert.Contains($"Restart node {gone.Id}. If it is permanently lost: akkapaxos member replace {gone.Id} ", page);
+        Assert.Contains("Do not stop another node, or writes will fail.", page);
 
         LocalCluster.Kill(leader);
         await Until($"node {shown.Id} still reaches node {leader.Id}", async () => !await Reaches(shown, leader));
         page = await Page(shown);
-        Assert.Contains("\nStands still\n", page);
-        Assert.Contains($"Start node {leader.Id} again.", page);
-        Assert.Contains("2 of 3 nodes have to run", page);
+        Assert.Contains("\nUnavailable\n", page);
+        Assert.Contains($"Restart node {leader.Id}.", page);
+        Assert.Contains("2 of 3 nodes must be running", page);
     }
 
     /// <summary>The text of a node's page once its script has looked a few times, a line for each row.</summary>

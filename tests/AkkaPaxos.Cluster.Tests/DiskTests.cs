@@ -27,9 +27,9 @@ public sealed class DiskTests : RealProcesses
         Directory.Delete(Data(two), recursive: true);
         cluster.Start(two);
         cluster.Start(three);
-        await Says(two, "is new, and the log knows it by disk ");
+        await Says(two, "is new, and it is registered with disk ");
         await Says(three,
-            "it waits until a majority of the members has welcomed this node's disk: node 1 is not heard of; node 2 is not to vote: it "
+            "it is waiting for a majority of the members to acknowledge its disk: node 1 is unreachable; node 2 must not vote: it "
                 + "has disk ");
         for (var end = DateTime.UtcNow + AWhile; DateTime.UtcNow < end;)
         {
@@ -40,7 +40,7 @@ public sealed class DiskTests : RealProcesses
                 Assert.False(await Kv.TryPut(node.Http, "k", "2"));
             }
         }
-        Assert.Contains("is new, and the log knows it by disk ", await Health(two));
+        Assert.Contains("is new, and it is registered with disk ", await Health(two));
 
         cluster.Start(one);
         await Until("nodes 1 and 3 do not serve", async () => await Read(three, "k", serializable: false) == HttpStatusCode.OK);
@@ -61,10 +61,10 @@ public sealed class DiskTests : RealProcesses
         LocalCluster.Stop(two, Patience);
         Directory.Delete(Data(two), recursive: true);
         cluster.Start(two);
-        await Says(two, "belongs to a cluster that knows this node by disk ");
+        await Says(two, "belongs to a cluster in which this node is registered with disk ");
         await Until("the others do not serve", () => Kv.TryPut(cluster.Nodes[0].Http, "k", "1"));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await Read(two, "k", serializable: true));
-        await Says(two, "belongs to a cluster that knows this node by disk ");
+        await Says(two, "belongs to a cluster in which this node is registered with disk ");
     }
 
     [Theory]
@@ -87,9 +87,9 @@ public sealed class DiskTests : RealProcesses
         Copy($"{Data(two)} earlier", Data(two));
         cluster.Start(two);
         cluster.Start(three);
-        await Says(two, "its folder is an older copy");
+        await Says(two, "its data directory is an older copy");
         await Says(three,
-            "node 2 does not vote: its disk is at start 2, and node 3 has seen start 2 before this one: its folder is an older copy");
+            "node 2 does not vote: its disk is at start 2, but node 3 has already seen start 2: its data directory is an older copy");
         foreach (var node in (LocalNode[])[two, three])
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await Read(node, "k", serializable: true));
         cluster.Start(one);
@@ -98,7 +98,7 @@ public sealed class DiskTests : RealProcesses
 
         if (recover == "automatic")
         {
-            await HasJoinedAnew(two, by: one, "its folder is an older copy");
+            await HasJoinedAnew(two, by: one, "its data directory is an older copy");
             return;
         }
         LocalCluster.Stop(two, Patience);
@@ -122,8 +122,8 @@ public sealed class DiskTests : RealProcesses
     }
 
     [Theory]
-    [InlineData(false, "and the snapshots which it says were saved are missing")]
-    [InlineData(true, "and their journal is missing")]
+    [InlineData(false, "but the snapshots that it refers to are missing")]
+    [InlineData(true, "but their journal is missing")]
     public async Task Half_a_disk_is_put_aside_and_its_node_joins_anew(bool isJournal, string why)
     {
         using var cluster = await Founded();
@@ -160,7 +160,7 @@ public sealed class DiskTests : RealProcesses
             Execute(node, "snapshots.db",
                 "UPDATE snapshot SET snapshot = zeroblob(length(snapshot)) WHERE persistence_id LIKE '%-replica-chunks-%'");
         cluster.StartAll();
-        foreach (var node in (LocalNode[])[one, two]) await Says(node, "the disk has changed it");
+        foreach (var node in (LocalNode[])[one, two]) await Says(node, "is corrupt: checksum mismatch");
         await Until("node 3 does not serve", async () => await Read(three, "k", serializable: false) == HttpStatusCode.OK);
         await Task.Delay(AWhile);
         Assert.Equal(last, await Kv.Get(three.Http, "k"));
@@ -180,7 +180,7 @@ public sealed class DiskTests : RealProcesses
         using (var stream = File.OpenWrite(path)) stream.Write(new byte[64]);
         cluster.Start(two);
         await HasJoinedAnew(two, by: cluster.Nodes[0], IsLinked
-            ? "is not what was written, from offset " : "its journal cannot be read: SQLite Error 26");
+            ? "is corrupt at offset " : "its journal cannot be read: SQLite Error 26");
     }
 
     [Fact]
@@ -188,8 +188,8 @@ public sealed class DiskTests : RealProcesses
     {
         using var cluster = await Founded("akkapaxos.recover=manual");
         var two = cluster.Nodes[1];
-        await Half(cluster, two, "snapshots.db", "and the snapshots which it says were saved are missing");
-        await Half(cluster, two, JournalFile, "and their journal is missing");
+        await Half(cluster, two, "snapshots.db", "but the snapshots that it refers to are missing");
+        await Half(cluster, two, JournalFile, "but their journal is missing");
     }
 
     private static async Task Half(LocalCluster cluster, LocalNode node, string missing, string says)
@@ -233,7 +233,7 @@ public sealed class DiskTests : RealProcesses
         // Whoever thinks that the file is in the way is told by the others.
         File.Delete(Path.Combine(Data(three), "node.lock"));
         cluster.Start(three);
-        await Says(three, "is new, and the log knows it by disk ");
+        await Says(three, "is new, and it is registered with disk ");
         cluster.Start(two);
         await Until("nodes 1 and 2 do not serve", () => Kv.TryPut(two.Http, "k", "1"));
         await Votes(three, by: two);

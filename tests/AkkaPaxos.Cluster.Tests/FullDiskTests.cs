@@ -99,7 +99,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : RealProcesses
         }
         output.WriteLine($"after {written} values: {said}");
         Assert.Matches("node [123]: acceptor: the journal cannot be written: "
-            + $"{(IsLinked ? "the journal in .* has no room for another segment: " : ".*full")}", said);
+            + $"{(IsLinked ? "the journal in .* has no space for another segment: " : ".*full")}", said);
 
         // Without a majority of acceptors that can write, but all of them can read.
         foreach (var node in cluster.Nodes)

@@ -25,7 +25,7 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
         await IsUp(Start(cluster, second));
         Assert.False(await Kv.TryPut(cluster.Nodes[first - 1].Http, "too-soon", "1"));
         await Until($"node {second} does not say that it waits for node {third}",
-            async () => (await cluster.Nodes[second - 1].Http.GetStringAsync("/status")).Contains($"waits for node {third}; start it"));
+            async () => (await cluster.Nodes[second - 1].Http.GetStringAsync("/status")).Contains($"waiting for node {third}; start it"));
         await IsUp(Start(cluster, third));
         await Serves(cluster, first);
         await cluster.WaitForAgreement(Patience);

@@ -179,11 +179,11 @@ public sealed partial class TlsTests : RealProcesses
             () => Task.FromResult(Refusals(first).Count >= 13));
         Assert.Equal(
             """
-            it shows no certificate: gateway, links, remoting
-            its certificate, CN=ann, is not good here: it is for another use: links, remoting
-            its certificate, CN=elsewhere, is not good here: it does not name 127.0.0.1: links, remoting
-            its certificate, CN=expired, is not good here: it is good from ... to ...: gateway, links, remoting
-            its certificate, CN=stranger, is not good here: it is from another authority: gateway, links, remoting
+            it presented no certificate: gateway, links, remoting
+            its certificate, CN=ann, was rejected: its key usage does not allow this use: links, remoting
+            its certificate, CN=elsewhere, was rejected: it is not valid for 127.0.0.1: links, remoting
+            its certificate, CN=expired, was rejected: it is valid from ... to ...: gateway, links, remoting
+            its certificate, CN=stranger, was rejected: it is signed by an unknown authority: gateway, links, remoting
             """.ReplaceLineEndings("\n"),
             string.Join('\n', Refusals(first).GroupBy(one => one.Why, one => one.Door)
                 .Select(of => $"{of.Key}: {string.Join(", ", of.Order(StringComparer.Ordinal))}").Order(StringComparer.Ordinal)));
@@ -196,7 +196,7 @@ public sealed partial class TlsTests : RealProcesses
                 Time().Replace(refusal.Groups["why"].Value, "..."))),
     ];
 
-    [GeneratedRegex(@"INFO  a ((?<client>client at)|connection from) 127\.0\.0\.1(:\d+)?(?<nodes> to the port for nodes)? was "
+    [GeneratedRegex(@"INFO  a ((?<client>client at)|connection from) 127\.0\.0\.1(:\d+)?(?<nodes> to the peer port)? was "
         + @"(refused|closed): (?<why>.*certificate.*?)( \(\d+ more .*)?$")]
     private static partial Regex Refusal();
 
@@ -250,7 +250,8 @@ public sealed partial class TlsTests : RealProcesses
         cluster.Start(last);
         Assert.True(last.Process!.WaitForExit(Patience));
         Assert.Equal(2, last.Process.ExitCode);
-        Assert.Contains($"node3.crt\": other nodes would not let this one in: it is from another authority", last.LastLogLine());
+        Assert.Contains($"node3.crt\": other nodes would reject this certificate: it is signed by an unknown authority",
+            last.LastLogLine());
 
         // One that trusts the authority of its own starts, and is alone.
         File.AppendAllText(last.ConfigFile, $"\nakkapaxos.tls.authority = \"{Path.Combine(folder, "both.crt")}\"\n");
@@ -268,10 +269,10 @@ public sealed partial class TlsTests : RealProcesses
         Assert.NotNull(await Problem(http));
         await Until("node 3 does not say why",
             () => Task.FromResult(File.ReadAllText(last.LogFile)
-                .Contains("does not answer: it closed the connection; where it does not trust this node's certificate",
+                .Contains("does not answer: the peer closed the connection; if it rejected this node's certificate",
                     StringComparison.Ordinal)));
         var said = File.ReadLines(first.LogFile).Skip(before).ToList();
-        Assert.Contains(said, line => line.Contains("it is from another authority", StringComparison.Ordinal));
+        Assert.Contains(said, line => line.Contains("it is signed by an unknown authority", StringComparison.Ordinal));
         Assert.True(said.Count <= 6 * (1 + (int)(DateTime.UtcNow - start).TotalMinutes), string.Join('\n', said));
 
         // It takes the good one as soon as it is there, and part.
@@ -319,7 +320,7 @@ public sealed partial class TlsTests : RealProcesses
             File.WriteAllText(certificate, good[..(good.Length / 2)]);
             await Until("a bad certificate is not mentioned",
                 () => Task.FromResult(File.ReadAllText(first.LogFile)
-                    .Contains("the certificate from before stays in use: akkapaxos.gateway.tls.certificate", StringComparison.Ordinal)));
+                    .Contains("the previous certificate remains in use: akkapaxos.gateway.tls.certificate", StringComparison.Ordinal)));
             Assert.Equal(old, (await Knock(first.HttpPort, user, Question))!.Thumbprint);
 
             Issue(folder, authority => authority.IssueNode("node1", ["127.0.0.1"], Tomorrow));

@@ -73,7 +73,7 @@ public sealed class PaxosLeaseTests : LeaseKeeper
         Assert.True(await former.Acquire(e => lost = e));
         Assert.True(await present.Acquire());
         await Eventually.Holds(() => lost is not null);
-        Assert.Equal("lease \"job\" of one is lost: it has ended, or the same owner has taken it elsewhere",
+        Assert.Equal("lease \"job\" of one was lost: it expired or was revoked, or the same owner acquired it elsewhere",
             Assert.IsType<LeaseException>(lost).Message);
         Assert.False(former.CheckLease());
         Assert.True(present.CheckLease());
@@ -131,9 +131,9 @@ public sealed class PaxosLeaseTests : LeaseKeeper
         await StopNode();
         await Eventually.Holds(() => !lease.CheckLease());
         await Eventually.Holds(() => lost is not null);
-        Assert.StartsWith($"lease \"job\" of one is lost: it could not be renewed in time at {Address}", lost!.Message);
+        Assert.StartsWith($"lease \"job\" of one was lost: it could not be renewed in time at {Address}", lost!.Message);
         var problem = await Assert.ThrowsAsync<LeaseException>(() => lease.Acquire());
-        Assert.Equal($"lease \"job\" could not be acquired: no answer within 1 s from the cluster at {Address}", problem.Message);
+        Assert.Equal($"lease \"job\" could not be acquired: no response within 1 s from the cluster at {Address}", problem.Message);
     }
 
     [Theory]

@@ -25,19 +25,19 @@ internal static class Checking
     {
         if (experiment.Decree is { } decree)
             return nodes is null ? Explore(experiment, decree, text)
-                : throw new ArgumentException($"--nodes {nodes}: the scenarios that {experiment.Name} is explored from say who takes part");
+                : throw new ArgumentException($"--nodes {nodes}: the scenarios of {experiment.Name} define its nodes");
         var size = nodes ?? experiment.Nodes;
         experiment.RequireQuorums(size);
         var cases = Enumerable.Range(0, runs).Select(i => experiment.Case(unchecked(seed + i), null, nodes));
         var campaign = Campaign.Run(cases, Environment.ProcessorCount, cancel: cancel);
         text.WriteLine($"{experiment.Name}, {size} nodes, seeds {seed} to {unchecked(seed + runs - 1)}: "
             + (campaign.Failed is null ? "no violation, " : "FAILED, ")
-            + $"{campaign.Messages:N0} messages, {campaign.Answered:N0} operations answered");
+            + $"{campaign.Messages:N0} messages, {campaign.Answered:N0} operations completed");
         text.WriteLine($"checks: {string.Join(", ", campaign.Checks.Select(c => $"{c.Key} {c.Value:N0}"))}");
         if (campaign.Failed is { } failed)
         {
             text.WriteLine($"seed {failed.Case.Seed}: {failed.Violation}");
-            text.WriteLine($"again: scripts/experiment {experiment.Name} --check --runs 1 --seed {failed.Case.Seed}"
+            text.WriteLine($"to replay: scripts/experiment {experiment.Name} --check --runs 1 --seed {failed.Case.Seed}"
                 + $"{(nodes is null ? "" : $" --nodes {nodes}")}");
             SimulationReport.Shrink(failed, text, _ => "", cancel);
             LastRun.Keep(experiment, LastRun.Check, $"FAILED: seed {failed.Case.Seed} violates {failed.Violation!.Invariant}");
@@ -56,8 +56,8 @@ internal static class Checking
     // Seeds have no say in it.
     private static bool Explore(Experiment experiment, Decree decree, TextWriter text)
     {
-        text.WriteLine($"{experiment.Name}, every order of messages, with up to {decree.Settings.Drops} lost, "
-            + $"{decree.Settings.Crashes} crashes, and {decree.Settings.Retries} more attempts of each proposer:");
+        text.WriteLine($"{experiment.Name}, every order of messages, with limits of {decree.Settings.Drops} drops, "
+            + $"{decree.Settings.Crashes} crashes and {decree.Settings.Retries} retries per proposer:");
         var (all, states) = (true, 0L);
         foreach (var path in decree.Paths)
         {

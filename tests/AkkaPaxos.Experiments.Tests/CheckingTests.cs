@@ -24,10 +24,10 @@ public sealed class CheckingTests : IDisposable
     {
         Assert.False(Checking.Run(Wrong("acceptor", "CountingAcceptorAcceptsLowerBallot"), 5, 1, 1, _text));
         Assert.Matches(@"^wrong, 5 nodes, seeds 1 to 1: FAILED", $"{_text}");
-        Assert.Contains("again: scripts/experiment wrong --check --runs 1 --seed 1 --nodes 5\n", $"{_text}");
+        Assert.Contains("to replay: scripts/experiment wrong --check --runs 1 --seed 1 --nodes 5\n", $"{_text}");
         Assert.Matches(
-            @"made smaller in \d+ runs, from [\d.]+ s, 5 nodes, [\d,]+ faults, [\d,]+ operations to [\d.]+ s, 3 nodes,", $"{_text}");
-        Assert.Contains("its last events:\n", $"{_text}");
+            @"shrunk in \d+ runs, from [\d.]+ s, 5 nodes, [\d,]+ faults, [\d,]+ operations to [\d.]+ s, 3 nodes,", $"{_text}");
+        Assert.Contains("last events:\n", $"{_text}");
     }
 
     [Fact]

@@ -18,17 +18,17 @@ internal static class CostTables
     {
         if (experiment.Decree is { } decree)
         {
-            text.WriteLine($"{experiment.Name} beside the plain protocol: messages of one decision, and how many of them, one after the "
-                + "other, the client waits for.");
+            text.WriteLine($"{experiment.Name} against the plain protocol: messages per decision, and the message delays "
+                + "that the client waits for.");
             text.WriteLine($"\nacceptors  {"plain",-20} {experiment.Name}");
             foreach (var size in Sizes)
                 text.WriteLine($"{size,2}         {Show(decree.Cost(size, isPlain: true)),-20} {Show(decree.Cost(size, isPlain: false))}");
             return;
         }
-        text.WriteLine($"{experiment.Name} beside the plain protocol: messages of one operation, in brackets those at the busiest node; "
-            + "round trips that the client waits;");
-        text.WriteLine("and the wait where a message takes 0.1 to 3 ms and a sync 0.05 to 2 ms. In virtual time, one operation after the "
-            + "other, asked of any node.");
+        text.WriteLine($"{experiment.Name} against the plain protocol: messages per operation (at the busiest node), "
+            + "round trips and latency.");
+        text.WriteLine("Virtual time; a message takes 0.1 to 3 ms and a sync 0.05 to 2 ms. Operations run one at a "
+            + "time, at any node.");
         foreach (var reads in (bool[])[false, true])
         {
             text.WriteLine();
@@ -44,9 +44,9 @@ internal static class CostTables
     private static void PrintLoad(Experiment experiment, TextWriter text)
     {
         text.WriteLine();
-        text.WriteLine($"Writes per second of {LoadClients} clients, a command a slot, where each message costs its sender's and its "
-            + $"receiver's processor {VirtualLoad.MessageCost.TotalMicroseconds:0} µs;");
-        text.WriteLine("in brackets the messages of one write at the busiest node, which limits them.");
+        text.WriteLine($"Writes per second with {LoadClients} clients and one command per slot. A message costs sender and "
+            + $"receiver {VirtualLoad.MessageCost.TotalMicroseconds:0} µs of CPU each.");
+        text.WriteLine("In parentheses: messages per write at the busiest node, which limits throughput.");
         text.WriteLine();
         text.WriteLine($"{"write",-6} {"plain",-17} {experiment.Name,-19} times");
         foreach (var line in Lines(LoadSizes, experiment, nodes =>

@@ -68,6 +68,6 @@ public sealed record Decree(IReadOnlyList<string> Paths, ExplorationSettings Set
             foreach (var arrow in row.Arrows)
                 told[arrow.To] = Math.Max(told.GetValueOrDefault(arrow.To), before.GetValueOrDefault(arrow.From) + 1);
         }
-        throw new InvalidOperationException($"{Paths[0]}: with {acceptors} acceptors the client is not answered");
+        throw new InvalidOperationException($"{Paths[0]}: with {acceptors} acceptors the client gets no response");
     }
 }

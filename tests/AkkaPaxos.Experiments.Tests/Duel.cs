@@ -24,9 +24,9 @@ internal static class Duel
     /// <summary>What they do, by name.</summary>
     public static IReadOnlyList<(string Name, Func<int, int, TimeSpan?> Run)> Ways { get; } =
     [
-        ("begin again at once", (seed, leaders) => Proposers(seed, leaders, "retry { min = 1us, max = 1us }")),
-        ("rest for a random time, which grows", (seed, leaders) => Proposers(seed, leaders, "")),
-        ("watch the one who was faster", Leaders),
+        ("retries immediately", (seed, leaders) => Proposers(seed, leaders, "retry { min = 1us, max = 1us }")),
+        ("uses randomized exponential backoff", (seed, leaders) => Proposers(seed, leaders, "")),
+        ("monitors the winner", Leaders),
     ];
 
     /// <summary>Runs all ways, prints a table and draws which share is decided after which time.</summary>
@@ -37,8 +37,8 @@ internal static class Duel
     public static void Compare(int first, int runs, string file, TextWriter text)
     {
         var plot = new Plot();
-        text.WriteLine($"time until a value is chosen, in ms, of {runs} seeds from {first} on");
-        text.WriteLine($"leaders  {"one that is refused will",-36} {"median",8} {"99 %",8} {"longest",8}  not within 10 s");
+        text.WriteLine($"time until a value is chosen, in ms, over {runs} seeds starting at {first}");
+        text.WriteLine($"leaders  {"a preempted leader",-36} {"median",8} {"99 %",8} {"longest",8}  not within 10 s");
         foreach (var leaders in new[] { 2, 5 })
             foreach (var (way, (name, run)) in Ways.Index())
             {
@@ -59,8 +59,8 @@ internal static class Duel
                 (line.Color, line.LinePattern) =
                     (new ScottPlot.Palettes.Category10().GetColor(way), leaders == 2 ? LinePattern.Dotted : LinePattern.Solid);
             }
-        plot.Title("Leaders that refuse each other: how many runs have chosen a value");
-        plot.XLabel("ms since the first began");
+        plot.Title("Dueling leaders: share of runs that have chosen a value");
+        plot.XLabel("ms since the first leader started");
         plot.YLabel("%");
         var ticks = new NumericManual();
         foreach (var time in (double[])[5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000])

@@ -32,7 +32,7 @@ public sealed partial class Experiment
         var config = HoconFile.Load(file, []).Config;
         var whole = config.WithFallback(PaxosSettings.DefaultConfig()).GetConfig("akkapaxos");
         if (!config.HasPath("experiment"))
-            throw new ConfigurationException($"{file}: the section experiment is missing, which says what it is");
+            throw new ConfigurationException($"{file}: the experiment section is missing");
         _about = config.GetConfig("experiment");
         foreach (var key in (string[])["paper", "about", "nodes", "invariants"])
             if (!_about.HasPath(key)) throw new ConfigurationException($"{file}: experiment.{key} is missing");
@@ -56,7 +56,7 @@ public sealed partial class Experiment
         Without = AllBut("faults", Faults, "lost-disk");
         if (Without.FirstOrDefault(f => !SimulationCase.IsFault(f)) is { } unknown)
             throw new ConfigurationException(
-                $"{file}: experiment.faults: there is no fault {unknown}; there are {string.Join(", ", SimulationCase.FaultKinds)}");
+                $"{file}: experiment.faults: unknown fault {unknown}; expected one of {string.Join(", ", SimulationCase.FaultKinds)}");
         Mutants = [.. Section("mutants").Select(m => MutantOf(m.Key, _about.GetConfig($"mutants.{m.Key}")))];
 
         IReadOnlyList<string> AllBut(string key, string text, string example) =>
@@ -164,7 +164,7 @@ public sealed partial class Experiment
     public static Experiment Named(string name) =>
         Settings.FirstOrDefault(f => Path.GetFileNameWithoutExtension(f) == name) is { } file ? new Experiment(file)
         : throw new KeyNotFoundException(
-            $"there is no experiment {name}; there are {string.Join(", ", Settings.Select(Path.GetFileNameWithoutExtension))}");
+            $"unknown experiment {name}; available: {string.Join(", ", Settings.Select(Path.GetFileNameWithoutExtension))}");
 
     /// <summary>Whose votes suffice in a cluster of another size; null: the experiment has none of it.</summary>
     public QuorumSystem? QuorumsOf(int nodes) =>
@@ -174,7 +174,7 @@ public sealed partial class Experiment
     /// <summary>The same, where there must be some.</summary>
     /// <exception cref="ArgumentException">There are none.</exception>
     public QuorumSystem RequireQuorums(int nodes) =>
-        QuorumsOf(nodes) ?? throw new ArgumentException($"{Name} has no quorums for {nodes} nodes: its file names others");
+        QuorumsOf(nodes) ?? throw new ArgumentException($"{Name} has no quorums for {nodes} nodes: its file lists other sizes");
 
     /// <summary>The slots of which a message of a variant says that their owner skips them.</summary>
     internal static SkippedSlots? Skips(object message) =>
@@ -244,6 +244,6 @@ public sealed partial class Experiment
         for (var at = AppContext.BaseDirectory; at is not null; at = Path.GetDirectoryName(at))
             if (File.Exists(Path.Combine(at, "AkkaPaxos.sln"))) return at;
         throw new DirectoryNotFoundException(
-            $"the experiments are not above {AppContext.BaseDirectory}: run it from a checkout, by scripts/experiment");
+            $"no experiments found above {AppContext.BaseDirectory}: run scripts/experiment from a checkout");
     }
 }

@@ -13,17 +13,17 @@ internal static class Listing
             text.WriteLine($"{experiment.Name}: {experiment.About}");
             text.WriteLine($"  paper       {experiment.Paper}");
             var roles = string.Join(", ", experiment.Roles.Select(r => $"{r.Key} {r.Value.Name}"));
-            text.WriteLine($"  roles       {(roles.Length == 0 ? "the product's" : roles)}; {experiment.Lines} lines");
+            text.WriteLine($"  roles       {(roles.Length == 0 ? "standard" : roles)}; {experiment.Lines} lines");
             if (experiment.Decree is null) text.WriteLine($"  quorums     {experiment.Quorums}");
             text.WriteLine($"  invariants  {experiment.Invariants}");
             if (experiment.Without.Count > 0) text.WriteLine($"  faults      {experiment.Faults}");
             text.WriteLine($"  mutants     {string.Join(", ", experiment.Mutants)}".TrimEnd());
             text.WriteLine(
-                $"  checked     {LastRun.Of(experiment, LastRun.Check) ?? $"not yet here: scripts/experiment {experiment.Name} --check"}");
+                $"  checked     {LastRun.Of(experiment, LastRun.Check) ?? $"not run yet: scripts/experiment {experiment.Name} --check"}");
             text.WriteLine($"  {Ratio(experiment)}");
             if (experiment.Decree is null)
                 text.WriteLine(
-                    $"  measured    {LastRun.Of(experiment, LastRun.Comparison) ?? $"not yet here: scripts/experiment {experiment.Name}"}");
+                    $"  measured    {LastRun.Of(experiment, LastRun.Comparison) ?? $"not run yet: scripts/experiment {experiment.Name}"}");
         }
     }
 
@@ -33,10 +33,10 @@ internal static class Listing
         {
             var (usual, other) = (decree.Cost(experiment.Nodes, isPlain: true), decree.Cost(experiment.Nodes, isPlain: false));
             return $"a decision  {(double)other.Messages / usual.Messages:0.00} times the messages with {experiment.Nodes} acceptors, "
-                + $"{(double)other.Delays / usual.Delays:0.00} times the wait";
+                + $"{(double)other.Delays / usual.Delays:0.00} times the latency";
         }
         var (plain, own) = (Cost.Of(experiment.Nodes, null, reads: false), Cost.Of(experiment.Nodes, experiment, reads: false));
         return $"a write     {own.Busiest / plain.Busiest:0.00} times the messages at the busiest of {experiment.Nodes} nodes, "
-            + $"{own.Milliseconds / plain.Milliseconds:0.00} times the wait";
+            + $"{own.Milliseconds / plain.Milliseconds:0.00} times the latency";
     }
 }

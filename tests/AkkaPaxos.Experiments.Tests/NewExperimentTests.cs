@@ -44,9 +44,9 @@ public sealed class NewExperimentTests : IDisposable
     }
 
     [Theory]
-    [InlineData("replica", "", "each hundredth decision")]
-    [InlineData("leader", "Leader", "each hundredth slot that it has had chosen")]
-    [InlineData("acceptor", "Acceptor", "each hundredth value that it is asked to accept")]
+    [InlineData("replica", "", "every hundredth decision")]
+    [InlineData("leader", "Leader", "every hundredth slot that it gets chosen")]
+    [InlineData("acceptor", "Acceptor", "every hundredth value that it is asked to accept")]
     public void It_has_all_that_an_experiment_has(string role, string ofRole, string prints)
     {
         var type = $"{char.ToUpperInvariant(role[0])}{role[1..]}";
@@ -68,17 +68,17 @@ public sealed class NewExperimentTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--new My-Idea", "expected a name of small letters")]
-    [InlineData("--new ../idea", "expected a name of small letters")]
-    [InlineData("--new idea-", "expected a name of small letters")]
+    [InlineData("--new My-Idea", "expected a name of lowercase letters")]
+    [InlineData("--new ../idea", "expected a name of lowercase letters")]
+    [InlineData("--new idea-", "expected a name of lowercase letters")]
     [InlineData("--new", "--new: a value is missing")]
     [InlineData("--new idea --role fetcher", "--role fetcher: expected leader, acceptor or replica")]
-    [InlineData("--new idea --draw", "--draw cannot be given with --new")]
-    [InlineData("--new counting", "is taken: src/AkkaPaxos.Experiments/Counting/CountingReplica.cs is there")]
-    [InlineData("--new thrifty", "is taken: hocon/experiments/thrifty.conf is there")]
-    [InlineData("--new leader", "Leader has a meaning in the code already")]
-    [InlineData("--new list", "List has a meaning in the code already")]
-    [InlineData("--new tests", "Tests has a meaning in the code already")]
+    [InlineData("--new idea --draw", "--draw cannot be combined with --new")]
+    [InlineData("--new counting", "is taken: src/AkkaPaxos.Experiments/Counting/CountingReplica.cs already exists")]
+    [InlineData("--new thrifty", "is taken: hocon/experiments/thrifty.conf already exists")]
+    [InlineData("--new leader", "Leader is already an identifier")]
+    [InlineData("--new list", "List is already an identifier")]
+    [InlineData("--new tests", "Tests is already an identifier")]
     public void What_cannot_be_is_refused_in_a_line(string arguments, string why)
     {
         var before = Directory.EnumerateFiles(_home, "*", SearchOption.AllDirectories).Count();

@@ -60,7 +60,7 @@ public sealed class OwnMessagesTests
         _cluster.Tell("n1", "courier", new Courier.Unwritable());
         _cluster.RunFor(TimeSpan.FromMilliseconds(50));
         var wrong = $"{_cluster.Violations[0]}";
-        Assert.Contains("n1/courier: AkkaPaxos.Experiments.Tests.Courier+Unwritable cannot be written as JSON", wrong);
+        Assert.Contains("n1/courier: AkkaPaxos.Experiments.Tests.Courier+Unwritable cannot be serialized as JSON", wrong);
         Assert.DoesNotContain('\n', wrong);
     }
 }

@@ -33,55 +33,55 @@ public static class Program
             Description = "An experiment: a file hocon/experiments/NAME.conf.",
             Arity = ArgumentArity.ZeroOrOne
         };
-        var list = new Option<bool>("--list") { Description = "All experiments, with where they are from and what they consist of." };
+        var list = new Option<bool>("--list") { Description = "List all experiments, with their papers and components." };
         var simulate = new Option<bool>("--simulate")
         {
-            Description = "What an operation costs, beside the plain protocol, for 3 to 15 nodes in virtual time."
+            Description = "Compare an operation's cost with the plain protocol, for 3 to 15 nodes in virtual time."
         };
         var check = new Option<bool>("--check")
         {
-            Description = "Runs it under faults, with every invariant, and then its mutants, each until one seed notices."
+            Description = "Simulate it under faults, checking every invariant, then run each mutant until a seed catches it."
         };
-        var draw = new Option<bool>("--draw") { Description = "Draws the run of its scenario." };
-        var settings = new Option<bool>("--settings") { Description = "What akkapaxos cluster is to be given for it, an argument a line." };
+        var draw = new Option<bool>("--draw") { Description = "Draw its scenario." };
+        var settings = new Option<bool>("--settings") { Description = "Print its arguments for akkapaxos cluster, one per line." };
         var against = new Option<string>("--against")
         {
-            Description = "Beside what it is run: another experiment, or plain (also: base), the protocol without any.",
+            Description = "The baseline: another experiment, or plain (also: base) for the standard protocol.",
             HelpName = "NAME",
             DefaultValueFactory = _ => SideBySide.Plain
         };
         var nodes = Number(
-            "--nodes", "Nodes of each cluster, also with --check and --cluster; those that the experiment is for without it.", 1, 15);
+            "--nodes", "The cluster size, also for --check and --cluster. Default: the experiment's own.", 1, 15);
         var clients = new Option<int[]>("--clients")
         {
-            Description = "Clients at once, with commas between. Default: 1,16,64,256.",
+            Description = "Numbers of concurrent clients, separated by commas. Default: 1,16,64,256.",
             HelpName = "A,B,...",
             DefaultValueFactory = _ => [1, 16, 64, 256],
             CustomParser = given => Each(given, given.Tokens[0].Value.Split(',')),
         };
-        var reads = new Option<bool>("--reads") { Description = "The clients read, linearizably, and do not write." };
+        var reads = new Option<bool>("--reads") { Description = "Measure linearizable reads instead of writes." };
         var seconds = Number("--seconds", "How long each number of clients is measured. Default: 5.", 1, 3600);
         var linkDelay = new Option<TimeSpan?>("--link-delay")
         {
-            Description = "What a message takes between nodes, such as 5ms.",
+            Description = "The message delay between nodes, such as 5ms.",
             HelpName = "D",
             CustomParser = Parsers.Duration
         };
         var loss = new Option<double>("--loss")
         {
-            Description = "The share that is lost between nodes, such as 1%.",
+            Description = "The loss rate between nodes, such as 1%.",
             HelpName = "P%",
             CustomParser = Share
         };
-        var isVirtual = new Option<bool>("--virtual") { Description = "In virtual time, also where real nodes could do it." };
+        var isVirtual = new Option<bool>("--virtual") { Description = "Use virtual time even if real nodes are possible." };
         var plot = new Option<string?>("--plot")
         {
-            Description = "Where throughput against latency is drawn. Default: .run/experiment/NAME.svg.",
+            Description = "The file for the throughput-latency plot. Default: .run/experiment/NAME.svg.",
             HelpName = "FILE.svg"
         };
         var duel = new Option<bool>("--duel")
         {
-            Description = "How long leaders refuse each other, by what they do about it; --plot says where it is drawn."
+            Description = "Compare strategies for dueling leaders; --plot names the plot file."
         };
         var seed = new Option<int>("--seed")
         {
@@ -90,9 +90,9 @@ public static class Program
             DefaultValueFactory = _ => 1
         };
         var runs = Number("--runs", "How many seeds. Default: 100 with --check, 1000 with --duel.", 1, 1_000_000);
-        var root = new RootCommand("Variants of the protocol: roles and quorums of hocon/experiments in the place of the product's. "
-            + "With nothing but a NAME: runs it beside the plain protocol. "
-            + "scripts/experiment --new NAME [--role leader|acceptor|replica] writes one to begin with.")
+        var root = new RootCommand("Runs protocol variants: the roles and quorums defined in hocon/experiments. "
+            + "With only a NAME, compares that variant with the plain protocol. "
+            + "scripts/experiment --new NAME [--role leader|acceptor|replica] creates a new one.")
         {
             name, against, nodes, clients, reads, seconds, linkDelay, loss, isVirtual, plot,
             list, simulate, draw, check, settings, duel, seed, runs,
@@ -119,7 +119,7 @@ public static class Program
                     return 0;
                 }
                 if (parsed.GetValue(name) is not { } wanted)
-                    throw new KeyNotFoundException("give the name of an experiment, --list or --new NAME; --help says more");
+                    throw new KeyNotFoundException("specify an experiment, --list or --new NAME; see --help");
                 var experiment = Experiment.Named(wanted);
                 if (!(parsed.GetValue(simulate) || parsed.GetValue(draw) || parsed.GetValue(check) || parsed.GetValue(settings)))
                 {
@@ -175,7 +175,7 @@ public static class Program
         if (ways.SelectMany(w => w.Reads).FirstOrDefault(o => IsGiven(o) && !read.Contains(o)) is { } idle)
         {
             var way = chosen.Count > 0 ? string.Join(" and ", chosen.Select(w => w.Way!.Name)) : "a comparison";
-            throw new ArgumentException($"{idle.Name}: {way} has no use for it");
+            throw new ArgumentException($"{idle.Name} cannot be used with {way}");
         }
     }
 
@@ -188,7 +188,7 @@ public static class Program
 
     private static Experiment OfNodes(Experiment experiment) => experiment.Decree is null ? experiment
         : throw new ArgumentException(
-            $"{experiment.Name} is a variant of single-decree Paxos, which no node runs: it has --simulate, --draw and --check");
+            $"{experiment.Name} is a variant of single-decree Paxos, which nodes cannot run: use --simulate, --draw or --check");
 
     private static Option<int?> Number(string name, string description, int min, int max)
     {
@@ -205,7 +205,7 @@ public static class Program
     {
         if (parts.All(p => int.TryParse(p, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             && number is >= 1 and <= 10_000)) return [.. parts.Select(int.Parse)];
-        given.AddError($"--clients: {given.Tokens[0].Value}: expected whole numbers from 1 to 10000 with commas between");
+        given.AddError($"--clients: {given.Tokens[0].Value}: expected whole numbers from 1 to 10000 separated by commas");
         return [];
     }
 

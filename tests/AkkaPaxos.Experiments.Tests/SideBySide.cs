@@ -50,19 +50,19 @@ internal static class SideBySide
     {
         (string Name, Experiment? Variant)[] both = [(against?.Name ?? Plain, against), (experiment.Name, experiment)];
         foreach (var (_, variant) in both) variant?.RequireQuorums(what.Nodes);
-        if (against?.Name == experiment.Name) throw new ArgumentException($"--against {against.Name}: it would stand beside itself");
+        if (against?.Name == experiment.Name) throw new ArgumentException($"--against {against.Name}: cannot compare it with itself");
         var whyVirtual = what.IsVirtual ? "" : what.IsImpaired ? WhyNotImpaired(what) : null;
         var rows = new List<Row>();
         if (whyVirtual is null)
         {
-            text.WriteLine($"{what.Nodes} real nodes, {Environment.ProcessorCount} cores for all of them and the clients, direct links "
-                + $"and the log as journal{(what.IsImpaired ? $"; {Impairment(what, isReal: true)}" : "")}");
+            text.WriteLine($"{what.Nodes} real nodes, {Environment.ProcessorCount} cores shared with the clients, direct links "
+                + $"and the log journal{(what.IsImpaired ? $"; {Impairment(what, isReal: true)}" : "")}");
             foreach (var (name, variant) in both) rows.AddRange(await OnRealNodes(name, variant, what, cancel));
         }
         else
         {
-            text.WriteLine($"in virtual time{(whyVirtual.Length > 0 ? $", as {whyVirtual}" : "")}: {what.Nodes} nodes whose processors "
-                + $"take {VirtualLoad.MessageCost.TotalMicroseconds:0} µs for each message that they send or get; "
+            text.WriteLine($"in virtual time{(whyVirtual.Length > 0 ? $", because {whyVirtual}" : "")}: {what.Nodes} nodes whose CPUs "
+                + $"take {VirtualLoad.MessageCost.TotalMicroseconds:0} µs per message sent or received; "
                 + $"{Impairment(what, isReal: false)}");
             foreach (var (name, variant) in both)
                 rows.AddRange(what.Clients.Select(clients => InVirtualTime(name, variant, clients, what)));
@@ -77,9 +77,9 @@ internal static class SideBySide
                 $"{100 * r.Busiest:0}", $"{r.Role.Name} {100 * r.Role.Share:0.0}", $"{r.Messages:0.0}", $"{r.Bytes:0}");
         Report.Console(text).Write(table);
         foreach (var r in rows.Where(r => r.Figures.Errors > 0))
-            text.WriteLine($"{r.Name}, {r.Figures.Clients} clients: {r.Figures.Errors} errors, one of them: {r.Figures.FirstError}");
+            text.WriteLine($"{r.Name}, {r.Figures.Clients} clients: {r.Figures.Errors} errors, the first: {r.Figures.FirstError}");
         text.WriteLine(
-            $"what each role sends for one {Operation(what)}, messages (bytes), counted one operation at a time in virtual time:");
+            $"messages (bytes) sent per {Operation(what)} by each role, one operation at a time in virtual time:");
         foreach (var (name, variant) in both)
         {
             var sent = Cost.Of(what.Nodes, variant, what.Reads).ByRole.Select(r => $"{r.Key} {r.Value.Sent:0.0} ({r.Value.Bytes:0})");
@@ -91,8 +91,8 @@ internal static class SideBySide
         text.WriteLine($"throughput against latency: {what.Plot}");
 
         var most = rows.GroupBy(r => r.Name).ToDictionary(g => g.Key, g => g.Max(r => r.Figures.PerSecond));
-        var ratio = $"{most[experiment.Name] / most[both[0].Name]:0.00} times the {Operation(what)}s a second of {both[0].Name}";
-        text.WriteLine($"{experiment.Name} has {ratio}, each with the number of clients that suits it best");
+        var ratio = $"{most[experiment.Name] / most[both[0].Name]:0.00} times the {Operation(what)}s per second of {both[0].Name}";
+        text.WriteLine($"{experiment.Name} has {ratio}, each at its best client count");
         return $"{ratio}, {what.Nodes} {(whyVirtual is null ? "real nodes" : "nodes in virtual time")}"
             + (what.IsImpaired ? $", {Impairment(what, whyVirtual is null)}" : "");
     }
@@ -100,7 +100,7 @@ internal static class SideBySide
     private static string Operation(Comparing what) => what.Reads ? "read" : "write";
 
     private static string Impairment(Comparing what, bool isReal) => isReal
-        ? $"what a node sends takes {what.LinkDelay.TotalMilliseconds:0.###} ms more, and {100 * what.Loss:0.###} % of its packets are lost"
+        ? $"packets take {what.LinkDelay.TotalMilliseconds:0.###} ms more, and {100 * what.Loss:0.###} % of them are lost"
         : $"a message takes {(what.LinkDelay > TimeSpan.Zero ? $"{what.LinkDelay.TotalMilliseconds:0.###}" : "0.1 to 3")} ms, and "
             + $"{100 * what.Loss:0.###} % of them are lost";
 
@@ -116,7 +116,7 @@ internal static class SideBySide
         }
         catch (Exception e) when (e is InvalidOperationException or Win32Exception)
         {
-            return $"this system delays and loses no packets ({e.Message})";
+            return $"this system cannot delay or drop packets ({e.Message})";
         }
     }
 

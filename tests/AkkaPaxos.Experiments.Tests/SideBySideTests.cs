@@ -17,7 +17,7 @@ public sealed class SideBySideTests : IDisposable
     {
         var found = await Run("thrifty", new Comparing(5, [1, 32], false, 1, TimeSpan.FromMilliseconds(2), 0.01, true, _plot));
         Assert.Matches(
-            @"^\d+\.\d\d times the writes a second of plain, 5 nodes in virtual time, a message takes 2 ms, and "
+            @"^\d+\.\d\d times the writes per second of plain, 5 nodes in virtual time, a message takes 2 ms, and "
                 + "1 % of them are lost$", found);
         Assert.Matches(@"\| plain +\| +1 \|.+\n\| thrifty +\| +1 \|.+\n\| plain +\| +32 \|.+\n\| thrifty +\| +32 \|", $"{_text}");
         Assert.Matches(@"\| plain +\| +32 \|.+ leader \d+\.\d \|", $"{_text}"); // the busiest role
@@ -29,7 +29,7 @@ public sealed class SideBySideTests : IDisposable
     public async Task On_real_nodes_the_variants_roles_run()
     {
         var found = await Run("compartmentalized", new Comparing(3, [8], false, 1, TimeSpan.Zero, 0, false, _plot));
-        Assert.Matches(@"^\d+\.\d\d times the writes a second of plain, 3 real nodes$", found);
+        Assert.Matches(@"^\d+\.\d\d times the writes per second of plain, 3 real nodes$", found);
         Assert.DoesNotContain("errors", $"{_text}");
         Assert.Matches(@"\| compartmentalized +\| +8 \|.+\| +\w+ (?!0\.0)\d+\.\d \|", $"{_text}"); // whose processor time is measured
         // A node's roles are on more than one dispatcher; all of them are in its file.
@@ -44,8 +44,8 @@ public sealed class SideBySideTests : IDisposable
     public async Task What_links_delay_and_lose_is_felt_and_said()
     {
         await Run("thrifty", new Comparing(3, [1], false, 1, TimeSpan.FromMilliseconds(20), 0.01, false, _plot));
-        Assert.Matches(@"^(3 real nodes, .+; what a node sends takes 20 ms more, and 1 % of its packets are lost"
-            + @"|in virtual time, as this system delays and loses no packets \(.+\): 3 nodes .+; "
+        Assert.Matches(@"^(3 real nodes, .+; packets take 20 ms more, and 1 % of them are lost"
+            + @"|in virtual time, because this system cannot delay or drop packets \(.+\): 3 nodes .+; "
             + @"a message takes 20 ms, and 1 % of them are lost)\n", $"{_text}");
         var medians = Regex.Matches($"{_text}", @"\| +1 \| +\d+ \| +(\d+\.\d+) \|")
             .Select(row => double.Parse(row.Groups[1].Value, CultureInfo.InvariantCulture)).ToList();
@@ -64,21 +64,21 @@ public sealed class SideBySideTests : IDisposable
     }
 
     [Theory]
-    [InlineData("thrifty --against nothing", "there is no experiment nothing; there are ")]
-    [InlineData("thrifty --against thrifty", "--against thrifty: it would stand beside itself")]
+    [InlineData("thrifty --against nothing", "unknown experiment nothing; available: ")]
+    [InlineData("thrifty --against thrifty", "--against thrifty: cannot compare it with itself")]
     [InlineData("grid-quorums --nodes 5 --virtual", "grid-quorums has no quorums for 5 nodes")]
-    [InlineData("fast-paxos", "fast-paxos is a variant of single-decree Paxos, which no node runs")]
-    [InlineData("thrifty --against cas-paxos", "cas-paxos is a variant of single-decree Paxos, which no node runs")]
+    [InlineData("fast-paxos", "fast-paxos is a variant of single-decree Paxos, which nodes cannot run")]
+    [InlineData("thrifty --against cas-paxos", "cas-paxos is a variant of single-decree Paxos, which nodes cannot run")]
     [InlineData("thrifty --loss 1", "--loss: 1: expected a percentage below 100, such as 1%")]
     [InlineData("thrifty --clients 1,0", "--clients: 1,0: expected whole numbers from 1 to 10000")]
     [InlineData("grid-quorums --check --nodes 5", "grid-quorums has no quorums for 5 nodes")]
-    [InlineData("fast-paxos --check --nodes 5", "--nodes 5: the scenarios that fast-paxos is explored from say who takes part")]
-    [InlineData("thrifty --simulate --nodes 5", "--nodes: --simulate has no use for it")]
-    [InlineData("thrifty --check --clients 5", "--clients: --check has no use for it")]
-    [InlineData("thrifty --seed 5", "--seed: a comparison has no use for it")]
+    [InlineData("fast-paxos --check --nodes 5", "--nodes 5: the scenarios of fast-paxos define its nodes")]
+    [InlineData("thrifty --simulate --nodes 5", "--nodes cannot be used with --simulate")]
+    [InlineData("thrifty --check --clients 5", "--clients cannot be used with --check")]
+    [InlineData("thrifty --seed 5", "--seed cannot be used with a comparison")]
     [InlineData("thrifty --nodes 16", "--nodes: 16 is not a whole number from 1 to 15")]
-    [InlineData("thrifty --link-delay soon", "--link-delay: \"soon\" is no duration")]
-    [InlineData("", "give the name of an experiment, --list or --new NAME")]
+    [InlineData("thrifty --link-delay soon", "--link-delay: \"soon\" is not a valid duration")]
+    [InlineData("", "specify an experiment, --list or --new NAME")]
     public void What_cannot_be_is_said_in_a_line(string arguments, string why)
     {
         using var error = new StringWriter();

@@ -80,7 +80,7 @@ public sealed class GrpcTests : IAsyncLifetime
         _node.Stalled = true;
         var late = await Assert.ThrowsAsync<RpcException>(async () => await _kv.PutAsync(new PutRequest { Key = Foo }));
         Assert.Equal((StatusCode.Unavailable, "etcdserver: request timed out"), (late.StatusCode, late.Status.Detail));
-        Assert.Equal("the write may still happen later", late.Trailers.GetValue("akkapaxos-detail"));
+        Assert.Equal("the write may still be applied", late.Trailers.GetValue("akkapaxos-detail"));
         Assert.Equal(StatusCode.DeadlineExceeded,
             (await Refused(() => _kv.PutAsync(new PutRequest { Key = Foo }, deadline: DateTime.UtcNow.AddMilliseconds(50)))).Code);
         _node.Stalled = false;

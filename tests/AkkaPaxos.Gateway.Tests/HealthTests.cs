@@ -45,7 +45,7 @@ public sealed class HealthTests : ServedNodeTests
         (Served.OnlyVotes, Served.Leader, Served.Stalled) = (true, 0, true);
         Assert.Equal((200, "[+]vote ok\nok\n"), await Get("/readyz?verbose"));
         Assert.Null(await Server.WhyNotReady(CancellationToken.None));
-        Assert.Contains("it runs no replica, and serves no clients", (await Get("/health")).Text);
+        Assert.Contains("this node has no replica and serves no clients", (await Get("/health")).Text);
     }
 
     /// <summary>A node that cannot vote still serves clients through the others, none of which may be stopped.</summary>
@@ -68,9 +68,9 @@ public sealed class HealthTests : ServedNodeTests
         (Served.Stalled, Served.Problem) = (true, "node 1: it waits for node 3");
         var (status, text) = await Get("/health");
         Assert.Equal(503, status);
-        Assert.Matches("^RANGE ERROR:no majority answers: .*; node 1: it waits for node 3$", (string?)JsonNode.Parse(text)!["reason"]);
+        Assert.Matches("^RANGE ERROR:no majority is reachable: .*; node 1: it waits for node 3$", (string?)JsonNode.Parse(text)!["reason"]);
         Assert.Equal((200, """{"health":"true"}"""), await Get("/health?serializable=true"));
-        Assert.Contains("[-]linearizable_read failed: no majority answers", (await Get("/readyz")).Text);
+        Assert.Contains("[-]linearizable_read failed: no majority is reachable", (await Get("/readyz")).Text);
         Assert.Equal(200, (await Get("/livez")).Status);
         Served.Leader = 0;
         Assert.Equal((503, """{"health":"false","reason":"RAFT NO LEADER: no leader is known; node 1: it waits for node 3"}"""),

@@ -173,7 +173,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         _node.Failure = new OverloadedException("much waits");
         (code, error) = await Refused("/v3/kv/range", """{"key": "Zm9v"}""");
         Assert.Equal((429, 8, "etcdserver: too many requests",
-            "etcdserver: too many requests: much waits; nothing was done, try again later"),
+            "etcdserver: too many requests: much waits; nothing was done, retry later"),
             (code, (int)error["code"]!, (string?)error["error"], (string?)error["message"]));
         _node.Failure = null;
         await StillServes();
@@ -280,7 +280,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
     {
         _node.Stalled = true;
         var (code, error) = await Refused("/v3/kv/put", """{"key": "Zm9v"}""");
-        Assert.Equal((503, 14, "etcdserver: request timed out", "etcdserver: request timed out: the write may still happen later"),
+        Assert.Equal((503, 14, "etcdserver: request timed out", "etcdserver: request timed out: the write may still be applied"),
             (code, (int)error["code"]!, (string?)error["error"], (string?)error["message"]));
         Assert.Equal((503, "etcdserver: request timed out"), await Refused("/v3/kv/range", """{"key": "Zm9v"}""") is var (c, e)
             ? (c, (string?)e["error"]) : default);
@@ -301,7 +301,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         Assert.Contains("may have been executed or not", (string?)error["error"]);
         _node.Failure = new OperationCanceledException("the session is closed");
         (code, error) = await Refused("/v3/kv/put", """{"key": "Zm9v"}""");
-        Assert.Equal((503, "etcdserver: server stopped: the write may still happen later"), (code, (string?)error["message"]));
+        Assert.Equal((503, "etcdserver: server stopped: the write may still be applied"), (code, (string?)error["message"]));
         lock (_logged) Assert.Empty(_logged);
     }
 
@@ -357,9 +357,9 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         Assert.Equal((_node.Machine.Checksum, 1000), (restored.Checksum, restored.Count));
 
         foreach (var (broken, why) in ((byte[], string)[])
-            [(bytes[..^1], "is not whole, or not as it was written: "),
-                ([.. bytes[..^1], (byte)(bytes[^1] ^ 1)], "is not whole, or not as it was written: "),
-                (bytes[1..], "is no snapshot: "), ([], "is no snapshot: ")])
+            [(bytes[..^1], "is truncated or corrupt: "),
+                ([.. bytes[..^1], (byte)(bytes[^1] ^ 1)], "is truncated or corrupt: "),
+                (bytes[1..], "is not a snapshot: "), ([], "is not a snapshot: ")])
             Assert.StartsWith(why, Assert.Throws<FormatException>(() => SnapshotForm.Verify(new MemoryStream(broken))).Message);
 
         _node.Stalled = true;
@@ -380,7 +380,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         Assert.Null((await Status())["problem"]);
         _node.Stalled = true; // the node still believes that node 3 leads
         Assert.Equal(3, (int)(await Status())["leader"]!);
-        Assert.Contains("no majority answers", (string?)(await Status())["problem"]);
+        Assert.Contains("no majority is reachable", (string?)(await Status())["problem"]);
         _node.Leader = 0;
         Assert.Equal("no leader is known", (string?)(await Status())["problem"]);
 

@@ -69,13 +69,13 @@ public sealed class MemberTests : ServedNodeTests
 
     [Theory]
     [InlineData("add", """{"peerURLs": ["akka.tcp://akkapaxos@127.0.0.1:4053"]}""", 400, 3,
-        "isLearner: a member is added as a learner, with isLearner true, and promoted once it has caught up")]
+        "isLearner: must be true; add the member as a learner, and promote it once it has caught up")]
     [InlineData("add", """{"isLearner": true}""", 400, 3,
-        "etcdserver: given member URLs are invalid: a member has one, the address of its actor system, not 0")]
+        "etcdserver: given member URLs are invalid: expected one peer URL (the address of the member's actor system), found 0")]
     [InlineData("add", """{"peerURLs": ["http://10.0.0.4"], "isLearner": true}""", 400, 3,
         "etcdserver: given member URLs are invalid: \"http://10.0.0.4\" is not an address")]
     [InlineData("add", """{"peerURLs": ["akka.tcp://a@b:1"], "isLearner": true, "ID": "2147483648"}""", 404, 5,
-        "etcdserver: member not found: ID: a node's number is 1 to 2147483647, not 2147483648")]
+        "etcdserver: member not found: ID: expected a node ID from 1 to 2147483647, found 2147483648")]
     [InlineData("add", """{"peerURLs": ["akka.tcp://a@b:1"], "isLearner": true, "ID": "2"}""", 412, 9,
         "etcdserver: member ID already exist: node 2 is a member already, at akka.tcp://akkapaxos@127.0.0.1:4052")]
     [InlineData("update", """{"ID": "2", "peerURLs": ["akka.tcp://akkapaxos@127.0.0.1:4051"]}""", 412, 9,
@@ -83,7 +83,7 @@ public sealed class MemberTests : ServedNodeTests
     [InlineData("promote", """{"ID": "2"}""", 412, 9, "etcdserver: can only promote a learner member: node 2 votes already")]
     [InlineData("promote", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is no member; members are 1, 2")]
     [InlineData("remove", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is no member; members are 1, 2")]
-    [InlineData("remove", "{}", 404, 5, "etcdserver: member not found: ID: a node's number is 1 to 2147483647, not 0")]
+    [InlineData("remove", "{}", 404, 5, "etcdserver: member not found: ID: expected a node ID from 1 to 2147483647, found 0")]
     public async Task What_is_refused_says_why(string what, string body, int status, int code, string message)
     {
         using var response = await Http.PostAsync($"/v3/cluster/member/{what}",
@@ -101,7 +101,7 @@ public sealed class MemberTests : ServedNodeTests
         (Served.Stalled, Served.StallsChanges) = (false, true); // the check of the caller's rights must not time out first
         using var response = await Http.PostAsync("/v3/cluster/member/remove", new StringContent("""{"ID": "1"}"""));
         var error = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-        Assert.Equal((503, 14, "etcdserver: request timed out: the members may still change; node 1: no disk"),
+        Assert.Equal((503, 14, "etcdserver: request timed out: the membership may still change; node 1: no disk"),
             ((int)response.StatusCode, (int)error["code"]!, (string?)error["message"]));
     }
 

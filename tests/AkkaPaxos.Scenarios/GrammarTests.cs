@@ -6,21 +6,21 @@ public sealed class GrammarTests
 {
     [Theory]
     [InlineData("delver Prepare", 1, "\"delver\", expected one of protocol, ")]
-    [InlineData("deliver", 8, "the line ends, expected a space")]
+    [InlineData("deliver", 8, "unexpected end of line, expected a space")]
     [InlineData("deliver p1 => a2 Prepare", 12, "\"=>\", expected ")]
     [InlineData("deliver p1 -> 5 Prepare", 15, "\"5\", expected * or a name such as p1, a2 or n3")]
     [InlineData("deliver p1 -> a2 prepare", 18, "\"prepare\", expected a message such as Prepare or Accept(1.1, X)")]
     [InlineData("crash P1", 7, "\"P1\", expected a name such as p1, a2 or n3")]
     [InlineData("crash a1 keeping", 10, "\"keeping\", expected ")]
-    [InlineData("fire p1", 8, "the line ends, expected ")]
-    [InlineData("advance 5", 10, "the line ends, expected one of ms, s, m")]
+    [InlineData("fire p1", 8, "unexpected end of line, expected ")]
+    [InlineData("advance 5", 10, "unexpected end of line, expected one of ms, s, m")]
     [InlineData("advance soon", 9, "\"soon\", expected a duration such as 500ms or 2s")]
-    [InlineData("partition p1 a1", 16, "the line ends, expected ")]
+    [InlineData("partition p1 a1", 16, "unexpected end of line, expected ")]
     [InlineData("heal all", 6, "\"all\", expected the end of the line")]
     [InlineData("run until done", 5, "\"until\", expected until quiet")]
     [InlineData("expect chosen X ballot two", 24, "\"two\", expected a ballot such as 2.1")]
-    [InlineData("expect a1 promised", 19, "the line ends, expected =")]
-    [InlineData("  propose c1 -> p1", 19, "the line ends, expected a space")]
+    [InlineData("expect a1 promised", 19, "unexpected end of line, expected =")]
+    [InlineData("  propose c1 -> p1", 19, "unexpected end of line, expected a space")]
     public void An_error_names_file_line_column_and_what_was_expected(string line, int column, string problem)
     {
         var error = Assert.Throws<ScenarioException>(() => ScenarioFile.Parse("some.scenario", $"# a comment\n\n{line}\n"));

@@ -54,42 +54,43 @@ public sealed class ScenarioRunTests
 
         var problem = Assert.Single(run.Problems);
         Assert.Equal((10, false), (problem.Line, problem.IsOutput));
-        Assert.Equal("deliver p1 -> a1 Prepare\n    no message waits that is p1 -> a1 Prepare; there are c -> p1 Request(V)", problem.Text);
+        Assert.Equal("deliver p1 -> a1 Prepare\n    no pending message matches p1 -> a1 Prepare; pending: c -> p1 Request(V)",
+            problem.Text);
         Assert.Equal(text, run.Rewritten);
     }
 
     [Theory]
     [InlineData("restart a1", "a1 is up: crash it first")]
     [InlineData("lose-disk a1", "a1 is up: crash it first")]
-    [InlineData("deliver all", "no message waits that is all; none waits at all")]
+    [InlineData("deliver all", "no pending message matches all; none is pending")]
     public void What_cannot_be_done_is_a_problem(string command, string problem) =>
         Assert.Equal($"{command}\n    {problem}", Assert.Single(Run(Synod + command + "\n").Problems).Text);
 
     [Theory]
-    [InlineData("heal", "f:1:1: {0}no protocol is declared: begin with one of protocol synod, protocol multipaxos, ")]
-    [InlineData("protocol raft\nheal", "f:2:1: {0}there is no protocol \"raft\", expected one of synod, multipaxos, ")]
+    [InlineData("heal", "f:1:1: {0}no protocol is declared: start with one of protocol synod, protocol multipaxos, ")]
+    [InlineData("protocol raft\nheal", "f:2:1: {0}unknown protocol \"raft\", expected one of synod, multipaxos, ")]
     [InlineData("protocol synod\nclients c\nheal", "f:3:1: {0}no proposers are declared")]
     [InlineData("protocol multipaxos\nnodes n1 n3\nheal", "f:3:1: {0}\"n1 n3\", expected n1 n2 and so on")]
     [InlineData(Synod + "acceptors a2", "f:6:11: \"a2\", is declared twice")]
     [InlineData(Synod + "past p2 round 1", "f:6:6: \"p2\", expected one of the proposers: p1")]
-    [InlineData(Synod + "heal\nset retry.min 1s", "f:7:1: \"set\", expected no declaration after the first command")]
+    [InlineData(Synod + "heal\nset retry.min 1s", "f:7:1: \"set\", declarations must precede the first command")]
     [InlineData(Synod + "set retry.factor 1\nheal", "f:7:1: {0}akkapaxos.synod.retry.factor: expected more than 1, found \"1\"")]
-    [InlineData(Synod + "set retry.mni 1s\nheal", "f:7:1: {0}there is no setting akkapaxos.synod.retry.mni")]
+    [InlineData(Synod + "set retry.mni 1s\nheal", "f:7:1: {0}unknown setting akkapaxos.synod.retry.mni")]
     [InlineData(Synod + "set retry.min {\nheal",
         "f:7:1: {0}akkapaxos.synod.retry.min: expected a duration above 0 (like 200 ms, 5s), found \"{\"")]
     [InlineData(Synod + "set retry.min 1s }\nheal",
         "f:7:1: {0}akkapaxos.synod.retry.min: expected a duration above 0 (like 200 ms, 5s), found \"1s }\"")]
-    [InlineData(Synod + "set role.proposer No.Class, Here\nheal", "f:7:1: {0}role.proposer: class \"No.Class, Here\" is not found; ")]
+    [InlineData(Synod + "set role.proposer No.Class, Here\nheal", "f:7:1: {0}role.proposer: class \"No.Class, Here\" was not found; ")]
     [InlineData(Synod + "set role.proposer AkkaPaxos.MultiPaxos.Replica, AkkaPaxos\nheal",
-        "f:7:1: {0}role.proposer: class AkkaPaxos.MultiPaxos.Replica has no public constructor that takes a SynodContext, as Proposer has")]
+        "f:7:1: {0}role.proposer: class AkkaPaxos.MultiPaxos.Replica has no public constructor that takes a SynodContext, like Proposer")]
     [InlineData(Synod + "set rules AkkaPaxos.Synod.Proposer, AkkaPaxos\nheal",
         "f:7:1: {0}rules: class AkkaPaxos.Synod.Proposer is not a SynodRules")]
     [InlineData("protocol multipaxos\nclients c\nnodes n1\nset state-machine \"No.Such, Nope\"\nheal",
-        "f:5:1: {0}akkapaxos.state-machine: class \"No.Such, Nope\" is not found; ")]
+        "f:5:1: {0}akkapaxos.state-machine: class \"No.Such, Nope\" was not found; ")]
     [InlineData("protocol multipaxos\nclients c\nnodes n1\nset random-seed 5\nheal",
-        "f:5:1: {0}nothing in a scenario reads akkapaxos.random-seed")]
-    [InlineData(Synod + "learners l\nheal", "f:7:1: {0}l1 and l are one and the same of the learners")]
-    [InlineData("protocol single-acceptor\nclients c\nproposers p1\nacceptors a1 a2\nlearners l1\nheal", "f:6:1: {0}a1 does not start: ")]
+        "f:5:1: {0}akkapaxos.random-seed has no effect in a scenario")]
+    [InlineData(Synod + "learners l\nheal", "f:7:1: {0}l1 and l have the same number among the learners")]
+    [InlineData("protocol single-acceptor\nclients c\nproposers p1\nacceptors a1 a2\nlearners l1\nheal", "f:6:1: {0}a1 failed to start: ")]
     [InlineData(Synod + "crash a01", "f:6:7: \"a01\", expected a name such as p1, a2 or n3")]
     [InlineData(Synod + "crash a99999999999", "f:6:7: \"a99999999999\", expected a name such as p1, a2 or n3")]
     [InlineData(Synod + "advance 99999999999999999999s", "f:6:9: \"99999999999999999999s\", expected a duration such as 500ms or 2s")]
@@ -98,7 +99,7 @@ public sealed class ScenarioRunTests
     [InlineData("protocol multipaxos\nclients c\nnodes n1\ncrash a1",
         "f:4:7: \"a1\", expected its node, n1: all roles of a node crash together")]
     public void A_name_or_declaration_that_is_wrong_is_an_error_with_its_place(string text, string error) =>
-        Assert.StartsWith(error.Replace("{0}", "the declarations above make no cluster: "),
+        Assert.StartsWith(error.Replace("{0}", "invalid declarations: "),
             Assert.Throws<ScenarioException>(() => Run(text + "\n")).Message);
 
     /// <summary>Adds the lengths of what it is told.</summary>

@@ -29,7 +29,7 @@ public sealed class StageTests
         Assert.Equal(["c1", "c2", "p1", "p2", "a1", "a2", "a3", "l1"], moment.Nodes.Select(n => n.Name));
         Assert.Empty(moment.Messages);
         Assert.All(moment.Invariants, i => Assert.Null(i.Problem));
-        Assert.Contains(new Hand("Ask p2", "propose c1 -> p2 ", true), moment.Nodes[0].Roles[0].Hands);
+        Assert.Contains(new Hand("Send to p2", "propose c1 -> p2 ", true), moment.Nodes[0].Roles[0].Hands);
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class StageTests
             + "elect p2\ndeliver p2 -> a1 Prepare\ncrash a1\nlose-disk a1\nrestart a1\nelect p1\ndeliver p1 -> a1 Prepare");
 
         var broken = Broken(moment);
-        Assert.Equal(("A1", "a1 has promised 1.2, and then says 1.1"), (broken.Name, broken.Problem));
+        Assert.Equal(("A1", "a1 promised 1.2, then reported 1.1"), (broken.Name, broken.Problem));
         Assert.Equal(["deliver p2 -> a1 Prepare", "deliver p1 -> a1 Prepare"],
             broken.Lines.Select(n => moment.Lines.Single(l => l.Number == n).Text));
     }
@@ -131,7 +131,7 @@ public sealed class StageTests
     {
         var stage = new Stage();
 
-        Assert.Contains("no message waits that is Prepare", stage.Play(Synod + "deliver Prepare").Lines[^1].Problem);
+        Assert.Contains("no pending message matches Prepare", stage.Play(Synod + "deliver Prepare").Lines[^1].Problem);
         Assert.Single(stage.Play(Synod + "propose c1 -> p1 X").Messages);
         Assert.Throws<ScenarioException>(() => stage.Play(Synod + "propose c1 -> p1 X\ncrash a9"));
         Assert.Single(stage.Play(Synod + "propose c1 -> p1 X").Messages);

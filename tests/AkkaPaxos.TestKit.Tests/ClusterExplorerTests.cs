@@ -40,9 +40,9 @@ public sealed class ClusterExplorerTests
 
     [Theory]
     [InlineData("governs-at-once", "r1",
-        "M1: slot 2, which configuration 0 of 1, 2, 3 governs, has a commander under 2.1, which only 1 adopted")]
+        "M1: slot 2, governed by configuration 0 of 1, 2, 3, has a commander under 2.1, adopted by only 1")]
     [InlineData("decides-on-minority", "r1",
-        "M1: slot 1 is decided under 1.1 by 1: no quorum of configuration 0 of 1, 2, 3, which governs it")]
+        "M1: slot 1 is decided under 1.1 by 1: not a quorum of configuration 0 of 1, 2, 3, which governs it")]
     [OuterData("promises-without-accepted", "r2", "C2: slot 1: ")]
     public void A_role_with_one_wrong_rule_is_found_and_its_counterexample_replays(string mutant, string asked, string violation)
     {
@@ -60,7 +60,7 @@ public sealed class ClusterExplorerTests
         var result = Explorer.Explore(
             Removal("mutant proposes-beyond-window\nset batch.commands 1", "propose c -> r1 X\npropose c -> r1 Y"), Settings);
 
-        Assert.StartsWith("R4: n1/replica proposes for slot 3, its slotOut is 1 and the window 2", result.Violation);
+        Assert.StartsWith("R4: n1/replica proposes for slot 3, but its slotOut is 1 and the window is 2", result.Violation);
     }
 
     [Fact]
@@ -79,6 +79,6 @@ public sealed class ClusterExplorerTests
     {
         var error = Assert.Throws<ScenarioException>(() => Explorer.Explore(Removal(commands: command), Settings));
 
-        Assert.Contains($"\"{command}\", expected before an exploration of multipaxos no command that ", error.Message);
+        Assert.Contains($"\"{command}\", commands that advance time or stop a node cannot precede ", error.Message);
     }
 }

@@ -42,7 +42,7 @@ public sealed class ExplorerTests
     }
 
     private static int Steps(ExplorationResult result) =>
-        result.Counterexample!.Split("# What was found:")[1].Split('\n')
+        result.Counterexample!.Split("# Counterexample:")[1].Split('\n')
             .Count(l => l.StartsWith("deliver ") || l.StartsWith("drop ") || l.StartsWith("crash "));
 
     [Theory]
@@ -101,7 +101,7 @@ public sealed class ExplorerTests
     public void A_command_that_moves_time_is_refused()
     {
         var error = Assert.Throws<ScenarioException>(() => Explorer.Explore(Case("synod", more: "advance 1s"), Settings));
-        Assert.StartsWith("case.scenario:6:1: \"advance 1s\", expected before an exploration only ", error.Message);
+        Assert.StartsWith("case.scenario:6:1: \"advance 1s\", an exploration can be preceded only by ", error.Message);
     }
 
     // ---- the seeds' wrong designs ----
@@ -118,9 +118,9 @@ public sealed class ExplorerTests
     public void Accept_first_splits_votes()
     {
         var three = AssertFound(Case("accept-first", 3), Settings with { Drops = 0, Crashes = 0 },
-            "no value is chosen, and none ever will be");
+            "no value can ever be chosen");
         Assert.Equal(3 + (3 * 3) + (3 * 3), Steps(three)); // requests, accepts, and the answers to proposers
-        AssertFound(Case("accept-first"), Settings with { Drops = 0 }, "no value is chosen, and none ever will be");
+        AssertFound(Case("accept-first"), Settings with { Drops = 0 }, "no value can ever be chosen");
         Assert.Null(Explorer.Explore(Case("accept-first"), Settings with { Crashes = 0 }).Violation);
     }
 

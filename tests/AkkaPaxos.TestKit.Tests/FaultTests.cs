@@ -94,7 +94,7 @@ public sealed class FaultTests
         }
 
         static List<string> Cuts(SimulatedCluster cluster) =>
-            [.. cluster.Draw().Split('\n').Where(l => l.Contains("is lost from now on")).Select(l => l[l.IndexOf('+')..])];
+            [.. cluster.Draw().Split('\n').Where(l => l.Contains(" is cut !!")).Select(l => l[l.IndexOf('+')..])];
     }
 
     [Fact]

@@ -19,11 +19,11 @@ public sealed class OwnStateMachineTests
 
     [Theory]
     [InlineData(Mistake.None, null, null)]
-    [InlineData(Mistake.RandomAnswer, "R3", "gave another answer")]
+    [InlineData(Mistake.RandomAnswer, "R3", "returned a different result")]
     [InlineData(Mistake.RandomState, "R3", "differs from the first one")]
     [InlineData(Mistake.QueryChangesState, "R3", "differs from the first one")]
     [InlineData(Mistake.SnapshotReadsLiveState, "snapshot", "reads the live state")]
-    [InlineData(Mistake.RestoreDropsState, "snapshot", "restores to another state")]
+    [InlineData(Mistake.RestoreDropsState, "snapshot", "restores to a different state")]
     public void A_mistake_is_found_although_the_checksum_is_constant(Mistake mistake, string? invariant, string? message)
     {
         var cluster = SimulatedCluster.Start(1, 3, new SimulationSettings { StateMachine = () => new Counter(mistake) });

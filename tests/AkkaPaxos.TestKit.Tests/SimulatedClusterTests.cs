@@ -150,7 +150,7 @@ public sealed class SimulatedClusterTests
         foreach (var other in new[] { "n1", "n2", "n3" }.Where(n => n != old)) cluster.Cut(old, other);
 
         Assert.True(cluster.RunUntil(() => cluster.Leader is { } leader && leader != old, TimeSpan.FromSeconds(10)));
-        Assert.Contains($"!! what {old} sends to", cluster.Draw());
+        Assert.Contains($"!! link {old} to", cluster.Draw());
         Assert.Contains("Promise(", cluster.Draw());
         Assert.Empty(cluster.Violations);
     }

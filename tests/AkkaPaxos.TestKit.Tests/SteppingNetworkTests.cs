@@ -265,7 +265,7 @@ public sealed class SteppingNetworkTests
         });
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(
             () => Task.Run(() => echo!.Tell(new Confirm(Ballot.Bottom, 1), ActorRefs.NoSender)));
-        Assert.Contains("outside of the simulation's thread", failure.Message);
+        Assert.Contains("outside the simulation's thread", failure.Message);
         Assert.Equal(failure.Message, Assert.Throws<InvalidOperationException>(() => network.Advance(TimeSpan.Zero)).Message);
     }
 
@@ -278,7 +278,7 @@ public sealed class SteppingNetworkTests
         var own = Assert.IsAssignableFrom<IActorRef>(Assert.Single(network.Ask("n1", "own", "who")));
         await Task.Run(() => own.Tell("who", ActorRefs.NoSender));
         var failure = Assert.Throws<InvalidOperationException>(() => network.Advance(TimeSpan.FromSeconds(1)));
-        Assert.Contains("outside of the simulation's thread", failure.Message);
+        Assert.Contains("outside the simulation's thread", failure.Message);
     }
 
     private sealed class Own : UntypedActor

@@ -80,7 +80,7 @@ public sealed class ClientSessionTests : RoleTestBase
         _client!.Tell(new Response([new Reply(7, 1, ReplyStatus.EpochOver, present)]), _first.Ref);
         var refusal = await Assert.ThrowsAsync<EpochOverException>(() => call.WaitAsync(InTime));
         Assert.Equal((5, 6), (refusal.Epoch, refusal.Present));
-        Assert.Equal("the operation was not executed: it is for epoch 5, and the present one is 6", refusal.Message);
+        Assert.Equal("the operation was not executed: it requires epoch 5, but the current epoch is 6", refusal.Message);
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => _session.Submit(Bytes("a"), 0L));
         var withDefault = _session.Submit(Bytes("b"), default);
         Assert.Equal(0, Assert.Single(Next(_first).Commands).Epoch);
@@ -294,7 +294,7 @@ public sealed class ClientSessionTests : RoleTestBase
         using var cancel = new CancellationTokenSource();
         var waits = session.Submit(new byte[90], cancel.Token); // there is no session yet
         var refused = await Assert.ThrowsAsync<OverloadedException>(() => session.Submit(new byte[11]).WaitAsync(InTime));
-        Assert.Equal("90 bytes of calls wait already, and with 11 more they would be over the limit of 100", refused.Message);
+        Assert.Equal("90 bytes of calls are already queued, and 11 more would exceed the limit of 100", refused.Message);
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waits.WaitAsync(InTime));
         AllHandled(); // it has started, and so it has a timer

@@ -30,7 +30,7 @@ public sealed class ClusterJoinTests : IAsyncLifetime
         var (one, two, three) = (System(1, 1, 2, 3), System(2, 1, 2, 3), System(3, 1, 2, 3));
         // so it has heard the other one
         foreach (var node in (Paxos[])[Paxos.Get(three), Paxos.Get(two)])
-            await node.Until(s => s.Problem?.Contains("waits for node 1") == true);
+            await node.Until(s => s.Problem?.Contains("waiting for node 1") == true);
         Assert.Empty(Cluster.Get(three).State.Members);
         Assert.Empty(Cluster.Get(two).State.Members);
 

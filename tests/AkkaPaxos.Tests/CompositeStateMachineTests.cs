@@ -162,7 +162,7 @@ public sealed class CompositeStateMachineTests
             if (isSame) Assert.Equal(parts, shop.Snapshot()().Select(p => p.ToArray()));
         }
         var smaller = new SmallerShop();
-        Assert.Equal("the state has a part of the state machine \"stock\", which this program does not have",
+        Assert.Equal("the snapshot contains the state machine \"stock\", which this program does not have",
             Assert.Throws<FormatException>(() => parts.ForEach(p => smaller.Restore(p))).Message);
     }
 

@@ -78,7 +78,7 @@ public sealed class CorruptRecordTests : IDisposable
             var error = (Error)watcher.FishForMessage(m => m is Error e && e.LogSource.Contains("/acceptor-"), InTime);
             Assert.Null(error.Cause); // it would bring a stack trace
             Assert.StartsWith(about, $"{error.Message}");
-            Assert.Contains("does not have the checksum it was written with", $"{error.Message}");
+            Assert.Contains("is corrupt: checksum mismatch", $"{error.Message}");
             Assert.DoesNotContain('\n', $"{error.Message}");
         }
     }
@@ -217,7 +217,7 @@ public sealed class CorruptRecordTests : IDisposable
         await InNode(async (paxos, errors) =>
         {
             var status = await paxos.Until(s => s.Roles.Single(r => r.Name == role) is { IsRunning: false, Problem: { } problem }
-                && problem.Contains("does not have the checksum it was written with"));
+                && problem.Contains("is corrupt: checksum mismatch"));
             var named = part.Length == 0 ? "a record of " : "the chunk at byte 0 of ";
             Assert.StartsWith($"{role}: {named}", status.Problem);
             // A leader goes with its replica: it would lead, and nothing would be decided.
@@ -250,7 +250,7 @@ public sealed class CorruptRecordTests : IDisposable
         await InNode(async (paxos, errors) =>
         {
             var status = await paxos.Until(s => s.Problem?.StartsWith("disk: a record of ", StringComparison.Ordinal) == true);
-            Assert.Contains("does not have the checksum it was written with", status.Problem);
+            Assert.Contains("is corrupt: checksum mismatch", status.Problem);
             await Task.Delay(500); // more than twice the time after which a role that failed is started again
             Assert.All((await paxos.Status()).Roles, r => Assert.False(r.IsRunning));
             Assert.All(errors, e => Assert.Null(e.Cause));
@@ -284,7 +284,7 @@ public sealed class CorruptRecordTests : IDisposable
             {
                 // Of whom the changed record is nobody can tell: it may be the disk's own.
                 var status = await paxos.Until(s => s.Problem?.StartsWith("disk: ", StringComparison.Ordinal) == true);
-                Assert.Contains("0000000000000001.log is not what was written, from offset ", status.Problem);
+                Assert.Contains("0000000000000001.log is corrupt at offset ", status.Problem);
                 await Task.Delay(500); // more than twice the time after which a role that failed is started again
                 Assert.All((await paxos.Status()).Roles, r => Assert.False(r.IsRunning));
                 Assert.All(errors, e => Assert.Null(e.Cause));

@@ -26,11 +26,11 @@ public sealed class DiskMemoryTests
     [Fact]
     public void An_earlier_start_a_number_that_comes_again_and_another_disk_are_refuted()
     {
-        Assert.Equal("it says start 2, and start 3 has been before: its folder is an older copy of itself",
+        Assert.Equal("it reports start 2, but start 3 was seen earlier: its data directory is an older copy",
             Knows(Start(3)).Refutes(Two, Start(2)));
-        Assert.Equal("it says start 3, and start 3 has been before: its folder is an older copy of itself",
+        Assert.Equal("it reports start 3, but start 3 was seen earlier: its data directory is an older copy",
             Knows(Start(3)).Refutes(Two, Start(3, incarnation: 8)));
-        Assert.Equal("it has disk 0000000000000005, and is known by disk 0000000000000001",
+        Assert.Equal("it has disk 0000000000000005, but is registered with disk 0000000000000001",
             Knows(Start(3)).Refutes(Two, Start(9, disk: 5)));
         Assert.False(Knows(Start(3)).IsNews(Two, Start(2)));
     }
@@ -67,8 +67,8 @@ public sealed class DiskMemoryTests
         Assert.Null(journal.WhyHalf(Start(2)));
         Assert.Null(journal.WhyHalf(Start(3))); // it was stopped between the mark and its record
         Assert.Contains("their journal is missing", DiskMemory.Empty.WhyHalf(Start(1)));
-        Assert.Contains("the snapshots which it says were saved are missing", journal.WhyHalf(null));
-        Assert.Contains("and its snapshots are those of disk 0000000000000005", journal.WhyHalf(Start(2, disk: 5)));
+        Assert.Contains("the snapshots that it refers to are missing", journal.WhyHalf(null));
+        Assert.Contains("but its snapshots belong to disk 0000000000000005", journal.WhyHalf(Start(2, disk: 5)));
         Assert.Contains("its snapshots are an older copy (start 1) than its journal (start 2)", journal.WhyHalf(Start(1)));
         Assert.Contains("its journal is an older copy (start 3) than its snapshots (start 4)", journal.WhyHalf(Start(4)));
         Assert.Contains("its journal is an older copy (start 3) than its snapshots (start 3)", journal.WhyHalf(Start(3, incarnation: 8)));

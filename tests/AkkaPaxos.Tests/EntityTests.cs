@@ -80,10 +80,10 @@ public sealed class EntityTests : IDisposable
             await system.Terminate();
         }
         using var other = Start(machine, count: 2);
-        Assert.Equal("the entities of accounts are spread over 3 groups, and this node has 2: set akkapaxos.groups.accounts.count to 3",
+        Assert.Equal("the entities of accounts are spread over 3 groups, but this node has 2: set akkapaxos.groups.accounts.count to 3",
             (await Assert.ThrowsAsync<EntitiesSpreadOtherwiseException>(
                 () => PaxosEntities.Get(other, "accounts").Submit("alice", Bytes("1"), patience.Token))).Message);
-        Assert.Equal("akkapaxos.groups.orders.count is not set: say over how many groups the entities are spread",
+        Assert.Equal("akkapaxos.groups.orders.count is not set: specify the number of groups for the entities",
             Assert.ThrowsAny<ConfigurationException>(() => PaxosEntities.Get(other, "orders")).Message);
         await other.Terminate();
     }

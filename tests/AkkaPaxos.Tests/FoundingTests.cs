@@ -72,8 +72,8 @@ public sealed class FoundingTests
         _claims[Two] = Claim(Empty(2));
         _claims[Three] = Claim(Empty(3).With(new FoundingRecorded(Map(8, 9, 3))).With(new ClusterFounded()));
         Assert.Null(_one.Next(Empty(1), _claims));
-        Assert.StartsWith("its disk 0000000000000001 is empty, and node 3 belongs to a cluster that knows this node by disk "
-            + "0000000000000008: it does not vote or answer",
+        Assert.StartsWith("its disk 0000000000000001 is empty, but node 3 belongs to a cluster in which this node is registered with disk "
+            + "0000000000000008: it does not vote or serve requests",
             _one.Conflict(Empty(1), _claims));
         // Nor with one that has recorded another, which may have been in force.
         _claims[Three] = Claim(Empty(3).With(new FoundingRecorded(Map(8, 9, 3))));
@@ -88,14 +88,14 @@ public sealed class FoundingTests
     [Fact]
     public void Whom_it_waits_for_is_one_line_that_says_what_to_do()
     {
-        Assert.Equal("the cluster is not founded yet, for which all members have to be there once: waits for nodes 2, 3; start them, or "
-            + "take them out of akkapaxos.members on every node",
+        Assert.Equal("the cluster is not bootstrapped yet, which requires all initial members: waiting for nodes 2, 3; start them, or "
+            + "remove them from akkapaxos.members on every node",
             _one.Waits(_claims, new HashSet<NodeId>()));
         _claims[Two] = Claim(Empty(2));
-        Assert.EndsWith("waits for node 3; start it, or take it out of akkapaxos.members on every node",
+        Assert.EndsWith("waiting for node 3; start it, or remove it from akkapaxos.members on every node",
             _one.Waits(_claims, new HashSet<NodeId> { Two }));
         _claims[Three] = Claim(Empty(3));
-        Assert.EndsWith("have to be there once", _one.Waits(_claims, All));
+        Assert.EndsWith("requires all initial members", _one.Waits(_claims, All));
         Assert.Null(_one.Conflict(Empty(1), _claims));
     }
 
@@ -105,14 +105,14 @@ public sealed class FoundingTests
         _claims[Two] = Claim(Empty(2));
         _claims[Three] = Claim(Empty(3), window: 128);
         Assert.Null(_one.Next(Empty(1), _claims));
-        Assert.Equal("akkapaxos.window is 64, and 128 on node 3: a cluster is founded with one", _one.Conflict(Empty(1), _claims));
+        Assert.Equal("akkapaxos.window is 64, but 128 on node 3: bootstrap requires the same value", _one.Conflict(Empty(1), _claims));
         _claims[Three] = Claim(Empty(3)) with { Quorums = QuorumSystem.Flexible(3, 1) };
         Assert.Null(_one.Next(Empty(1), _claims));
-        Assert.Equal("akkapaxos.quorums is majority, and flexible(3, 1) on node 3: a cluster is founded with one",
+        Assert.Equal("akkapaxos.quorums is majority, but flexible(3, 1) on node 3: bootstrap requires the same value",
             _one.Conflict(Empty(1), _claims));
         _claims[Three] = Claim(Empty(4));
-        Assert.StartsWith("the cluster began to be founded with disk 0000000000000003 of node 3, which has disk 0000000000000004 now: "
-            + "put that one back; or, if no node",
+        Assert.StartsWith("bootstrap began with disk 0000000000000003 of node 3, which now has disk 0000000000000004: "
+            + "restore the original disk or, if the cluster has never served",
             _one.Conflict(Empty(1).With(new FoundingRecorded(Map(1, 2, 3))), _claims));
         Assert.Null(_one.Conflict(Empty(1).With(new FoundingRecorded(Map(1, 2, 3))).With(new ClusterFounded()), _claims));
     }

@@ -103,7 +103,7 @@ public sealed class HoconFileTests : IDisposable
     {
         var inner = Write("inner.conf", "x = 1\n\n  y.z = \"a\"${no.such.key}\n");
         var path = Write("outer.conf", "include \"inner.conf\"\na = ${x}\n");
-        Assert.Equal($"{inner}:3:12: y.z: ${{no.such.key}} has no value: 'no.such.key' is neither a key (but this one itself) nor an "
+        Assert.Equal($"{inner}:3:12: y.z: ${{no.such.key}} has no value: 'no.such.key' is neither another key nor an "
             + "environment variable",
             Error(path));
     }
@@ -117,7 +117,7 @@ public sealed class HoconFileTests : IDisposable
         var path = Write("x.conf", "a = 1\n  include required(file(\"gone.conf\"))\n");
         Assert.Equal($"{path}:2:3: cannot include \"gone.conf\": there is no file {Path.Combine(_folder, "gone.conf")}", Error(path));
         File.WriteAllBytes(path, [(byte)'a', (byte)'=', 0xff, 0xfe, 0xfd]);
-        Assert.Equal($"{path}: is not text in UTF-8", Error(path));
+        Assert.Equal($"{path}: is not valid UTF-8 text", Error(path));
     }
 
     [Theory]
@@ -158,7 +158,7 @@ public sealed class HoconFileTests : IDisposable
         for (var i = 0; i < 30; i++) Write($"twice{i}.conf", $"include \"twice{i + 1}.conf\"\ninclude \"twice{i + 1}.conf\"");
         Assert.EndsWith("more than 1000 files are included", Error(Path.Combine(_folder, "twice0.conf")));
         for (var i = 0; i < 250; i++) Write($"deep{i}.conf", $"include \"deep{i + 1}.conf\"");
-        Assert.EndsWith("nests more than 200 deep", Error(Path.Combine(_folder, "deep0.conf")));
+        Assert.EndsWith("nested more than 200 levels deep", Error(Path.Combine(_folder, "deep0.conf")));
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class HoconHandedToAkkaTests : IDisposable
     [Theory]
     // Structure.
     [InlineData("int", "s {\n  b = 1\na = 2", "2", "1:3: s: object is not closed: expected '}', found the end of the text")]
-    [InlineData("int", "s.b = 1\n}\ns.a = 2", "0", "2:1: this '}' closes nothing: no '{' before it is open")]
+    [InlineData("int", "s.b = 1\n}\ns.a = 2", "0", "2:1: unexpected '}' without a matching '{'")]
     [InlineData("text", "s {\n  a =\n  b = 2\n}", "b", "2:5: s.a: expected a value after '=', found none")]
     [InlineData("text", "s.a =", "FormatException", "1:5: s.a: expected a value after '=', found none")]
     [InlineData("text", "s.a = \"open\ns.b = 2", "open\ns.b = 2",
@@ -44,19 +44,19 @@ public sealed class HoconHandedToAkkaTests : IDisposable
     [InlineData("int", "s { b = 5, c = 6 }\ns.a = ${?s.b}", "ArgumentNullException", "5")]
     [InlineData("int", "include \"none.conf\"\ns.a = 1", "NullReferenceException", "1")]
     [InlineData("int", "s.a = ${s.none}", "FormatException",
-        "1:7: s.a: ${s.none} has no value: 's.none' is neither a key (but this one itself) nor an environment variable")]
+        "1:7: s.a: ${s.none} has no value: 's.none' is neither another key nor an environment variable")]
     // Texts.
     [InlineData("text", "s.a = \"  x  \"", "x", "x")]
     [InlineData("text", "s.a = \"null\"", "nothing",
-        "1:1: s.a: Akka.NET takes the text \"null\" for no value; write another, or leave out the key")]
-    [InlineData("text", "s.a = null", "nothing", "s.a: expected a text, found null (leave the key out for its default)")]
-    [InlineData("text", "s.a = [x]", "nothing", "s.a: expected a text, found a list")]
-    [InlineData("text", "s.a { b = x }", "nothing", "s.a: expected a text, found a section")]
+        "1:1: s.a: Akka.NET treats the string \"null\" as no value; use another value or omit the key")]
+    [InlineData("text", "s.a = null", "nothing", "s.a: expected a string, found null (omit the key to use its default)")]
+    [InlineData("text", "s.a = [x]", "nothing", "s.a: expected a string, found a list")]
+    [InlineData("text", "s.a { b = x }", "nothing", "s.a: expected a string, found a section")]
     // Numbers.
     [InlineData("int", "s {}", "0", "s.a: expected a whole number, found nothing")]
     [InlineData("int", "s = 5", "0", "s: expected a section { ... }, found \"5\"")]
     [InlineData("int", "s.a = null", "ArgumentNullException",
-        "s.a: expected a whole number, found null (leave the key out for its default)")]
+        "s.a: expected a whole number, found null (omit the key to use its default)")]
     [InlineData("int", "s.a = wide", "FormatException", "s.a: expected a whole number, found \"wide\"")]
     [InlineData("int", "s.a = 3000000000", "OverflowException", "s.a: expected a whole number, found \"3000000000\"")]
     [InlineData("int", "s.a = 1.5", "FormatException", "s.a: expected a whole number, found \"1.5\"")]
@@ -81,14 +81,14 @@ public sealed class HoconHandedToAkkaTests : IDisposable
     [InlineData("switch", "s.a = maybe", "NotSupportedException", "s.a: expected on or off, found \"maybe\"")]
     [InlineData("switch", "s.a = True", "NotSupportedException", "True")]
     // Lists.
-    [InlineData("list", "s {}", "[]", "s.a: expected a list of texts (like [a, b]), found nothing")]
-    [InlineData("list", "s.a = x", "[]", "s.a: expected a list of texts (like [a, b]), found \"x\"")]
-    [InlineData("list", "s.a = \"x, y\"", "[]", "s.a: expected a list of texts (like [a, b]), found \"x, y\"")]
-    [InlineData("list", "s.a { b = 1 }", "[]", "s.a: expected a list of texts (like [a, b]), found a section")]
-    [InlineData("list", "s.a = null", "[]", "s.a: expected a list of texts (like [a, b]), found null (leave the key out for its default)")]
-    [InlineData("list", "s.a = [{ b = 1 }]", "[]", "s.a: expected a list of texts (like [a, b]), found a section")]
+    [InlineData("list", "s {}", "[]", "s.a: expected a list of strings (like [a, b]), found nothing")]
+    [InlineData("list", "s.a = x", "[]", "s.a: expected a list of strings (like [a, b]), found \"x\"")]
+    [InlineData("list", "s.a = \"x, y\"", "[]", "s.a: expected a list of strings (like [a, b]), found \"x, y\"")]
+    [InlineData("list", "s.a { b = 1 }", "[]", "s.a: expected a list of strings (like [a, b]), found a section")]
+    [InlineData("list", "s.a = null", "[]", "s.a: expected a list of strings (like [a, b]), found null (omit the key to use its default)")]
+    [InlineData("list", "s.a = [{ b = 1 }]", "[]", "s.a: expected a list of strings (like [a, b]), found a section")]
     [InlineData("list", "s.a = [x, null]", "[x, ]",
-        "s.a: expected a list of texts (like [a, b]), found null (leave the key out for its default)")]
+        "s.a: expected a list of strings (like [a, b]), found null (omit the key to use its default)")]
     [InlineData("list", "s.a = []", "[]", "[]")]
     public void What_Akka_makes_of_a_text_beside_what_is_made_of_it_here(string type, string hocon, string akka, string ours)
     {
@@ -106,7 +106,7 @@ public sealed class HoconHandedToAkkaTests : IDisposable
         Assert.Equal(text, ConfigurationFactory.ParseString(hocon).WithFallback("a = 1").GetString("a") ?? "nothing");
 
     [Theory]
-    [InlineData("s.a = null", "s.a: expected a whole number, found null (leave the key out for its default)")]
+    [InlineData("s.a = null", "s.a: expected a whole number, found null (omit the key to use its default)")]
     [InlineData("s.a = ${?AKKAPAXOS_TEST_UNSET}", "s.a: expected a whole number, found nothing")]
     [InlineData("s.a = [1]", "s.a: expected a whole number, found a list")]
     public void A_configuration_that_came_straight_from_Akkas_parser_is_read_as_strictly(string hocon, string error)

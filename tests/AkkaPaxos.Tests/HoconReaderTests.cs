@@ -180,10 +180,10 @@ public sealed class HoconReaderTests : IDisposable
     [InlineData("a = [1, 2", "1:5: a: array is not closed: expected ']', found the end of the text")]
     [InlineData("a {\n  b = 1\n", "1:3: a: object is not closed: expected '}', found the end of the text")]
     [InlineData("x {\n  y {\n    b = 1\n}\n", "1:3: x: object is not closed: expected '}', found the end of the text")]
-    [InlineData("a = 1\n}\nb = 2", "2:1: this '}' closes nothing: no '{' before it is open")]
-    [InlineData("a = 1 }\nb = 2", "1:7: this '}' closes nothing: no '{' before it is open")]
-    [InlineData("a { b = 1 } }\nb = 2", "1:13: this '}' closes nothing: no '{' before it is open")]
-    [InlineData("{ a = 1 }\n}", "2:1: this '}' closes nothing: no '{' before it is open")]
+    [InlineData("a = 1\n}\nb = 2", "2:1: unexpected '}' without a matching '{'")]
+    [InlineData("a = 1 }\nb = 2", "1:7: unexpected '}' without a matching '{'")]
+    [InlineData("a { b = 1 } }\nb = 2", "1:13: unexpected '}' without a matching '{'")]
+    [InlineData("{ a = 1 }\n}", "2:1: unexpected '}' without a matching '{'")]
     [InlineData("a =\nb = 2", "1:3: a: expected a value after '=', found none")]
     [InlineData("a =\n\"b\" { c = 2 }", "1:3: a: expected a value after '=', found none")]
     [InlineData("a {\n  b : # later\n}", "2:5: a.b: expected a value after ':', found none")]
@@ -205,7 +205,7 @@ public sealed class HoconReaderTests : IDisposable
     [InlineData("a = 1 b = 2", "1:9: a: expected a value (other characters need quotes), found '='")]
     [InlineData("a = \"\\q\"", "1:7: a: expected one of \" \\ / b f n r t u after '\\', found 'q'")]
     [InlineData("a = \"\\u12\"", "1:7: a: expected four hexadecimal digits after '\\u', found 'u'")]
-    [InlineData("[1, 2]", "1:1: the file holds an array, expected an object")]
+    [InlineData("[1, 2]", "1:1: expected an object, found an array")]
     [InlineData("\"a\"", "1:4: a: expected ':', '=', '+=' or '{' after the key, found the end of the text")]
     public void A_mistake_is_named_with_line_column_and_key(string text, string error) =>
         Assert.StartsWith($"{_file}:{error}", Assert.Throws<HoconFileException>(() => Parse(text)).Message);
@@ -217,8 +217,8 @@ public sealed class HoconReaderTests : IDisposable
         var circle = string.Join('\n', names.Select((name, i) => $"{name} = ${{{names[(i + 1) % names.Length]}}}"));
         Assert.StartsWith($"{_file}:", Assert.Throws<HoconFileException>(() => Parse(circle)).Message);
         var deep = string.Concat(Enumerable.Repeat("a { ", 1000));
-        Assert.EndsWith("nests more than 200 deep", Assert.Throws<HoconFileException>(() => Parse(deep)).Message);
+        Assert.EndsWith("nested more than 200 levels deep", Assert.Throws<HoconFileException>(() => Parse(deep)).Message);
         var dots = string.Join('.', Enumerable.Repeat("a", 1000));
-        Assert.EndsWith("nest too deep", Assert.Throws<HoconFileException>(() => Parse(dots + " = 1")).Message);
+        Assert.EndsWith("are nested too deeply", Assert.Throws<HoconFileException>(() => Parse(dots + " = 1")).Message);
     }
 }

@@ -138,9 +138,9 @@ public sealed class IntroductionTests : RoleTestBase
         Hello(4, Claim(4, DiskStage.Member, Known(1, 1, 2, 3)));
         Hello(5, Claim(5, DiskStage.Unknown, Known(1, 1, 2, 3)), "its disk is half");
         var why = Until(s => s.Problem?.Contains("node 5 does not vote: its disk is half") == true).Problem;
-        Assert.Contains("node 2 is not to vote: its disk 0000000000000002 is empty, and it is known by disk 0000000000000002", why);
-        Assert.Contains("node 3 is not to vote: it has disk 0000000000000007, and is known by disk 0000000000000003", why);
-        Assert.Contains("node 4 is not to vote: it says start 1, and start 2 has been before", why);
+        Assert.Contains("node 2 must not vote: its disk 0000000000000002 is empty, but it is registered with disk 0000000000000002", why);
+        Assert.Contains("node 3 must not vote: it has disk 0000000000000007, but is registered with disk 0000000000000003", why);
+        Assert.Contains("node 4 must not vote: it reports start 1, but start 2 was seen earlier", why);
         NobodyRuns();
     }
 
@@ -171,7 +171,7 @@ public sealed class IntroductionTests : RoleTestBase
         MayRun();
         Hello(4, Claim(4, DiskStage.Member, new KnownStart(new NodeId(1), StartOf(1, 2), [new NodeId(4)])));
         var over = Until(s => s.IsOver);
-        Assert.StartsWith("its disk is at start 1, and node 4 has seen start 2 before this one: its folder is an older copy", over.Problem);
+        Assert.StartsWith("its disk is at start 1, but node 4 has already seen start 2: its data directory is an older copy", over.Problem);
         Hello(3, Claim(3, DiskStage.Member, Known(1, 2, 3, 4, 5)));
         NobodyRuns();
     }
@@ -185,7 +185,7 @@ public sealed class IntroductionTests : RoleTestBase
         var alone = new ConfigurationHistory(Map).Decided(5, Map.Next([Map.Members[0]]));
         _settings.Membership.Learn(alone);
         _introduction.Tell(Founded.With(new PeerStarted(new NodeId(2), StartOf(2))).With(new MembersChanged(alone.Entries)));
-        Assert.StartsWith("it alone votes", Until(s => s.Problem?.Contains("alone") == true).Problem);
+        Assert.StartsWith("it appears to be the only voter", Until(s => s.Problem?.Contains("only voter") == true).Problem);
         NobodyRuns();
         if (isOlderCopy)
         {
@@ -202,7 +202,7 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(DiskMemory.Empty with { Unfit = "its journal is missing" });
         Assert.Equal(
             new Admissibility(false,
-                "its journal is missing: it does not vote or answer; keep its data until a majority of the other nodes is serving; "
+                "its journal is missing: it does not vote or serve requests; keep its data until a majority of the other nodes is serving; "
                     + "it can then rejoin with an empty disk", "its journal is missing"),
             Until(s => s.IsOver));
     }
@@ -226,14 +226,14 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(Founded);
         var other = new Configuration(_settings.Membership.Members.Select(m => m with { Disk = new DiskId((ulong)m.Id.Value + 10) }));
         Hello(2, new DiskClaim(DiskStage.Member, StartOf(12), 64, other, [Known(1, 2, 3)]) { IsSound = true });
-        Until(s => s.Problem?.Contains("node 2 is not to vote: its disk belongs to another cluster") == true);
+        Until(s => s.Problem?.Contains("node 2 must not vote: its disk belongs to another cluster") == true);
         NobodyRuns();
 
         // Where most are of that cluster it is this disk that is the wrong one.
         for (var node = 3; node <= 4; node++)
             Hello(node, new DiskClaim(DiskStage.Member, StartOf(node + 10), 64, other, []) { IsSound = true });
         var over = Until(s => s.IsOver);
-        Assert.Equal(("its disk 0000000000000001 belongs to another cluster than those of nodes 2, 3, 4", true),
+        Assert.Equal(("its disk 0000000000000001 belongs to a different cluster than nodes 2, 3, 4", true),
             (over.Unfit, over.OthersSuffice));
     }
 
@@ -321,7 +321,7 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(Empty);
         var later = new KnownStart(new NodeId(1), new DiskStart(new DiskId(1), 1, 7), [new NodeId(2)]);
         Hello(2, Claim(2, 2, Since(MemberOf(1, 1), MemberOf(2, 2), MemberOf(3, 3)), later));
-        Assert.Contains("its folder is an older copy",
+        Assert.Contains("its data directory is an older copy",
             Assert.IsType<Admissibility>(Next<object>(m => m is Join or Admissibility { IsOver: true })).Unfit);
     }
 
@@ -342,7 +342,7 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(Joined());
         NobodyRuns();
         HelloOfAll();
-        Assert.Contains("its folder is an older copy", UntilDecided().Unfit);
+        Assert.Contains("its data directory is an older copy", UntilDecided().Unfit);
     }
 
     [Fact]

@@ -56,9 +56,9 @@ public sealed class KnownStartsTests
     }
 
     [Theory]
-    [InlineData(1, 6, 7UL, "its folder is an older copy")]
-    [InlineData(1, 5, 7UL, "its folder is an older copy")]
-    [InlineData(8, 1, 7UL, "node 2 knows it by disk 0000000000000008")]
+    [InlineData(1, 6, 7UL, "its data directory is an older copy")]
+    [InlineData(1, 5, 7UL, "its data directory is an older copy")]
+    [InlineData(8, 1, 7UL, "node 2 has it registered with disk 0000000000000008")]
     public void A_disk_learns_from_others_that_it_has_forgotten(ulong disk, long number, ulong incarnation, string why)
     {
         _one.Remember(Memory());

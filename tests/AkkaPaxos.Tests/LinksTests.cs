@@ -307,7 +307,7 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Theory]
-    [InlineData("akka.tcp://links@127.0.0.1:1", 3, "not among the members")]
+    [InlineData("akka.tcp://links@127.0.0.1:1", 3, "is not a member known to node 1")]
     [InlineData("nonsense", 0, "not an address")]
     public async Task A_stranger_is_refused_with_the_reason(string from, int node, string reason)
     {
@@ -439,7 +439,7 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
         var (peer, closed) = (hub.Node("akka.tcp://links@127.0.0.1:9"), Ports.Free());
         for (var i = 0; i < 12; i++) await hub.Connect(peer, closed).WaitAsync(InTime);
         var said = await log.ExpectMsgAsync<Info>(InTime);
-        Assert.Contains($"port {closed} for direct links to {peer.Address} cannot be reached", $"{said.Message}");
+        Assert.Contains($"port {closed} for direct links to {peer.Address} is unreachable", $"{said.Message}");
         await log.ExpectNoMsgAsync(AMoment);
     }
 

@@ -194,7 +194,7 @@ public sealed class LogJournalTests : IDisposable
         kit.Written(Life.Write("a", 1, 3));
         kit.Tell(Life.Write("a", 3, 2));
         var failed = kit.Probe.ExpectMsg<WriteMessagesFailed>(InTime);
-        Assert.Contains("a has an entry 3 already", failed.Cause.Message);
+        Assert.Contains("of a after entry 3", failed.Cause.Message);
         kit.Probe.ExpectMsg<WriteMessageFailure>(InTime);
         kit.Probe.ExpectMsg<WriteMessageFailure>(InTime);
         kit.Written(Life.Write("b", 1, 1));
@@ -267,7 +267,7 @@ public sealed class LogJournalTests : IDisposable
         using (var kit = Start())
         {
             kit.Written(Life.Write("a", 1, 1));
-            Assert.Equal((PersistenceHealthStatus.Healthy, "the journal takes writes"), await Health(kit));
+            Assert.Equal((PersistenceHealthStatus.Healthy, "the journal is writable"), await Health(kit));
         }
         using (new DiskFolder(Path.Combine(_folder.FullName, "log"), sync: true))
         {
@@ -286,7 +286,7 @@ public sealed class LogJournalTests : IDisposable
         {
             var (status, why) = await Health(kit);
             Assert.Equal(PersistenceHealthStatus.Unhealthy, status);
-            Assert.Contains("is not what was written", why);
+            Assert.Contains("is corrupt at offset ", why);
         }
     }
 
@@ -338,7 +338,7 @@ public sealed class LogJournalTests : IDisposable
         Assert.Null(await writer.Problem(InTime, default));
         thaws.Reset();
         await Assert.ThrowsAsync<TimeoutException>(() => writer.Write([new LogEntry("a", 1, 1, 1, "", "", "w", [1])]));
-        Assert.Equal("it has not answered for 0.1 s", await writer.Problem(TimeSpan.FromMilliseconds(100), default));
+        Assert.Equal("it has not responded for 0.1 s", await writer.Problem(TimeSpan.FromMilliseconds(100), default));
         var highest = writer.Highest("a");
         Assert.False(highest.IsCompleted);
         thaws.Set();
@@ -351,7 +351,7 @@ public sealed class LogJournalTests : IDisposable
         static string Refused(string hocon) => Assert.ThrowsAny<ConfigurationException>(() => new LogJournalSettings(
             ConfigurationFactory.ParseString(hocon).WithFallback(PaxosSettings.DefaultConfig()).GetConfig(LogJournal.PluginId))).Message;
 
-        Assert.Equal("akkapaxos.journal-log.directory is not set: where the journal's files are to be", Refused("a = b"));
+        Assert.Equal("akkapaxos.journal-log.directory is not set: specify the directory for the journal's files", Refused("a = b"));
         Assert.Equal("akkapaxos.journal-log.segment-bytes: expected 64 KiB or more, found \"1 KiB\"",
             Refused("akkapaxos.journal-log { directory = x, segment-bytes = 1 KiB }"));
         Assert.StartsWith("akkapaxos.journal-log.sync: expected on or off",

@@ -273,7 +273,7 @@ public sealed class LogReadJournalTests : IDisposable
     {
         using var kit = new Life("");
         var refusal = Assert.ThrowsAny<ConfigurationException>(() => kit.Queries);
-        Assert.Equal($"{LogJournal.PluginId}.directory is not set: where the journal's files are to be", refusal.Message);
+        Assert.Equal($"{LogJournal.PluginId}.directory is not set: specify the directory for the journal's files", refusal.Message);
     }
 
     /// <summary>Tags what is written, and makes two of each that is read.</summary>

@@ -49,7 +49,7 @@ public sealed class MasterTests : GroupsTestBase
         await Eventually.Holds(() => !calls.IsEmpty);
         var epoch = calls.First();
         Assert.Equal("1"u8.ToArray(), (await paxos.Submit("job"u8.ToArray(), epoch, Soon)).ToArray());
-        Assert.Equal("node 1 stays the master of group jobs: no other node that may lead is heard of",
+        Assert.Equal("node 1 remains the master of group jobs: no other node that can lead is reachable",
             (await Assert.ThrowsAsync<InvalidOperationException>(() => paxos.Master.DropMaster(Soon))).Message);
         subscription.Dispose();
         await Eventually.Holds(() => calls.Sum() == 0);

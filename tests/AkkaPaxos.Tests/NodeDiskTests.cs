@@ -173,7 +173,7 @@ public sealed class NodeDiskTests() : RoleTestBase(GatedJournal.Hocon)
         Assert.Equal("it has snapshots, and their journal is missing", Started(out var disk).Unfit);
         End(disk);
         Save("disk-mark", new DiskMark(new DiskStart(new DiskId(7), 4, 4)));
-        Assert.Equal("its snapshots are those of disk 0000000000000007, and their journal is missing", Started(out disk).Unfit);
+        Assert.Equal("its snapshots belong to disk 0000000000000007, but their journal is missing", Started(out disk).Unfit);
         Assert.Null(Restarted(disk).Own);
     }
 
@@ -185,7 +185,7 @@ public sealed class NodeDiskTests() : RoleTestBase(GatedJournal.Hocon)
         End(disk);
         Delete("disk-mark");
         var half = Started(out disk);
-        Assert.Equal($"its journal is that of disk {first.Own!.Disk}, and the snapshots which it says were saved are missing", half.Unfit);
+        Assert.Equal($"its journal belongs to disk {first.Own!.Disk}, but the snapshots that it refers to are missing", half.Unfit);
         Assert.False(half.IsMember);
         End(disk);
         Save("disk-mark", new DiskMark(first.Own));

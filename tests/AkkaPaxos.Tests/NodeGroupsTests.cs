@@ -33,7 +33,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
     }
 
     [Theory]
-    [InlineData("groups.orders.window = 1", "akkapaxos.groups.orders.state-machine is not set; name a class")]
+    [InlineData("groups.orders.window = 1", "akkapaxos.groups.orders.state-machine is not set; specify a class")]
     [InlineData("groups.orders { state-machine = \"No.Such, Class\" }", "akkapaxos.groups.orders.state-machine")]
     [InlineData("groups.orders { MACHINE, window = 0 }", "akkapaxos.groups.orders.window: expected a whole number above 0, found \"0\"")]
     [InlineData("groups.orders { MACHINE, data-directory = x }",
@@ -50,7 +50,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
     public void A_mistyped_key_of_a_group_is_named_with_the_nearest()
     {
         var file = HoconFile.Load(null, new Dictionary<string, string>(), ["akkapaxos.groups.orders.windw=3"]);
-        Assert.Contains("akkapaxos.groups.orders.windw: there is no such key; the nearest is akkapaxos.groups.orders.window",
+        Assert.Contains("akkapaxos.groups.orders.windw: unknown key; the closest match is akkapaxos.groups.orders.window",
             Assert.Throws<HoconFileException>(() => file.RequireKnownKeys(PaxosSettings.DefaultConfig())).Message);
         HoconFile.Load(null, new Dictionary<string, string>(), ["akkapaxos.groups.orders.window=3"])
             .RequireKnownKeys(PaxosSettings.DefaultConfig());

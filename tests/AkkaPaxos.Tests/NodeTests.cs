@@ -268,7 +268,7 @@ public sealed class NodeTests : IAsyncLifetime
     {
         Paxos[] nodes = [Start(1), Start(2)];
         var write = nodes[0].Submit(Bytes("a"), Soon);
-        const string why = "waits for node 3; start it, or take it out of akkapaxos.members on every node";
+        const string why = "waiting for node 3; start it, or remove it from akkapaxos.members on every node";
         foreach (var node in nodes)
             await Until(async () => (await node.Status()).Problem?.Contains(why) == true, "it says whom it waits for");
         var aSecond = new CancellationTokenSource(TimeSpan.FromSeconds(1)).Token;
@@ -293,7 +293,7 @@ public sealed class NodeTests : IAsyncLifetime
         await _systems[1].Terminate();
         var emptied = Start(2, "akkapaxos.recover = manual");
         await Until(async () => (await emptied.Status()).Problem is { } p
-            && p.Contains("is empty, and node ") && p.Contains("put back what was in its folder"), "it says why");
+            && p.Contains("is empty, but node ") && p.Contains("restore the latest contents of its data directory"), "it says why");
         Assert.All((await emptied.Status()).Roles, r => Assert.False(r.IsRunning));
         await Until(async () => (await nodes[0].Status()).Peers.Single(p => p.NodeId.Value == 2).Problem?.Contains("is empty") == true,
             "the others hear it");

@@ -134,7 +134,7 @@ public class RecordChecksumTests : RoleTestBase
     public void The_message_tells_an_operator_what_happened_in_one_line()
     {
         var failure = Assert.Throws<CorruptRecordException>(() => Serializer.FromBinary([8, 6, .. Samples[3].Bytes[2..]], "LeaderRound/2"));
-        Assert.Equal("a record of 7 bytes with the manifest 'LeaderRound/2' does not have the checksum it was written with: the disk has "
-            + "changed it", failure.Message);
+        Assert.Equal("a record of 7 bytes with the manifest 'LeaderRound/2' is corrupt: "
+            + "checksum mismatch", failure.Message);
     }
 }

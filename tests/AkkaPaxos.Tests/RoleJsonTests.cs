@@ -65,8 +65,8 @@ public sealed class RoleJsonTests : IDisposable
     [Fact]
     public void What_it_cannot_do_is_said_in_a_line_that_names_the_message()
     {
-        AssertRefused(new Unwritable(), "AkkaPaxos.Tests.RoleJsonTests+Unwritable cannot be written as JSON");
-        AssertRefused(new Unreadable(3), "AkkaPaxos.Tests.RoleJsonTests+Unreadable can be written, and not read again as JSON");
+        AssertRefused(new Unwritable(), "AkkaPaxos.Tests.RoleJsonTests+Unwritable cannot be serialized as JSON");
+        AssertRefused(new Unreadable(3), "AkkaPaxos.Tests.RoleJsonTests+Unreadable can be serialized but not deserialized as JSON");
 
         void AssertRefused(object message, string what)
         {

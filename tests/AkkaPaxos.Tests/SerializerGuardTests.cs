@@ -109,9 +109,9 @@ public class SerializerGuardTests() : RoleTestBase("""
 
     public static TheoryData<object, string> Refused => new()
     {
-        { new Executed(1), "AkkaPaxos.MultiPaxos.Executed goes only between the actors of one node" },
+        { new Executed(1), "AkkaPaxos.MultiPaxos.Executed is a node-local message" },
         { new Marked("x"),
-            "SerializerGuardTests+Marked. It writes AkkaPaxos' own messages and records; a role's own type is not marked IPaxosMessage" },
+            "SerializerGuardTests+Marked, only built-in messages and records; do not mark a custom type as IPaxosMessage" },
     };
 
     [Theory]

@@ -57,7 +57,7 @@ public sealed class UserCodeFaultTests : FaultTestBase
 
     [Theory]
     [InlineData(typeof(Forgetting), "Restore does not rebuild the state that Snapshot saved")]
-    [InlineData(typeof(ForgettingWithoutChecksum), "has the same Checksum but saves other bytes")]
+    [InlineData(typeof(ForgettingWithoutChecksum), "has the same Checksum but saves different bytes")]
     [InlineData(typeof(ThrowingRestore), "ThrowingRestore.Restore threw InvalidDataException: bug")]
     [InlineData(typeof(ThrowingSnapshot), "ThrowingSnapshot.Snapshot threw IOException: bug")]
     [InlineData(typeof(ThrowingLater), "ThrowingLater.Snapshot threw InvalidDataException: bug")]

@@ -235,7 +235,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     public long LowestOpen(SimulatedGroup group) => SlotsOut(group).Where(s => s > 0).DefaultIfEmpty(1).Min();
 
     public string Describe(SimulatedGroup group) =>
-        $"{group.Observer.Members}; open: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+        $"{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
         + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}";
 
     /// <summary>Ends all nodes. The counts stay.</summary>
@@ -252,7 +252,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             if (History(group.Clients, group.Observer) is { Count: > 0 } history) CheckHistory(history, group.Observer);
         if (_wasCalm)
             Observer.Check("dead letters", DeadLetters == 0,
-                () => $"{DeadLetters} where nothing went wrong; the first: {_firstDeadLetter}");
+                () => $"{DeadLetters} in a fault-free run; the first: {_firstDeadLetter}");
     }
 
     private void CheckHistory(List<Operation<KvCall, KvResult>> history, ClusterObserver observer)
@@ -266,7 +266,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             if (verdict == Verdict.Violation) Unexplained = HistoryReport.Of(Model, history.Count, result);
         }
         if (verdict == Verdict.Unknown) observer.Count("history unknown");
-        else observer.Check("history", verdict == Verdict.Ok, () => $"{HistoryWords.Reason(Unexplained!)} that clients saw answered");
+        else observer.Check("history", verdict == Verdict.Ok, () => $"in the clients' history, {HistoryWords.Reason(Unexplained!)}");
     }
 
     /// <summary>
@@ -335,7 +335,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     }
 
     public override void OnCorruptRead(SimulatedNode node, object? payload) => Observer.Check("corruption", payload is null,
-        () => $"{node.Name} read {payload} from its disk, where a bit of it was flipped, and did not notice");
+        () => $"{node.Name} read {payload} from its disk without detecting a flipped bit");
 
     public override void OnPublished(SimulatedNode node, object what)
     {
@@ -384,7 +384,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         {
             Fails = () => DiskFails(Node(name), out _),
             Compared = difference => Observer.Check("S1", difference is null,
-                () => $"{name}'s journal is not what it acknowledged: {difference}"),
+                () => $"{name}'s journal differs from what it acknowledged: {difference}"),
             Found = operations =>
             {
                 foreach (var operation in operations) operation.Apply(disk);

@@ -27,11 +27,11 @@ public static class MultiPaxosNode
     /// <summary>The product's class of a role.</summary>
     internal static Type ClassOf(string role) => Product.Single(p => p.Name == role).Class;
 
-    /// <summary>The configuration with which nodes 1 to <paramref name="nodes"/> found a cluster.</summary>
+    /// <summary>The initial configuration of nodes 1 to <paramref name="nodes"/>.</summary>
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="window">The number of slots between a change of the members and its effect.</param>
     /// <param name="quorums">The cluster's quorums; null for majorities.</param>
-    /// <exception cref="ArgumentException">So many nodes cannot have such quorums.</exception>
+    /// <exception cref="ArgumentException">The quorums do not fit the node count.</exception>
     public static Configuration Founding(int nodes, long window = Configuration.DefaultWindow, QuorumSystem? quorums = null) =>
         Founding(Enumerable.Range(1, nodes), window, quorums, _ => DiskId.None);
 
@@ -52,13 +52,13 @@ public static class MultiPaxosNode
     /// <summary>The roles of one node, for <see cref="SteppingNetwork.AddNode"/>.</summary>
     /// <param name="node">The start that the network hands to the factory.</param>
     /// <param name="self">The node's number; it must be named n and this number.</param>
-    /// <param name="founding">The configuration that founded the cluster.</param>
+    /// <param name="founding">The cluster's initial configuration.</param>
     /// <param name="settings">The protocol's settings.</param>
-    /// <param name="stateMachine">Makes an empty application.</param>
-    /// <param name="seed">The seed from which the seeds of its roles follow.</param>
+    /// <param name="stateMachine">Creates an empty state machine.</param>
+    /// <param name="seed">The seed from which its roles' seeds are derived.</param>
     /// <param name="classes">
-    /// Roles of one's own by name, as <c>akkapaxos.role</c> registers them: actors with a public constructor that takes a
-    /// <see cref="RoleContext"/>. One named like a role of the product takes its place; any other runs beside them.
+    /// Custom roles by name, as <c>akkapaxos.role</c> registers them: actors with a public constructor that takes a
+    /// <see cref="RoleContext"/>. A standard role's name replaces that role; any other name adds one.
     /// </param>
     /// <param name="disk">The disk that the node has.</param>
     public static IEnumerable<SimulatedRole> Roles(
@@ -67,7 +67,7 @@ public static class MultiPaxosNode
         // A node that ends forgets the configurations that it learned from others.
         Contexts(node, self, new Membership(founding), settings, stateMachine, seed, classes, disk).Select(role => role.Role);
 
-    /// <summary>The roles of one node, where a membership gives the founding configuration and nothing else.</summary>
+    /// <summary>The roles of one node, taking only the initial configuration from a membership.</summary>
     /// <inheritdoc cref="Roles(NodeStart, int, Configuration, ProtocolSettings, Func{IStateMachine}, int,
     /// IReadOnlyDictionary{string, Type}, DiskId)"/>
     public static IEnumerable<SimulatedRole> Roles(

@@ -44,7 +44,7 @@ public sealed class ChangedLogTests(ITestOutputHelper output)
         catch (LogCorruptException e)
         {
             Assert.Contains("simulated/", e.Message);
-            Assert.Contains("from offset ", e.Message);
+            Assert.Contains("at offset ", e.Message);
             Assert.DoesNotContain('\n', e.Message);
             return false;
         }
@@ -127,7 +127,7 @@ public sealed class ChangedLogTests(ITestOutputHelper output)
             copy.Delete(name);
             var failure = Assert.Throws<LogCorruptException>(() => LogModel.Open(copy, _random));
             Assert.Contains($"simulated/{name}", failure.Message);
-            Assert.Contains("it is missing", failure.Message);
+            Assert.Contains("the file is missing", failure.Message);
         }
     }
 
@@ -209,7 +209,8 @@ public sealed class ChangedLogTests(ITestOutputHelper output)
         SegmentedLog.Open(folder, settings).Commit([new LogEntry("a", 1, 1, 1, "", "", "", value)]);
         folder.BytesOf(Segment.NameOf(1))![Segment.FramesAt] ^= 1; // it was torn
         folder.Kill();
-        if (isTaken) Assert.Contains("does", Assert.Throws<LogCorruptException>(() => SegmentedLog.Open(folder, settings)).Message);
+        if (isTaken)
+            Assert.Contains("a valid record", Assert.Throws<LogCorruptException>(() => SegmentedLog.Open(folder, settings)).Message);
         else Assert.Equal(0, SegmentedLog.Open(folder, settings).Index.Highest("a"));
     }
 

@@ -107,7 +107,7 @@ public sealed class LogWriterTests : IDisposable
             }
         }
         Assert.True(written > 5);
-        Assert.Equal("the journal in simulated/ has no room for another segment: no space is left on the simulated disk", full.Message);
+        Assert.Equal("the journal in simulated/ has no space for another segment: no space is left on the simulated disk", full.Message);
         var read = new List<long>();
         await _writer.Replay("a", 1, long.MaxValue, long.MaxValue, e => read.Add(e.SequenceNr)).WaitAsync(InTime);
         Assert.Equal(written, read.Count);
@@ -172,7 +172,7 @@ public sealed class LogWriterTests : IDisposable
         {
             for (; number < 1000; number++) Write();
         });
-        Assert.EndsWith("has no room for another segment: no space is left on the simulated disk", full.Message);
+        Assert.EndsWith("has no space for another segment: no space is left on the simulated disk", full.Message);
         Assert.Equal([Size, Size / 8, LogSettings.MinSegmentBytes], Sizes());
         // One that holds a large write is not smaller than that.
         Assert.Throws<IOException>(() => log.Commit([new LogEntry("a", number + 1, 1, 1, "m", "", "w", new byte[300_000])]));
@@ -251,7 +251,7 @@ public sealed class LogWriterTests : IDisposable
             if (number % 20 == 0) await _writer.Delete("busy", number).WaitAsync(InTime);
         }
         await _writer.Highest("busy").WaitAsync(InTime);
-        Assert.Contains($"{Segment.NameOf(1)} is not what was written, from offset {Segment.FramesAt} on", Assert.Single(_corrupt));
+        Assert.Contains($"{Segment.NameOf(1)} is corrupt at offset {Segment.FramesAt}", Assert.Single(_corrupt));
         await Assert.ThrowsAsync<LogCorruptException>(() => _writer.Replay("rare", 1, 1, 1, _ => { }).WaitAsync(InTime));
     }
 }

@@ -128,25 +128,25 @@ public class HistoryFileTests
 
     [Theory]
     [InlineData("{:process 1, :type :invoke, :f :get", 1, "expected")]
-    [InlineData("{:process 1, :type :invoke, :f :push, :key \"a\"}", 1, "the model has no function :push, but :get, :put, :append, :cas")]
-    [InlineData("{:process 1, :type :start, :f :get, :key \"a\"}", 1, "there is no type start")]
-    [InlineData("{:type :invoke, :f :get, :key \"a\"}", 1, "no :process")]
+    [InlineData("{:process 1, :type :invoke, :f :push, :key \"a\"}", 1, "unknown function :push; expected :get, :put, :append, :cas")]
+    [InlineData("{:process 1, :type :start, :f :get, :key \"a\"}", 1, "unknown type start")]
+    [InlineData("{:type :invoke, :f :get, :key \"a\"}", 1, "missing :process")]
     [InlineData("{:process 1, :type :invoke, :f :get}", 1, ":get has no :key")]
     [InlineData("{:process 1, :type :invoke, :f :put, :key \"a\"}", 1, ":put has no :value")]
-    [InlineData("{:process 1, :type :ok, :f :get, :key \"a\"}", 1, "process 1 is answered, and waits for nothing")]
+    [InlineData("{:process 1, :type :ok, :f :get, :key \"a\"}", 1, "process 1 has no pending operation")]
     [InlineData("{:process 1, :type :invoke, :f :get, :key \"a\"}\n\n{:process 1, :type :invoke, :f :get, :key \"a\"}",
-        3, "process 1 asks again")]
+        3, "process 1 invokes an operation while another is pending")]
     [InlineData("{:process 1, :type :invoke, :f :get, :key \"a\"}\n{:process 1, :type :ok, :f :put, :key \"a\", :value 1}",
-        2, "process 1 asked for :get, and is answered as if for :put")]
-    [InlineData("{\"process\":1 2}", 1, "not JSON")]
-    [InlineData("\n{\"process\":1,", 2, "what begins here does not: expected }")]
-    [InlineData("[\n{:process 1, :type :invoke, :f :get, :key \"a\"}", 1, "the vector or array that begins here does not end")]
-    [InlineData("process 1 reads", 1, "none of the forms that are known: {:process 0, :type :invoke")]
-    [InlineData("[1 :invoke]", 1, "neither a map nor a tuple")]
-    [InlineData("42", 1, "none of the forms that are known")]
-    [InlineData("INFO  jepsen.core - nothing", 1, "has no operation")]
-    [InlineData("", 1, "has no operation")]
-    [InlineData("INFO  jepsen.util - 3\tinvoke\tread\tnil", 1, "not a process, :type, :function and value")]
+        2, "process 1 invoked :get, but the response is for :put")]
+    [InlineData("{\"process\":1 2}", 1, "invalid JSON")]
+    [InlineData("\n{\"process\":1,", 2, "the value that starts here is not closed: expected }")]
+    [InlineData("[\n{:process 1, :type :invoke, :f :get, :key \"a\"}", 1, "the vector or array that starts here is not closed")]
+    [InlineData("process 1 reads", 1, "unknown format; expected {:process 0, :type :invoke")]
+    [InlineData("[1 :invoke]", 1, "expected a map or a tuple")]
+    [InlineData("42", 1, "unknown format")]
+    [InlineData("INFO  jepsen.core - nothing", 1, "contains no operations")]
+    [InlineData("", 1, "contains no operations")]
+    [InlineData("INFO  jepsen.util - 3\tinvoke\tread\tnil", 1, "expected a process, :type, :function and value")]
     public void What_is_wrong_is_told_with_its_line(string text, int line, string reason)
     {
         var error = Assert.Throws<HistoryFormatException>(() => HistoryCheck.Check(new StringReader(text), "kv"));
@@ -225,8 +225,8 @@ public class HistoryFileTests
     }
 
     [Theory]
-    [InlineData("[3 :invoke :read nil]\n[3 :ok :read 5]", 1, "looks like a pair of a key and a value")]
-    [InlineData("[3 :invoke :read [1 nil]]\n[3 :ok :read 5]\n[3 :invoke :read nil]", 5, "give each line a :key, or each a pair")]
+    [InlineData("[3 :invoke :read nil]\n[3 :ok :read 5]", 1, "looks like a key-value pair")]
+    [InlineData("[3 :invoke :read [1 nil]]\n[3 :ok :read 5]\n[3 :invoke :read nil]", 5, "give every line a :key, or every line a pair")]
     public void Pairs_in_a_part_of_the_calls_are_refused_with_a_hint(string then, int line, string hint)
     {
         var error =
@@ -252,7 +252,7 @@ public class HistoryFileTests
     {
         var error = Assert.Throws<HistoryFormatException>(() => Check("register", Jepsen("0", "invoke", "cas", "[1 2]")));
 
-        Assert.Contains("no function :cas, but :read, :write", error.Message);
+        Assert.Contains("unknown function :cas; expected :read, :write", error.Message);
     }
 
     [Fact]
@@ -265,7 +265,7 @@ public class HistoryFileTests
         var page = HistoryPage.Draw(report, "a & b.json");
 
         Assert.Contains("a &amp; b.json: <b>not linearizable</b>", page);
-        Assert.Contains("No order of these 2 operations explains them", page);
+        Assert.Contains("These 2 operations cannot be linearized", page);
         Assert.Contains("&lt;b&gt;1&lt;/b&gt;", page);
         Assert.DoesNotContain("<b>1", page);
         Assert.DoesNotContain("<i>", page);
