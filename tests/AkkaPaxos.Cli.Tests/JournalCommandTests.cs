@@ -209,7 +209,7 @@ public sealed class JournalCommandTests : NodeTestBase
             "akkapaxos.journal-log.directory=elsewhere");
         await RunOn("sql", "key");
         await Refused(1, "is already a SQLite journal: set akkapaxos.journal = sql", "--to", "sql", "--data-directory", Data);
-        await WhileNodeRuns(() => Refused(2, $"is in use: process {Environment.ProcessId} works on it", "--to",
+        await WhileNodeRuns(() => Refused(2, $"is in use by process {Environment.ProcessId}", "--to",
             "log", "--data-directory", Data), On("sql"));
         SqliteConnection.ClearAllPools();
 

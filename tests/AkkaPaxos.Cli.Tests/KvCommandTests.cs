@@ -205,7 +205,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         Assert.Equal(1, _node.Leader);
         var nobody = await Cli("move-leader", "9");
         Assert.Equal((1, ""), (nobody.Code, nobody.Output));
-        Assert.Contains("node 9 is none of the members 1, 2, 3", Assert.Single(nobody.ErrorLines));
+        Assert.Contains("node 9 is not a member; the members are 1, 2, 3", Assert.Single(nobody.ErrorLines));
         Assert.Equal(2, (await Cli("move-leader", "n1")).Code);
     }
 

@@ -29,7 +29,7 @@ public sealed class LocalClusterProcessTests : IDisposable
             await cluster.WaitForLeader(Timeout);
             cluster.StopAll(Timeout);
             Assert.Equal(0, node.Process!.ExitCode);
-            Assert.Equal(run, File.ReadLines(node.LogFile).Count(line => line.Contains("node 1 stops")));
+            Assert.Equal(run, File.ReadLines(node.LogFile).Count(line => line.Contains("node 1 is shutting down")));
         }
     }
 
@@ -58,7 +58,7 @@ public sealed class LocalClusterProcessTests : IDisposable
             command.Kill();
         }
         using (node) await node.WaitForExitAsync().WaitAsync(Timeout);
-        Assert.Contains("node 1 stops", await File.ReadAllTextAsync(Path.Combine(_folder, "node1", "node.log")));
+        Assert.Contains("node 1 is shutting down", await File.ReadAllTextAsync(Path.Combine(_folder, "node1", "node.log")));
     }
 
     [Fact]

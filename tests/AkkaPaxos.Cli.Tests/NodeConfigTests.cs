@@ -70,9 +70,9 @@ public sealed class NodeConfigTests : IDisposable
         ":5:1: akkapaxos.members: expected a list of members like { id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }, found "
             + "\"akka\"")]
     [InlineData("akkapaxos.members += { id = 2, adress = x }",
-        ":5:1: akkapaxos.members: each is like { id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }, not { id, adress }")]
-    [InlineData("akkapaxos.node-id = 0", ":5:1: akkapaxos.node-id is not set; give this node its number among akkapaxos.members")]
-    [InlineData("akkapaxos.node-id = 3", ":5:1: akkapaxos.node-id = 3: not among akkapaxos.members, which are 1")]
+        ":5:1: akkapaxos.members: expected { id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }, found { id, adress }")]
+    [InlineData("akkapaxos.node-id = 0", ":5:1: akkapaxos.node-id is not set; set it to the id that this node has in akkapaxos.members")]
+    [InlineData("akkapaxos.node-id = 3", ":5:1: akkapaxos.node-id = 3: not in akkapaxos.members, whose ids are 1")]
     [InlineData("akkapaxos.data-directory = [a]", ":5:1: akkapaxos.data-directory: expected a string, found a list")]
     [InlineData("\nakkapaxos.gateway { host = h, port = http }",
         ":6:31: akkapaxos.gateway.port: expected a whole number from 0 to 65535, found \"http\"")]
@@ -102,8 +102,8 @@ public sealed class NodeConfigTests : IDisposable
             ("akkapaxos.window=wide", "akkapaxos.window: expected a whole number above 0, found \"wide\""),
             ("akkapaxos.windows=7", "akkapaxos.windows: unknown key; the closest match is akkapaxos.window"),
             ("akkapaxos.role.acceptor=\"AkkaPaxos.TestKit.Mutants.AcceptsLowerBallot, AkkaPaxos.TestKit\"",
-                "akkapaxos.role.acceptor: class AkkaPaxos.TestKit.Mutants.AcceptsLowerBallot breaks the protocol on purpose, for "
-                + "simulations, and no node runs it; leave this key out, or name another class"),
+                "akkapaxos.role.acceptor: class AkkaPaxos.TestKit.Mutants.AcceptsLowerBallot breaks the protocol on purpose and runs "
+                + "only in simulations; remove this key, or name another class"),
             ("akkapaxos.roles=[acceptor", "akkapaxos.roles: array is not closed: expected ']', found the end of the text")])
         {
             var outcome = await CommandLine.Run("node", "--config", Conf, "--set", setting);

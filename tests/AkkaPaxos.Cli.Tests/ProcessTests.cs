@@ -140,7 +140,7 @@ public sealed class ProcessTests : NodeTestBase
     {
         var ended = await End(process);
         Assert.Equal((0, ""), (ended.Code, ended.Error));
-        Assert.Contains("stops as it was told to", ended.Output);
+        Assert.Contains("is shutting down", ended.Output);
     }
 
     [Fact]
@@ -163,8 +163,8 @@ public sealed class ProcessTests : NodeTestBase
         Assert.Matches("^akkapaxos: cannot serve HTTP on [^ ]* .*: the port is in use\n$", http.Error);
         var same = await Run("node", "--config", config, "--set", "akkapaxos.gateway.port=0");
         Assert.Equal(2, same.Code);
-        Assert.Matches("^akkapaxos: akkapaxos.data-directory .* is in use: process [0-9]+ works on it; each node needs a folder of its "
-            + "own\n$", same.Error);
+        Assert.Matches("^akkapaxos: akkapaxos.data-directory .* is in use by process [0-9]+; each node needs its own data "
+            + "directory\n$", same.Error);
         Signal("-KILL", process);
         await End(process);
         var other = await Run("node", "--config", config, "--set", "akkapaxos.group=other");
@@ -197,7 +197,7 @@ public sealed class ProcessTests : NodeTestBase
             var process = Start(line, "node", "--config", Config(), "--set", "akkapaxos.journal=log");
             string? said;
             do said = await process.StandardOutput.ReadLineAsync();
-            while (said is not null && !said.Contains("node 1 waits for its journal: ") && !said.Contains("is ready"));
+            while (said is not null && !said.Contains("node 1 is waiting for its storage: ") && !said.Contains("is ready"));
             Signal("-TERM", process);
             await End(process);
             Assert.Contains("is in use", said);

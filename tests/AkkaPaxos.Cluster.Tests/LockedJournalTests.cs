@@ -82,7 +82,7 @@ public sealed class LockedJournalTests(ITestOutputHelper output) : RealProcesses
             cluster.Start(node);
             await Task.Delay(Locked);
             Assert.True(node.IsRunning, node.LastLogLine());
-            Assert.Contains("node 1 waits for its journal: ", node.LastLogLine());
+            Assert.Contains("node 1 is waiting for its storage: ", node.LastLogLine());
             Assert.Contains("locked", node.LastLogLine());
             Assert.Null(await node.Status());
         }
@@ -101,7 +101,7 @@ public sealed class LockedJournalTests(ITestOutputHelper output) : RealProcesses
         {
             cluster.Start(node);
             await Until($"node 1 does not say that it waits: {node.LastLogLine()}",
-                () => Task.FromResult(node.LastLogLine().Contains("node 1 waits for its journal: ")));
+                () => Task.FromResult(node.LastLogLine().Contains("node 1 is waiting for its storage: ")));
             Assert.Contains("is in use", node.LastLogLine());
             Assert.True(node.IsRunning);
             Assert.Null(await node.Status());

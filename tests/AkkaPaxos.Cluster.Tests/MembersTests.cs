@@ -138,7 +138,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
     {
         await Until(() => $"node {node.Id} goes on: {node.LastLogLine()}", () => Task.FromResult(!node.IsRunning));
         Assert.Equal(0, node.Process!.ExitCode);
-        Assert.Contains(File.ReadAllLines(node.LogFile), line => line.Contains("it is no member any more", StringComparison.Ordinal));
+        Assert.Contains(File.ReadAllLines(node.LogFile), line => line.Contains("it is no longer a member", StringComparison.Ordinal));
     }
 
     private static async Task<int[]> Voters(LocalNode node)

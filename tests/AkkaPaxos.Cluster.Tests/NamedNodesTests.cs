@@ -50,7 +50,7 @@ public sealed class NamedNodesTests : RealProcesses
         Assert.Single(Said());
 
         IEnumerable<string> Said() => File.ReadLines(one.LogFile).Where(l => l.Contains("paxos-3:", StringComparison.Ordinal)
-            && l.Contains("does not answer", StringComparison.Ordinal));
+            && l.Contains("is unreachable", StringComparison.Ordinal));
     }
 
     /// <summary>Gives the nodes, in their order, names for these addresses of the network.</summary>

@@ -39,7 +39,7 @@ public sealed class PlannedMoveTests(ITestOutputHelper output) : RealProcesses
                 async () => await node.Status() is { Leader: > 0 and var leads } && leads != stopped.Id);
         await load.WaitForMore(200, Patience);
         output.WriteLine($"node {stopped.Id} stopped: writes stalled for {load.LongestStall(at).TotalMilliseconds:0} ms");
-        Assert.DoesNotContain("they will miss it", await File.ReadAllTextAsync(stopped.LogFile));
+        Assert.DoesNotContain("an election may follow", await File.ReadAllTextAsync(stopped.LogFile));
 
         cluster.Start(stopped);
         await cluster.WaitForLeader(Patience);

@@ -120,6 +120,6 @@ public sealed partial class QuietLogTests : RealProcesses
     [GeneratedRegex(@"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z (INFO |WARN |ERROR|DEBUG) \S")]
     private static partial Regex LogLine();
 
-    [GeneratedRegex(@"INFO  node (\d+) at \S+ (answers|does not answer)")]
+    [GeneratedRegex(@"INFO  node (\d+) at \S+ is (reachable|unreachable)")]
     private static partial Regex AnswersOrNot();
 }

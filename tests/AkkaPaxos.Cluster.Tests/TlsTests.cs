@@ -269,7 +269,7 @@ public sealed partial class TlsTests : RealProcesses
         Assert.NotNull(await Problem(http));
         await Until("node 3 does not say why",
             () => Task.FromResult(File.ReadAllText(last.LogFile)
-                .Contains("does not answer: the peer closed the connection; if it rejected this node's certificate",
+                .Contains("is unreachable: the peer closed the connection; if it rejected this node's certificate",
                     StringComparison.Ordinal)));
         var said = File.ReadLines(first.LogFile).Skip(before).ToList();
         Assert.Contains(said, line => line.Contains("it is signed by an unknown authority", StringComparison.Ordinal));

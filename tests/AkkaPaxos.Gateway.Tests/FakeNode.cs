@@ -141,7 +141,7 @@ internal class FakeNode : IKvBackend
 
     public async Task MoveLeader(int node, CancellationToken cancel)
     {
-        if (node is < 1 or > 3) throw new ArgumentException($"node {node} is none of the members 1, 2, 3");
+        if (node is < 1 or > 3) throw new ArgumentException($"node {node} is not a member; the members are 1, 2, 3");
         if (Stalled) await Task.Delay(Timeout.Infinite, cancel);
         Leader = node;
     }

@@ -107,7 +107,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         {
             var (code, error) = await Refused("/v3/maintenance/transfer-leadership", $$"""{"targetID": "{{target}}"}""");
             Assert.Equal((412, 9, "etcdserver: bad leader transferee"), (code, (int)error["code"]!, (string?)error["error"]));
-            Assert.Contains("none of the members 1, 2, 3", (string?)error["message"]);
+            Assert.Contains("not a member; the members are 1, 2, 3", (string?)error["message"]);
         }
         _node.Stalled = true;
         Assert.Equal(503, (await Refused("/v3/maintenance/transfer-leadership", """{"targetID": "3"}""")).Code);

@@ -84,7 +84,7 @@ public sealed class HealthTests : HostTestBase
         var hosts = await Task.WhenAll(NodeWithGroups(1, 2, typeof(Counter)), NodeWithGroups(2, 2, typeof(Counter)));
         await Eventually.Holds(async () => (await Health(hosts[0])).Status == HealthStatus.Healthy);
         await Orders(hosts[0]).Reconfigure([new MemberChange(MemberChangeKind.Remove, new NodeId(2))], force: true).WaitAsync(InTime);
-        await Eventually.Holds(() => Log.Any(line => line.StartsWith("Information: node 2 can no longer take part in group orders")));
+        await Eventually.Holds(() => Log.Any(line => line.StartsWith("Information: node 2 can no longer participate in group orders")));
         await Eventually.Holds(async () => (await Health(hosts[1])).Status == HealthStatus.Healthy);
         Assert.False(IsStopping(hosts[1]));
     }
@@ -93,7 +93,7 @@ public sealed class HealthTests : HostTestBase
     public async Task A_failed_group_makes_the_host_unhealthy_but_does_not_stop_it()
     {
         var hosts = await Task.WhenAll(NodeWithGroups(1, 2, typeof(Counter)), NodeWithGroups(2, 2, typeof(WriteOnly)));
-        await Eventually.Holds(() => Log.Any(line => line.StartsWith("Error: node 2 can no longer take part in group orders")));
+        await Eventually.Holds(() => Log.Any(line => line.StartsWith("Error: node 2 can no longer participate in group orders")));
         await Eventually.Holds(async () => (await Health(hosts[1])).Description?.StartsWith("group orders: node 1 refused") == true);
         Assert.False(IsStopping(hosts[1]));
     }
@@ -111,7 +111,7 @@ public sealed class HealthTests : HostTestBase
     public async Task A_node_whose_fellows_are_missing_is_not_and_says_so()
     {
         var host = await Node(1, null, 2, 3);
-        await Eventually.Holds(async () => (await Health(host)).Description?.Contains("waits for nodes 2, 3") == true);
+        await Eventually.Holds(async () => (await Health(host)).Description?.Contains("waiting for nodes 2, 3") == true);
         Assert.Equal(HealthStatus.Unhealthy, (await Health(host)).Status);
     }
 
@@ -149,7 +149,7 @@ public sealed class HealthTests : HostTestBase
         }
         var why = (await Health(impostor)).Description;
         Assert.StartsWith($"node 2 refused this node: node id 1 belongs to {Address(_ports[0])}", why);
-        Assert.Equal([$"Critical: the host stops, as node 1 can no longer take part: {why}"], Log);
+        Assert.Equal([$"Critical: the host is stopping, because node 1 can no longer participate: {why}"], Log);
     }
 
     [Fact]

@@ -91,12 +91,12 @@ public sealed class SettingsTests : HostTestBase
     public static TheoryData<PaxosOptions, string> Wrong => new()
     {
         { new() { NodeId = 4, Members = { [1] = Address(1), [2] = Address(2) }, StateMachine = typeof(Counter) },
-            "akkapaxos.node-id = 4: not among akkapaxos.members, which are 1, 2" },
+            "akkapaxos.node-id = 4: not in akkapaxos.members, whose ids are 1, 2" },
         { new() { NodeId = 1, Members = { [1] = "here" }, StateMachine = typeof(Counter) },
             "akkapaxos.members: \"here\" is not an address like akka.tcp://akkapaxos@10.0.0.1:4053" },
         { new() { NodeId = 1, Members = { [1] = Address(1) }, StateMachine = typeof(Version) },
             "akkapaxos.state-machine: class System.Version is not a IStateMachine" },
-        { new(), "akkapaxos.node-id is not set; give this node its number among akkapaxos.members" },
+        { new(), "akkapaxos.node-id is not set; set it to the id that this node has in akkapaxos.members" },
     };
 
     [Theory]

@@ -104,7 +104,8 @@ public sealed class ReleasedDataTests : NodeTestBase
                 + "WHERE manifest = 'AcceptorAccepted/2')";
             Assert.Equal(1, later.ExecuteNonQuery());
         }
-        Assert.Matches("^akkapaxos: what its acceptor has on disk cannot be read: .*AcceptorAccepted/9.*; start the release that wrote it$",
+        Assert.Matches("^akkapaxos: the stored data of its acceptor cannot be read: .*AcceptorAccepted/9.*; start the release "
+            + "that wrote it$",
             await Refusal());
     }
 

@@ -39,6 +39,19 @@ public sealed class ClusterJoinTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Nodes_form_a_cluster_through_any_group_that_they_share()
+    {
+        const string Groups = """
+            akkapaxos.state-machine = ""
+            akkapaxos.groups.b.state-machine = "AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests"
+            """;
+        var one = System(1, $"{Groups}\nakkapaxos.groups.a.state-machine = \"AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests\"", 1, 2);
+        var two = System(2, Groups, 1, 2);
+        _ = (Paxos.GetAll(one), Paxos.GetAll(two));
+        await InOneCluster(one, two);
+    }
+
+    [Fact]
     public async Task A_node_alone_founds_its_cluster()
     {
         var one = System(1, 1);
@@ -64,7 +77,7 @@ public sealed class ClusterJoinTests : IAsyncLifetime
         var failed = await nodes[0].Failed.WaitAsync(InTime);
         Assert.True(failed.StartAgain);
         Assert.Contains(await Task.WhenAll(nodes[1].Status(), nodes[2].Status()), s => s.Leader == s.NodeId); // and not once they miss it
-        Assert.EndsWith("joins that of nodes 2, 3", failed.Message);
+        Assert.EndsWith("join that of nodes 2, 3", failed.Message);
         Assert.False(nodes[1].Failed.IsCompleted);
         Assert.False(nodes[2].Failed.IsCompleted);
     }

@@ -53,14 +53,15 @@ public sealed class DataFolderTests : IDisposable
     {
         Assert.Null(Warning("bills orders"));
         Assert.EndsWith("belongs to node 1 of group bills, orders, and this is node 2 of group bills: correct akkapaxos.node-id, or set "
-            + "akkapaxos.data-directory to the folder of node 2; keep this folder, which has the data of node 1", Refusal("bills", 2));
+            + "akkapaxos.data-directory to the directory of node 2; keep this directory, which has the data of node 1", Refusal("bills",
+                2));
     }
 
     [Fact]
     public void A_node_with_none_of_the_folders_groups_is_refused_and_changes_nothing()
     {
         Assert.Null(Warning("bills orders"));
-        Assert.Contains("configure at least one of the folder's groups", Refusal("audit"));
+        Assert.Contains("configure at least one of these groups", Refusal("audit"));
         Assert.Null(Warning("bills orders"));
     }
 

@@ -24,13 +24,13 @@ public sealed class DurabilityTests
 
     [Theory]
     [InlineData("akka.persistence.journal.inmem", "my.snapshots",
-        "akka.persistence.snapshot-store.plugin = my.snapshots outlives the process, and akka.persistence.journal.plugin = "
+        "akka.persistence.snapshot-store.plugin = my.snapshots outlives the process, but akka.persistence.journal.plugin = "
         + "akka.persistence.journal.inmem does not: "
-        + "set both or neither, or akkapaxos.durability = memory")]
+        + "set both or neither, or set akkapaxos.durability = memory")]
     [InlineData("my.journal", "akka.persistence.snapshot-store.inmem",
-        "akka.persistence.journal.plugin = my.journal outlives the process, and akka.persistence.snapshot-store.plugin = "
+        "akka.persistence.journal.plugin = my.journal outlives the process, but akka.persistence.snapshot-store.plugin = "
         + "akka.persistence.snapshot-store.inmem does not: "
-        + "set both or neither, or akkapaxos.durability = memory")]
+        + "set both or neither, or set akkapaxos.durability = memory")]
     [InlineData("", "akka.persistence.snapshot-store.inmem", null)]
     [InlineData("", "", null)]
     [InlineData("my.journal", "", null)]

@@ -16,7 +16,11 @@ public abstract class GroupsTestBase : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
     /// <summary>The setting of a lone node that keeps its data from one start to the next.</summary>
-    protected string InFolder => $"data-directory = {HoconText.Quote(Path.Combine(_folder, "data"))}";
+    protected string InFolder => InFolderOf(1);
+
+    protected string FolderOf(int node) => Path.Combine(_folder, $"data-{node}");
+
+    protected string InFolderOf(int node) => $"data-directory = {HoconText.Quote(FolderOf(node))}";
 
     public Task InitializeAsync() => Task.CompletedTask;
 

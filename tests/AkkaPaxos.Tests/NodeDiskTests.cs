@@ -170,7 +170,7 @@ public sealed class NodeDiskTests() : RoleTestBase(GatedJournal.Hocon)
     public void Snapshots_without_their_journal_are_half_a_disk_and_nothing_is_written_to_it()
     {
         Save("replica", new ReplicaSnapshot(5, new byte[] { 1 }));
-        Assert.Equal("it has snapshots, and their journal is missing", Started(out var disk).Unfit);
+        Assert.Equal("it has snapshots, but their journal is missing", Started(out var disk).Unfit);
         End(disk);
         Save("disk-mark", new DiskMark(new DiskStart(new DiskId(7), 4, 4)));
         Assert.Equal("its snapshots belong to disk 0000000000000007, but their journal is missing", Started(out disk).Unfit);

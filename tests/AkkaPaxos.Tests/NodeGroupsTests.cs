@@ -37,11 +37,11 @@ public sealed class NodeGroupsTests : GroupsTestBase
     [InlineData("groups.orders { state-machine = \"No.Such, Class\" }", "akkapaxos.groups.orders.state-machine")]
     [InlineData("groups.orders { MACHINE, window = 0 }", "akkapaxos.groups.orders.window: expected a whole number above 0, found \"0\"")]
     [InlineData("groups.orders { MACHINE, data-directory = x }",
-        "akkapaxos.groups.orders.data-directory: the groups of a node share this; set akkapaxos.data-directory")]
-    [InlineData("groups.\"a b\" { MACHINE }", "akkapaxos.groups.\"a b\": a group's name has letters, digits, - and _")]
+        "akkapaxos.groups.orders.data-directory: this setting is shared by all groups of a node; set akkapaxos.data-directory")]
+    [InlineData("groups.\"a b\" { MACHINE }", "akkapaxos.groups.\"a b\": a group name must consist of letters, digits, - and _")]
     [InlineData("groups.default { MACHINE }",
-        "akkapaxos.groups: akkapaxos.group has the name default already; give one of them another name")]
-    [InlineData("groups { a { MACHINE, count = 2 }\na-2 { MACHINE } }", "akkapaxos.groups: two groups are called a-2")]
+        "akkapaxos.groups: akkapaxos.group already uses the name default; rename one of them")]
+    [InlineData("groups { a { MACHINE, count = 2 }\na-2 { MACHINE } }", "akkapaxos.groups: two groups are named a-2")]
     [InlineData("groups = orders", "akkapaxos.groups: expected a section { ... }, found \"orders\"")]
     public void A_wrong_group_is_refused_by_its_key(string setting, string why) => Assert.StartsWith(why,
         Assert.ThrowsAny<ConfigurationException>(() => Read($"akkapaxos.{setting.Replace("MACHINE", Machine)}")).Message);
@@ -113,6 +113,18 @@ public sealed class NodeGroupsTests : GroupsTestBase
     }
 
     [Fact]
+    public async Task Different_classes_in_the_default_group_get_a_warning_and_keep_working()
+    {
+        var first = Start(1, 2, "", $"durability = memory, {Machine}");
+        using var warnings = Inbox.Create(first);
+        first.EventStream.Subscribe(warnings.Receiver, typeof(Akka.Event.Warning));
+        Paxos.Get(Start(2, 2, "", $"durability = memory, state-machine = \"{typeof(ForgetfulMachine).FullName}, AkkaPaxos.Tests\""));
+        Assert.Equal("1", await Add(Paxos.Get(first), "a"));
+        await Eventually.Holds(async () => $"{await warnings.ReceiveAsync(InTime)}"
+            .Contains("group default has the state machine ForgetfulMachine on node 2, and ListMachine on node 1"));
+    }
+
+    [Fact]
     public async Task A_group_that_a_peer_lacks_or_has_otherwise_or_that_throws_is_named_and_the_others_go_on()
     {
         const string Both = $"orders {{ {Machine} }}\nthrows {{ {Machine} }}";
@@ -127,7 +139,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
         _ = Add(throws, "throw");
         await throws.Until(s => s.Problem?.Contains("asked to throw") == true);
         await Eventually.Holds(async () => $"{await warnings.ReceiveAsync(InTime)}"
-            .Contains("node 2 runs, but takes no part in group bills, stock: give it the same akkapaxos.groups as this node"));
+            .Contains("node 2 is running, but does not participate in group bills, stock: give it the same akkapaxos.groups as this node"));
         Assert.Equal("1", await Add(Paxos.Get(first, "orders"), "tea"));
     }
 }

@@ -162,7 +162,7 @@ public sealed class NodeTests : IAsyncLifetime
         await nodes[0].Submit(Bytes("another"), Soon); // by its vote
         await _systems[0].Terminate();
         await Until(
-            async () => (await nodes[2].Status()).Problem?.StartsWith("no majority answers", StringComparison.Ordinal) == true,
+            async () => (await nodes[2].Status()).Problem?.StartsWith("no majority is reachable", StringComparison.Ordinal) == true,
             "it says that it is alone");
     }
 
@@ -244,7 +244,7 @@ public sealed class NodeTests : IAsyncLifetime
 
         // It stays the leader, as nobody else is there to become one.
         await Until(async () =>
-            (await nodes[leader - 1].Status()).Problem == $"no majority answers: nothing is heard of nodes {others[0]}, {others[1]}",
+            (await nodes[leader - 1].Status()).Problem == $"no majority is reachable: no response from nodes {others[0]}, {others[1]}",
             "the leader knows that it is alone");
         Assert.Equal([leader], (await nodes[leader - 1].Status()).Peers.Where(p => p.IsReachable).Select(p => p.NodeId.Value));
     }

@@ -46,7 +46,7 @@ public sealed class PeerLogTests : Akka.TestKit.Xunit2.TestKit
         Reached(9, 2);
         SaysNothing();
         Reached(11, 2);
-        Says("node 3 at akka.tcp://a@b:3 does not answer");
+        Says("node 3 at akka.tcp://a@b:3 is unreachable");
     }
 
     [Fact]
@@ -55,9 +55,9 @@ public sealed class PeerLogTests : Akka.TestKit.Xunit2.TestKit
         Reached(1, 2, 3);
         _log.ConnectionFailed("akka.tcp://a@b:3", "Connection refused tcp://a@b:3");
         Reached(2, 2);
-        Says("node 3 at akka.tcp://a@b:3 does not answer: Connection refused");
+        Says("node 3 at akka.tcp://a@b:3 is unreachable: Connection refused");
         Reached(63, 2, 3);
-        Says("node 3 at akka.tcp://a@b:3 answers");
+        Says("node 3 at akka.tcp://a@b:3 is reachable");
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class PeerLogTests : Akka.TestKit.Xunit2.TestKit
     {
         Reached(1, 2, 3);
         Reached(2, 2);
-        Says("node 3 at akka.tcp://a@b:3 does not answer");
+        Says("node 3 at akka.tcp://a@b:3 is unreachable");
         for (var at = 3; at < 61; at += 2)
         {
             Reached(at, 2, 3);
@@ -73,10 +73,10 @@ public sealed class PeerLogTests : Akka.TestKit.Xunit2.TestKit
         }
         SaysNothing();
         Reached(62, 2, 3);
-        Says("node 3 at akka.tcp://a@b:3 answers");
+        Says("node 3 at akka.tcp://a@b:3 is reachable");
         // The other one is not held up by it.
         Reached(63, 3);
-        Says("node 2 at akka.tcp://a@b:2 does not answer");
+        Says("node 2 at akka.tcp://a@b:2 is unreachable");
         // As it was when last spoken of: nothing to say.
         Reached(64);
         Reached(130, 3);

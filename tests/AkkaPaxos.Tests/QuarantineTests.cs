@@ -36,7 +36,7 @@ public sealed class QuarantineTests
     {
         var quarantine = Of(3);
         for (var i = 0; i < 3; i++) Assert.Null(quarantine.By(Node(2)));
-        Assert.Equal("node 2 and node 3 quarantined this actor system while it was silent, and without them there is no majority",
+        Assert.Equal("node 2 and node 3 quarantined this actor system while it was unreachable, and without them there is no majority",
             quarantine.By(Node(3)));
     }
 
@@ -53,10 +53,11 @@ public sealed class QuarantineTests
 
     [Fact]
     public void The_only_other_one_is_needed() =>
-        Assert.Equal("node 2 quarantined this actor system while it was silent, and without it there is no majority", Of(2).By(Node(2)));
+        Assert.Equal("node 2 quarantined this actor system while it was unreachable, and without it there is no majority",
+            Of(2).By(Node(2)));
 
     [Fact]
     public void An_actor_system_that_is_the_nodes_own_is_made_anew_at_once() =>
-        Assert.Equal($"{Node(2)} has quarantined this node, as one that was taken out of the cluster while it was cut off",
+        Assert.Equal($"{Node(2)} has quarantined this node, which was removed from the Akka cluster while it was unreachable",
             Of(3, "akkapaxos.join-cluster = on").By(Node(2)));
 }

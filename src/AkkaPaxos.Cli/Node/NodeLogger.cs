@@ -120,7 +120,8 @@ internal sealed partial class NodeLogger : UntypedActor, IRequiresMessageQueue<I
         }
         // AkkaPaxos' entries name their subject, but for the group; to others the class is added.
         if (!IsOurs(e)) text = $"{e.LogClass.Name}: {text}";
-        else if (Group().Match(e.LogSource) is { Success: true } group && group.Value != _defaultGroup) text = $"group {group.Value}: {text}";
+        else if (Group().Match(e.LogSource) is { Success: true } group && group.Value != _defaultGroup)
+            text = $"group {group.Value}: {text}";
         if (e.Cause is not { } cause) return text;
         var innermost = cause.GetBaseException();
         if (!text.Contains(innermost.Message, StringComparison.Ordinal)) text += $": {innermost.Message}";

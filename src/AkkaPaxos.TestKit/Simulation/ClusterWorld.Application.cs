@@ -6,7 +6,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 // This part has the faults of the simulation's own state machine, and checks how replicas react to them (U1, U2).
 internal sealed partial class ClusterWorld
 {
-    private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5); // that of PaxosNode
+    private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5); // that of GroupSupervisor
     private readonly Dictionary<(SimulatedGroup Group, string Node), ApplicationFaults> _applications = [];
 
     private ApplicationFaults ApplicationOf(SimulatedGroup group, string node)

@@ -26,7 +26,7 @@ internal sealed class Gatekeeper(
     /// <summary>Its role's name.</summary>
     public const string Role = "introduction";
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1); // the interval of PaxosNode
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1); // the interval of GroupSupervisor
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Tells the roles' supervisor whether the gate is open.</summary>

@@ -21,6 +21,8 @@ internal sealed class JournalUsers : IExtension
 
     public static JournalUsers Of(ActorSystem system) => system.WithExtension<JournalUsers, Id>();
 
-    /// <summary>Receives the persistence id of each actor that recovers, before that actor can write. If it throws, recovery fails.</summary>
+    /// <summary>
+    /// Receives the persistence id of each actor that recovers, before that actor can write. If it throws, recovery fails.
+    /// </summary>
     public Action<string>? Recovering { get; set; }
 }

@@ -72,7 +72,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private sealed record HandedOver(string Reason);
 
     private readonly Paxos _paxos;
-    private readonly LocalNode _node;
+    private readonly PaxosNode _node;
     private readonly PaxosSettings _settings;
     private readonly PeerDirectory _peers;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -93,7 +93,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private int _servedChecks; // consecutive checks since a role last stopped at which a majority of the other nodes was serving
     private int _fetchableChecks; // likewise, at which at least one of them was
 
-    public GroupSupervisor(Paxos paxos, LocalNode node)
+    public GroupSupervisor(Paxos paxos, PaxosNode node)
     {
         (_paxos, _node, _settings, _peers) = (paxos, node, paxos.Settings, paxos.Peers);
         _roles = [.. _settings.Roles.Select(name => new NodeRole(name))];
@@ -465,14 +465,16 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
         OwnIntroduction.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
         CheckMembers();
-        if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null) Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
+        if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null)
+            Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
         else if (_settings.Recovers && _fetchableChecks >= ChecksUntilConfirmed && MayRun
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
     }
 
     // Null unless the disk is useless to this node and every group can do without it.
     private string? WhyDiskMayGo() =>
-        !_node.ServingPeers.InAllGroups ? null : _gate.Admissibility.Unfit ?? (_servedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost() : null);
+        !_node.ServingPeers.InAllGroups ? null : _gate.Admissibility.Unfit ?? (_servedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost()
+            : null);
 
     private void CheckMembers()
     {

@@ -23,6 +23,8 @@ internal sealed class NodeSettings(IReadOnlyList<PaxosSettings> groups)
     /// <summary>The hosts of all members, this node's first.</summary>
     public string[] Hosts => RemotingAddress.Hosts(Shared.Address, Members.Select(member => member.Address));
 
-    /// <summary>Whether every group would rejoin with an empty disk. The groups share the disk, so it is replaced for all or none.</summary>
+    /// <summary>
+    /// Whether every group would rejoin with an empty disk. The groups share the disk, so it is replaced for all or none.
+    /// </summary>
     public bool Recovers => groups.All(group => group.Recovers);
 }

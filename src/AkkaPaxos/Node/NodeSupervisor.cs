@@ -19,8 +19,10 @@ internal sealed record DiskUnusable(StoresSetup Stores, string Reason) : INodeMe
 /// <c>/user/paxos</c>: the parent of each group's <see cref="GroupSupervisor"/>. It does what concerns all groups at once: it joins the
 /// Akka cluster, and replaces a lost disk (Paxos Made Live 5.1).
 /// </summary>
-/// <remarks>Data is moved aside only while a majority of the other nodes serves every group, and only after every role has stopped.</remarks>
-internal sealed class NodeSupervisor(LocalNode node) : UntypedActor, IWithTimers
+/// <remarks>
+/// Data is moved aside only while a majority of the other nodes serves every group, and only after every role has stopped.
+/// </remarks>
+internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
     // Longer than the plugins' timeout for a write.
@@ -64,8 +66,8 @@ internal sealed class NodeSupervisor(LocalNode node) : UntypedActor, IWithTimers
             case Tick:
                 Timers.TickAfter(PollInterval);
                 foreach (var (member, groups) in _presence.EndRound())
-                    _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as this node",
-                        member, string.Join(", ", groups));
+                    _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as "
+                        + "this node", member, string.Join(", ", groups));
                 Context.ActorSelection("*/introduction").Tell(new GetSeen(), Self);
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;

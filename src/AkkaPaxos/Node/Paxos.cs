@@ -19,7 +19,7 @@ public sealed class PaxosProvider : ExtensionIdProvider<Paxos>
 {
     /// <summary>Starts the node that the system's configuration describes, and returns its default group.</summary>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
-    public override Paxos CreateExtension(ExtendedActorSystem system) => LocalNode.Of(system).DefaultGroup;
+    public override Paxos CreateExtension(ExtendedActorSystem system) => PaxosNode.Of(system).DefaultGroup;
 }
 
 /// <summary>
@@ -40,7 +40,8 @@ public interface IWithUpkeep
 /// <summary>A group's whole state at one moment.</summary>
 /// <param name="SlotOut">The state includes every slot below this one.</param>
 /// <param name="Chunks">
-/// The state's bytes; enumerate them once. Each chunk is encoded on demand, so overwritten values stay in memory until the last one is read.
+/// The state's bytes; enumerate them once. Each chunk is encoded on demand, so overwritten values stay in memory until the last one is
+/// read.
 /// </param>
 public sealed record StateSnapshot(long SlotOut, IEnumerable<ReadOnlyMemory<byte>> Chunks)
 {
@@ -59,14 +60,14 @@ public sealed class Paxos : IExtension
     private static readonly TimeSpan MovePollInterval = TimeSpan.FromMilliseconds(20);
     private const int PollsUntilResend = 25;
     private readonly ExtendedActorSystem _system;
-    private readonly LocalNode _node;
+    private readonly PaxosNode _node;
     private readonly PaxosSession _session;
     private readonly PaxosSnapshots _snapshots;
     private readonly Lazy<PaxosLog> _log;
     private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Prepares a group. Its roles start with <see cref="Supervisor"/>.</summary>
-    internal Paxos(ExtendedActorSystem system, PaxosSettings settings, LocalNode node)
+    internal Paxos(ExtendedActorSystem system, PaxosSettings settings, PaxosNode node)
     {
         (_system, Settings, _node) = (system, settings, node);
         Peers = new PeerDirectory(system, Settings, node.Direct);
@@ -126,11 +127,11 @@ public sealed class Paxos : IExtension
 
     /// <summary>A group of an actor system's node, by name (<c>akkapaxos.groups</c>).</summary>
     /// <exception cref="ConfigurationException">There is no such group, or a setting is missing or invalid.</exception>
-    public static Paxos Get(ActorSystem system, string group) => LocalNode.Of(system)[group];
+    public static Paxos Get(ActorSystem system, string group) => PaxosNode.Of(system)[group];
 
     /// <summary>All groups of an actor system's node.</summary>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
-    public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => LocalNode.Of(system).Groups;
+    public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => PaxosNode.Of(system).Groups;
 
     /// <summary>The package version of this library: <c>1.1.0</c>, or <c>1.1.0-alpha.0.7</c> between releases.</summary>
     public static string Version { get; } =
@@ -139,7 +140,9 @@ public sealed class Paxos : IExtension
     /// <summary>The group's settings.</summary>
     public PaxosSettings Settings { get; }
 
-    /// <summary>The one node that may act for all. A node can be the master only after it has read this property, so every node must.</summary>
+    /// <summary>
+    /// The one node that may act for all. A node can be the master only after it has read this property, so every node must.
+    /// </summary>
     /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off.</exception>
     public PaxosMaster Master => field ??= new PaxosMaster(this, MasterLease, _system);
 
@@ -150,8 +153,8 @@ public sealed class Paxos : IExtension
     public Durability Durability => _node.Storage.Stores.Durability;
 
     /// <summary>
-    /// Completes, with the reason, when the node can no longer participate in this group. Shut it down then, unless only the group's replica
-    /// has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason.
+    /// Completes, with the reason, when the node can no longer participate in this group. Shut it down then, unless only the group's
+    /// replica has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason.
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
@@ -168,8 +171,8 @@ public sealed class Paxos : IExtension
 
     /// <summary>
     /// Completes, with the reason, when the node's disk is lost (corrupt, stale, foreign or diverged), a majority of the other nodes is
-    /// serving every group, and the node cannot replace the disk itself, for example because your own plugins store its data. Stop the actor
-    /// system then, move the journal and snapshots aside, and start again: the node rejoins, and votes once it has caught up.
+    /// serving every group, and the node cannot replace the disk itself, for example because your own plugins store its data. Stop the
+    /// actor system then, move the journal and snapshots aside, and start again: the node rejoins, and votes once it has caught up.
     /// It never completes with <c>akkapaxos.recover = manual</c>.
     /// </summary>
     public Task<string> DiskLost => _node.DiskLost.Task;
@@ -257,7 +260,9 @@ public sealed class Paxos : IExtension
         return successor != NodeId.None;
     }
 
-    /// <summary>Transfers leadership before the roles stop, so that clients need not wait for an election. Gives up after a second.</summary>
+    /// <summary>
+    /// Transfers leadership before the roles stop, so that clients need not wait for an election. Gives up after a second.
+    /// </summary>
     internal async Task HandOver()
     {
         using var timeout = new CancellationTokenSource(HandOverTimeout);

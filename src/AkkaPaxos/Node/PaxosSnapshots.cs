@@ -58,7 +58,8 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
             }
             catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)
             {
-                system.Log.Warning("node {0} is stopping without a final snapshot of group {1}, and will replay its log: {2}", settings.NodeId,
+                system.Log.Warning("node {0} is stopping without a final snapshot of group {1}, and will replay its log: {2}",
+                    settings.NodeId,
                     settings.Group, e is OperationCanceledException
                         ? $"saving it took longer than akka.coordinated-shutdown.phases.{ShutdownPhase}.timeout" : e.OneLine());
             }

@@ -63,6 +63,28 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
     public Task Acknowledged_writes_survive_a_clean_stop_under_load_with_a_changed_setting() =>
         RunAsync(StopInTurnAndChangeSetting, StopAllAndChangeSetting);
 
+    [Fact]
+    [Trait("Circle", "outer")]
+    public Task An_embedded_node_replaces_corrupt_stores_under_load() => RunAsync(CorruptJournal, CorruptSnapshots);
+
+    private Task CorruptJournal() => Corrupt(_nodes[0], "log", "*");
+
+    private Task CorruptSnapshots() => Corrupt(_nodes[1], "", "snapshots.db*");
+
+    private async Task Corrupt(LedgerNode node, string directory, string files)
+    {
+        await SaveSnapshots();
+        await node.KillAsync();
+        foreach (var file in Directory.GetFiles(Path.Combine(node.DataDirectory, directory), files))
+        {
+            await using var stream = File.OpenWrite(file);
+            stream.Write(Enumerable.Repeat((byte)0x5a, 512).ToArray());
+        }
+        node.Start(_release);
+        await node.WaitForHealthAsync("Healthy");
+        Assert.Single(Directory.GetDirectories(node.DataDirectory, "set-aside-*"));
+    }
+
     private async Task RunAsync(params Func<Task>[] faults)
     {
         var elapsed = Stopwatch.StartNew();

@@ -3,7 +3,9 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>Tracks in which groups each other node is reachable. A member that is reachable in some groups only has not configured the rest.</summary>
+/// <summary>
+/// Tracks in which groups each other node is reachable. A member that is reachable in some groups only has not configured the rest.
+/// </summary>
 internal sealed class GroupPresence(NodeSettings settings)
 {
     // The groups of a starting node become reachable one after another.

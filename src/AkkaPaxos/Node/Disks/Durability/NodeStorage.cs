@@ -74,7 +74,8 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         void Warn(string line) => log.Warning("{0}", line);
     }
 
-    private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log, Action<string> warn)
+    private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log,
+        Action<string> warn)
     {
         var folder = Path.GetFullPath(settings.Shared.DataDirectory);
         system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($"""

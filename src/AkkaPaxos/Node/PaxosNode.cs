@@ -12,16 +12,16 @@ namespace AkkaPaxos.Node;
 /// <see cref="NodeSupervisor"/>, membership in the Akka cluster and recovery from a lost disk. Each group is a log with its own members,
 /// leader and state machine, and none is special.
 /// </summary>
-internal sealed class LocalNode : IExtension
+internal sealed class PaxosNode : IExtension
 {
-    private sealed class Id : ExtensionIdProvider<LocalNode>
+    private sealed class Id : ExtensionIdProvider<PaxosNode>
     {
-        public override LocalNode CreateExtension(ExtendedActorSystem system) => new(system);
+        public override PaxosNode CreateExtension(ExtendedActorSystem system) => new(system);
     }
 
     private readonly string _defaultGroup;
 
-    private LocalNode(ExtendedActorSystem system)
+    private PaxosNode(ExtendedActorSystem system)
     {
         system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
         var config = system.Settings.Config;
@@ -54,7 +54,7 @@ internal sealed class LocalNode : IExtension
     }
 
     /// <summary>The node of an actor system. The first call starts it.</summary>
-    public static LocalNode Of(ActorSystem system) => system.WithExtension<LocalNode, Id>();
+    public static PaxosNode Of(ActorSystem system) => system.WithExtension<PaxosNode, Id>();
 
     public NodeSettings Settings { get; }
 
