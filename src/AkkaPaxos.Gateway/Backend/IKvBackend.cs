@@ -77,6 +77,9 @@ public interface IKvBackend
     /// <summary>This node's status in each group other than the store's.</summary>
     Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) => Task.FromResult<IReadOnlyList<NodeReport>>([]);
 
+    /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
+    internal IReadOnlyList<Paxos> Groups => [];
+
     /// <summary>Makes a linearizable read in each of the node's other groups; returns why one failed, or null.</summary>
     internal Task<string?> ProbeOtherGroups(CancellationToken cancel) => Task.FromResult<string?>(null);
 

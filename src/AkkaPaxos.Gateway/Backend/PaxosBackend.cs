@@ -126,7 +126,13 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) =>
-        await Task.WhenAll(_paxos.Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
+        await Task.WhenAll(Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
+
+    // A node that was removed from one group keeps serving its other groups.
+    private IEnumerable<Paxos> Groups =>
+        _paxos.Groups.Where(g => g.Failed is not { IsCompletedSuccessfully: true, Result.IsRemoved: true });
+
+    IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
     long IKvBackend.Quota => _upkeep.Settings.Quota;
 
@@ -136,7 +142,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
     {
-        var probes = _paxos.Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))
+        var probes = Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))
             .Select(async g => await g.ProbeRead(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
         return (await Task.WhenAll(probes)).FirstOrDefault(problem => problem is not null);
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -12,11 +13,6 @@ namespace AkkaPaxos.Gateway.Monitoring;
 /// </summary>
 internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnswers answers, GatewaySettings settings) : IDisposable
 {
-    private readonly string _versions = $$"""{"etcdserver":"{{settings.EtcdVersion}}","etcdcluster":"{{settings.EtcdVersion}}","""
-        + $$"""
-        "storage":"{{settings.StorageVersion}}","akkapaxos":"{{Paxos.Version}}"}
-        """;
-
     private readonly Lazy<PrometheusPage> _metrics = new(() => new PrometheusPage(node.Backend.Node));
 
     /// <summary>Serves a request; null where there is no such page.</summary>
@@ -33,7 +29,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         "/snapshot" => Get(context, Snapshot),
         "/trace" => Get(context, Trace),
         "/resources" => Get(context, c => answers.Answer(c, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
-        "/version" => Get(context, c => answers.Answer(c, StatusCodes.Status200OK, _versions)),
+        "/version" => Get(context, Version),
         _ => null,
     };
 
@@ -75,6 +71,21 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     }
 
     // What the node does -------------------------------------------------------------------------------------------------
+
+    // "groups" shows a client that this node honours akkapaxos-group. An earlier release would apply the call to the store's group.
+    private Task Version(HttpContext context)
+    {
+        var page = new JsonObject
+        {
+            ["etcdserver"] = settings.EtcdVersion,
+            ["etcdcluster"] = settings.EtcdVersion,
+            ["storage"] = settings.StorageVersion,
+            ["akkapaxos"] = Paxos.Version,
+        };
+        if (node.Backend.Groups is { Count: > 0 } groups)
+            page["groups"] = new JsonArray([.. groups.Select(g => JsonValue.Create(g.Settings.Group))]);
+        return answers.Answer(context, StatusCodes.Status200OK, page.ToJsonString(GatewayJson.Plain.Options));
+    }
 
     private async Task Status(HttpContext context)
     {

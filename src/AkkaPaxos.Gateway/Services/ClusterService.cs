@@ -9,18 +9,19 @@ namespace AkkaPaxos.Gateway.Services;
 
 /// <summary>
 /// etcd's Cluster service: the members. A member's ID is its node's number, and its peer URL is the address of its actor system. Every node
-/// accepts changes.
+/// accepts changes, for the <see cref="SelectedGroup"/>.
 /// </summary>
 internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
 {
     // The list is this node's own, so that it is there without a majority, too; only a linearizable request waits for one.
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
     {
-        if (request.Linearizable) await node.CatchUp(context.CancellationToken);
+        var group = new SelectedGroup(node, context);
+        if (request.Linearizable) await group.CatchUp(context.CancellationToken);
         return new MemberListResponse
         {
             Header = node.Header(),
-            Members = { await Members(node.Backend.Members, context.CancellationToken) }
+            Members = { await Members(group.Members, context.CancellationToken) }
         };
     }
 
@@ -28,8 +29,9 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
     {
         if (!request.IsLearner)
             throw Refusal.Invalid("isLearner: must be true; add the member as a learner, and promote it once it has caught up");
-        var added = request.ID == 0 ? new NodeId(node.Backend.Members.Ids[^1].Value + 1) : Number(request.ID, "ID");
-        var members = await Change([new MemberChange(MemberChangeKind.Add, added, One(request.PeerURLs))], force: false, context);
+        var group = new SelectedGroup(node, context);
+        var added = request.ID == 0 ? new NodeId(group.Members.Ids[^1].Value + 1) : Number(request.ID, "ID");
+        var members = await Change([new MemberChange(MemberChangeKind.Add, added, One(request.PeerURLs, group))], force: false, context);
         return new MemberAddResponse
         {
             Header = node.Header(),
@@ -46,8 +48,8 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
 
     public override async Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context)
     {
-        var members = await Change([new MemberChange(MemberChangeKind.Update, Number(request.ID, "ID"), One(request.PeerURLs))],
-            force: false, context);
+        var (updated, address) = (Number(request.ID, "ID"), One(request.PeerURLs, new SelectedGroup(node, context)));
+        var members = await Change([new MemberChange(MemberChangeKind.Update, updated, address)], force: false, context);
         return new MemberUpdateResponse { Header = node.Header(), Members = { members } };
     }
 
@@ -78,14 +80,15 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         async cancel =>
         {
             await node.RequireRoot(context, cancel);
+            var group = new SelectedGroup(node, context);
             Configuration changed;
             try
             {
-                changed = await node.Backend.Reconfigure(changes, force, cancel);
+                changed = await group.Reconfigure(changes, force, cancel);
             }
             catch (ReconfigurationRefusedException e)
             {
-                throw Refused(changes, e.Message);
+                throw Refused(group.Members, changes, e.Message);
             }
             catch (ArgumentException e)
             {
@@ -96,9 +99,8 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         "the membership may still change",
         context.CancellationToken);
 
-    private RpcException Refused(IReadOnlyList<MemberChange> changes, string why)
+    private static RpcException Refused(Configuration members, IReadOnlyList<MemberChange> changes, string why)
     {
-        var members = node.Backend.Members;
         if (changes.Any(c => c.Kind != MemberChangeKind.Add && members.Find(c.Node) is null))
             return Refusal.Of(StatusCode.NotFound, "etcdserver: member not found", why);
         return Refusal.Of(StatusCode.FailedPrecondition, changes[0] switch
@@ -120,20 +122,20 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         : throw Refusal.Of(StatusCode.NotFound, "etcdserver: member not found",
             $"{field}: expected a node ID from 1 to {int.MaxValue}, found {number}");
 
-    private string One(IReadOnlyList<string> peerURLs) => peerURLs.Count == 1
-        ? Address(peerURLs[0])
+    private static string One(IReadOnlyList<string> peerURLs, SelectedGroup group) => peerURLs.Count == 1
+        ? Address(peerURLs[0], group.Members)
         : throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid",
             $"expected one peer URL (the address of the member's actor system), found {peerURLs.Count}");
 
     // etcd's clients for Go accept only URLs with http and https. Such a URL gives the host and the port, and the rest of the address is
     // taken from another member.
-    private string Address(string peerUrl)
+    private static string Address(string peerUrl, Configuration members)
     {
         var isOfHttp = Uri.TryCreate(peerUrl, UriKind.Absolute, out var url)
             && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps);
         if (!isOfHttp || peerUrl.TrimEnd('/') is var text
             && !text.EndsWith($"//{url!.Host}:{url.Port}", StringComparison.OrdinalIgnoreCase)) return peerUrl;
-        var other = node.Backend.Members.Members[0].Address;
+        var other = members.Members[0].Address;
         return $"{other[..(other.IndexOf('@') + 1)]}{url.Host}:{url.Port}";
     }
 }

@@ -105,7 +105,7 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
             await node.Authorize(new AuthorizationRequest { Administer = true }, context);
             try
             {
-                await node.Backend.MoveLeader((int)Math.Min(request.TargetID, int.MaxValue), cancel);
+                await new SelectedGroup(node, context).MoveLeader((int)Math.Min(request.TargetID, int.MaxValue), cancel);
             }
             catch (ArgumentException e)
             {
