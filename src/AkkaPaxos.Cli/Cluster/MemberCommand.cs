@@ -13,7 +13,8 @@ internal static class MemberCommand
     public static Command Create(Terminal terminal) => new("member", """
         Lists, adds, promotes, replaces, moves and removes members.
 
-        The cluster keeps serving clients during a membership change.
+        The cluster keeps serving clients during a membership change. Each group
+        has its own members; select one with --group.
         """)
     {
         List(terminal), Add(terminal), Promote(terminal), Remove(terminal), Update(terminal), MemberReplacement.Create(terminal),
@@ -38,16 +39,17 @@ internal static class MemberCommand
     public static async Task<NodeReport> Members(Endpoints endpoints, CancellationToken cancel)
     {
         var answers = await endpoints.Status(cancel);
+        var problem = endpoints.Group is null ? "no endpoint answers" : $"no endpoint serves group \"{endpoints.Group}\"";
         return answers.Select(a => a.Answer).OfType<NodeReport>().OrderByDescending(a => a.Configuration)
             .ThenByDescending(a => a.Leader == a.Node).ThenByDescending(a => a.SlotOut)
                 .FirstOrDefault()
             ?? throw new CliException(
-                $"no endpoint answers: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure ?? "no answer"}"))}");
+                $"{problem}: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure ?? "no answer"}"))}");
     }
 
     private static Command List(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions();
+        var endpointOptions = new EndpointOptions(withGroup: true);
         var command = new Command("list", """
             Lists the members with their roles, disks and progress.
 
@@ -57,12 +59,12 @@ internal static class MemberCommand
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoints = endpointOptions.Open(parsed);
-            Print(terminal, await Members(endpoints, cancel));
+            Print(terminal, await Members(endpoints, cancel), InGroup(endpoints));
         });
         return command;
     }
 
-    private static void Print(Terminal terminal, NodeReport report)
+    private static void Print(Terminal terminal, NodeReport report, string inGroup)
     {
         var table = new Table { Border = TableBorder.Ascii }.AddColumns("node", "address", "role", "disk", "slot", "behind", "");
         table.Columns[0].Alignment = table.Columns[4].Alignment = table.Columns[5].Alignment = Justify.Right;
@@ -82,13 +84,13 @@ internal static class MemberCommand
             }.Select(cell => new Text(cell)));
         }
         terminal.Write(table);
-        terminal.Text.WriteLine($"configuration {report.Configuration}, as reported by node {report.Node}");
+        terminal.Text.WriteLine($"configuration {report.Configuration}{inGroup}, as reported by node {report.Node}");
     }
 
     private static Command Add(Terminal terminal)
     {
         var (endpointOptions, node, address) =
-            (new EndpointOptions(), Node("node", "The new node's ID, which must be unique in the cluster."), Address());
+            (new EndpointOptions(withGroup: true), Node("node", "The new node's ID, which must be unique in the cluster."), Address());
         var command = new Command("add", """
             Adds a node as a learner, which does not vote.
 
@@ -113,13 +115,13 @@ internal static class MemberCommand
             PeerURLs = { address },
             IsLearner = true
         }, cancel);
-        Say(output, $"node {node} is a learner", response.Members);
+        Say(output, $"node {node} is a learner{InGroup(endpoints)}", response.Members);
     }
 
     private static Command Promote(Terminal terminal)
     {
         var (endpointOptions, node, timeout) =
-            (new EndpointOptions(), Node("node", "The learner's ID."), MemberPromotion.Timeout());
+            (new EndpointOptions(withGroup: true), Node("node", "The learner's ID."), MemberPromotion.Timeout());
         var command = new Command("promote", "Promotes a learner to a voter once it has caught up.") { node, timeout };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -130,7 +132,7 @@ internal static class MemberCommand
             var promotion = new MemberPromotion(terminal, endpoints, new MemberPromoteRequest
             {
                 ID = number
-            }, $"node {number} is a voter", now => now.Peers.Any(p => p.Node == number && p.Votes));
+            }, $"node {number} is a voter{InGroup(endpoints)}", now => now.Peers.Any(p => p.Node == number && p.Votes));
             await promotion.Run(parsed.GetValue(timeout), cancel);
         });
         return command;
@@ -138,8 +140,8 @@ internal static class MemberCommand
 
     private static Command Remove(Terminal terminal)
     {
-        var (endpointOptions, node) =
-            (new EndpointOptions(), Node("node", "The member's ID. The node does not need to be running, or ever to have started."));
+        var endpointOptions = new EndpointOptions(withGroup: true);
+        var node = Node("node", "The member's ID. The node does not need to be running, or ever to have started.");
         var force = new Option<bool>("--force")
         {
             Description =
@@ -156,7 +158,7 @@ internal static class MemberCommand
             using var endpoints = endpointOptions.Open(parsed);
             var number = parsed.GetRequiredValue(node);
             var request = new MemberRemoveRequest { ID = number, Force = parsed.GetValue(force) };
-            Say(terminal.Text, $"node {number} was removed",
+            Say(terminal.Text, $"node {number} was removed{(endpoints.Group is null ? "" : $" from group {endpoints.Group}")}",
                 (await endpoints.Write<MemberRemoveResponse>("/v3/cluster/member/remove", request, cancel)).Members);
         });
         return command;
@@ -164,7 +166,7 @@ internal static class MemberCommand
 
     private static Command Update(Terminal terminal)
     {
-        var (endpointOptions, node, address) = (new EndpointOptions(), Node("node", "The member's ID."), Address());
+        var (endpointOptions, node, address) = (new EndpointOptions(withGroup: true), Node("node", "The member's ID."), Address());
         var command = new Command("update", "Changes a member's address.") { node, address };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -176,7 +178,7 @@ internal static class MemberCommand
                 ID = number,
                 PeerURLs = { where }
             }, cancel);
-            Say(terminal.Text, $"node {number} is now at {where}", response.Members);
+            Say(terminal.Text, $"node {number} is now at {where}{InGroup(endpoints)}", response.Members);
         });
         return command;
     }
@@ -184,7 +186,7 @@ internal static class MemberCommand
     /// <summary><c>akkapaxos move-leader</c>.</summary>
     public static Command MoveLeader(Terminal terminal)
     {
-        var (endpointOptions, node) = (new EndpointOptions(), Node("node", "The ID of the new leader."));
+        var (endpointOptions, node) = (new EndpointOptions(withGroup: true), Node("node", "The ID of the new leader."));
         var command = new Command("move-leader", """
             Transfers leadership to another node.
 
@@ -196,14 +198,17 @@ internal static class MemberCommand
         {
             using var endpoints = endpointOptions.Open(parsed);
             var target = parsed.GetRequiredValue(node);
-            await endpoints.Read<MoveLeaderResponse>("/v3/maintenance/transfer-leadership", new MoveLeaderRequest
-            {
-                TargetID = target
-            }, cancel);
-            terminal.Text.WriteLine($"node {target} is the leader");
+            var (path, request) = ("/v3/maintenance/transfer-leadership", new MoveLeaderRequest { TargetID = target });
+            // A transfer is safe to repeat, like a read, but only a write selects a group.
+            await (endpoints.Group is null
+                ? endpoints.Read<MoveLeaderResponse>(path, request, cancel) : endpoints.Write<MoveLeaderResponse>(path, request, cancel));
+            terminal.Text.WriteLine($"node {target} is the leader{InGroup(endpoints)}");
         });
         return command;
     }
+
+    /// <summary>Names the group of <c>--group</c> at the end of a result; empty without that option.</summary>
+    public static string InGroup(Endpoints endpoints) => endpoints.Group is null ? "" : $" in group {endpoints.Group}";
 
     /// <summary>Prints what was done, and who are the voters and learners now.</summary>
     public static void Say(TextWriter output, string done, IReadOnlyCollection<Member> members) =>
@@ -273,7 +278,7 @@ internal sealed class MemberPromotion(
         {
             throw new CliException(
                 $"timed out after {limit.TotalSeconds:0.###} s (--timeout) waiting until {done}: node {request.ID} may still be promoted, "
-                + $"so check `akkapaxos member list`; last response: {_said}");
+                + $"so check `akkapaxos member list{endpoints.GroupOption}`; last response: {_said}");
         }
     }
 
@@ -305,7 +310,7 @@ internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, 
 {
     public static Command Create(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions();
+        var endpointOptions = new EndpointOptions(withGroup: true);
         var (old, fresh, address) = (MemberCommand.Node("old", "The ID of the voter to replace. It may be permanently down."),
             MemberCommand.Node("new", "The new node's ID."), MemberCommand.Address());
         var timeout = MemberPromotion.Timeout();
@@ -334,8 +339,8 @@ internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, 
     {
         if (old == fresh)
             throw new CliException($"node {old} cannot replace itself: a node with a new disk is admitted automatically; to change "
-                + "its address, use `akkapaxos member update`", 2);
-        var done = $"node {fresh} has replaced node {old} as a voter";
+                + $"its address, use `akkapaxos member update{endpoints.GroupOption}`", 2);
+        var done = $"node {fresh} has replaced node {old} as a voter{MemberCommand.InGroup(endpoints)}";
         var members = await MemberCommand.Members(endpoints, cancel);
         if (IsDone(members))
         {

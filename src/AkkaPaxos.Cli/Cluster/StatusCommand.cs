@@ -11,9 +11,8 @@ internal static class StatusCommand
 {
     public static Command Create(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions();
+        var endpointOptions = new EndpointOptions(withGroup: true);
         var json = new Option<bool>("--json") { Description = "Print each node's status as a line of JSON." };
-        var group = new Option<string?>("--group") { Description = "Show this group. Default: the key-value store.", HelpName = "NAME" };
         var command = new Command("status", """
             Shows the leader and each node's progress and problems.
 
@@ -23,14 +22,13 @@ internal static class StatusCommand
             change the exit code.
             """)
         {
-            json, group,
+            json,
         };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoints = endpointOptions.Open(parsed);
             var answers = await endpoints.Status(cancel);
-            if (parsed.GetValue(group) is { } name) answers = [.. answers.Select(answer => InGroup(name, answer))];
             if (parsed.GetValue(json))
                 foreach (var (endpoint, status, failure) in answers)
                     terminal.Text.WriteLine(JsonSerializer.Serialize(new { endpoint, status, failure }, JsonSerializerOptions.Web));
@@ -41,14 +39,6 @@ internal static class StatusCommand
             return wrong.Count == 0 ? 0 : 1;
         });
         return command;
-    }
-
-    private static (string, Gateway.NodeReport?, string?) InGroup(string name, (string Endpoint, Gateway.NodeReport? Answer, string?) asked)
-    {
-        if (asked.Answer is not { } node) return asked;
-        List<Gateway.NodeReport> groups = [node, .. node.Groups ?? []];
-        return groups.Find(g => g.Group == name) is { } found ? (asked.Endpoint, found, null)
-            : (asked.Endpoint, null, $"node {node.Node} has no group \"{name}\": it has {string.Join(", ", groups.Select(g => g.Group))}");
     }
 
     // Nodes of earlier releases report only the problem that keeps them from their work.

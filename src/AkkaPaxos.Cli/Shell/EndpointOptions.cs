@@ -4,8 +4,15 @@ using System.CommandLine.Parsing;
 namespace AkkaPaxos.Cli;
 
 /// <summary>The options of every command that speaks to the gateways of nodes.</summary>
-internal sealed class EndpointOptions
+/// <param name="withGroup">Whether the command has <c>--group</c>.</param>
+internal sealed class EndpointOptions(bool withGroup = false)
 {
+    private readonly Option<string?> _group = new("--group")
+    {
+        Description = "The group that the command applies to. Default: the key-value store's group.",
+        HelpName = "NAME",
+    };
+
     private readonly Option<string> _endpoints = new("--endpoints")
     {
         Description =
@@ -58,6 +65,7 @@ internal sealed class EndpointOptions
 
     public void AddTo(Command command)
     {
+        if (withGroup) command.Add(_group);
         command.Add(_endpoints);
         command.Add(_authority);
         command.Add(_certificate);
@@ -84,10 +92,15 @@ internal sealed class EndpointOptions
     /// <exception cref="CliException">
     /// An endpoint is no <c>host:port</c>, or the user no <c>name:password</c>, or a certificate cannot be read.
     /// </exception>
-    public Endpoints Open(ParseResult parsed) => AreGiven(parsed.CommandResult) || EndpointsVariable is not null
-        ? Open(parsed, parsed.GetRequiredValue(_endpoints))
-        : LocalGateway.Of(Environment.GetEnvironmentVariables())
-            .Open(Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed));
+    public Endpoints Open(ParseResult parsed)
+    {
+        var endpoints = AreGiven(parsed.CommandResult) || EndpointsVariable is not null
+            ? Open(parsed, parsed.GetRequiredValue(_endpoints))
+            : LocalGateway.Of(Environment.GetEnvironmentVariables())
+                .Open(Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed));
+        if (withGroup) endpoints.Group = parsed.GetValue(_group);
+        return endpoints;
+    }
 
     /// <summary>Other gateways, reached with the same user, certificates and time-outs.</summary>
     /// <inheritdoc cref="Open(ParseResult)"/>

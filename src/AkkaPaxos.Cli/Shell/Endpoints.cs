@@ -46,6 +46,12 @@ internal sealed class Endpoints : IDisposable
     /// <summary>The gateways, each as <c>host:port</c>, with <c>https://</c> in front where it uses TLS.</summary>
     public IReadOnlyList<string> All { get; }
 
+    /// <summary>The group that <see cref="Status"/> and <see cref="Write"/> apply to; null: the key-value store's.</summary>
+    public string? Group { get; set; }
+
+    /// <summary>The option that selects <see cref="Group"/>, to append to a suggested command; empty if there is none.</summary>
+    public string GroupOption => Group is null ? "" : $" --group {Group}";
+
     /// <summary>
     /// Reads a list of gateways with commas between, each with or without <c>http://</c> or <c>https://</c> in front and a slash behind.
     /// Where certificates are given, a gateway without <c>http://</c> uses TLS.
@@ -145,40 +151,61 @@ internal sealed class Endpoints : IDisposable
     }
 
     /// <summary>
-    /// Posts a write to the first gateway that answers, and to another one only while the write surely was not sent.
+    /// Posts a write to the first gateway that answers, and to another one only while the write surely was not sent. A write for a
+    /// <see cref="Group"/> goes only to a gateway that lists that group: an earlier release would apply it to the store's group.
     /// </summary>
     /// <exception cref="CliException">No gateway can be reached, or the write was refused, or its outcome is not known.</exception>
     public async Task<T> Write<T>(string path, IMessage request, CancellationToken cancel) where T : class, IMessage, new()
     {
         var body = KvJson.Format(request);
         List<string> failures = [];
+        var withoutGroup = 0;
         foreach (var endpoint in All)
         {
             // A process that hangs accepts requests and never answers, so each gateway has to answer a read before it gets the write.
-            if (await Get<JsonElement>(endpoint, "/version", endpoint == All[^1] ? _timeoutOfAll : Patience, cancel) is (_, _, { } silent))
+            var (_, version, silent) = await Get<VersionPage>(endpoint, "/version", endpoint == All[^1] ? _timeoutOfAll : Patience, cancel);
+            if (silent is not null)
             {
                 failures.Add($"{endpoint}: {silent}");
                 continue;
             }
+            if (Group is not null && version?.Groups?.Contains(Group) != true)
+            {
+                withoutGroup++;
+                failures.Add($"{endpoint}: " + (version?.Groups is { } groups
+                    ? NoSuchGroup("the node", groups) : "the node does not support --group: upgrade it, or use another endpoint"));
+                continue;
+            }
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             patience.CancelAfter(_timeout);
-            var attempt = await Post<T>(endpoint, path, body, isRead: false, patience.Token, cancel);
+            var attempt = await Post<T>(endpoint, path, body, isRead: false, patience.Token, cancel, Group);
             if (attempt.Answer is { } answer) return answer;
             if (attempt.WasSent)
                 throw new CliException(attempt.GoOn ? $"{attempt}; the write may have been applied, or may still be" : $"{attempt}");
             failures.Add($"{attempt}");
         }
-        throw new CliException($"no endpoint answers, nothing was written: {string.Join("; ", failures)}");
+        var problem = withoutGroup == All.Count ? $"no endpoint serves group \"{Group}\"" : "no endpoint answers";
+        throw new CliException($"{problem}, nothing was written: {string.Join("; ", failures)}");
     }
 
+    /// <summary>The part of <c>/version</c> with the groups that a request can select; earlier releases have none.</summary>
+    private sealed record VersionPage(IReadOnlyList<string>? Groups);
+
+    private string NoSuchGroup(string node, IEnumerable<string> groups) =>
+        $"{node} has no group \"{Group}\": it has {string.Join(", ", groups)}";
+
     private async Task<Attempt<T>> Post<T>(
-        string endpoint, string path, string body, bool isRead, CancellationToken patience, CancellationToken cancel)
+        string endpoint, string path, string body, bool isRead, CancellationToken patience, CancellationToken cancel, string? group = null)
         where T : class, IMessage, new()
     {
         try
         {
-            using var content = new StringContent(body, Encoding.UTF8, "application/json");
-            using var response = await _http.PostAsync($"{Url(endpoint)}{path}", content, patience);
+            using var post = new HttpRequestMessage(HttpMethod.Post, $"{Url(endpoint)}{path}")
+            {
+                Content = new StringContent(body, Encoding.UTF8, "application/json")
+            };
+            if (group is not null) post.Headers.Add("akkapaxos-group", group);
+            using var response = await _http.SendAsync(post, patience);
             var text = await response.Content.ReadAsStringAsync(patience);
             if (response.IsSuccessStatusCode)
                 return new Attempt<T>(endpoint,
@@ -368,9 +395,17 @@ internal sealed class Endpoints : IDisposable
         throw new CliException($"no endpoint answers: {string.Join("; ", failures)}");
     }
 
-    /// <summary>The status of the node at every endpoint.</summary>
-    public Task<IReadOnlyList<(string Endpoint, NodeReport? Answer, string? Failure)>> Status(CancellationToken cancel) =>
-        GetAll<NodeReport>("/status", cancel);
+    /// <summary>The status of the node at every endpoint, in <see cref="Group"/>.</summary>
+    public async Task<IReadOnlyList<(string Endpoint, NodeReport? Answer, string? Failure)>> Status(CancellationToken cancel) =>
+        [.. (await GetAll<NodeReport>("/status", cancel)).Select(InGroup)];
+
+    private (string, NodeReport?, string?) InGroup((string Endpoint, NodeReport? Answer, string?) asked)
+    {
+        if (Group is null || asked.Answer is not { } node) return asked;
+        List<NodeReport> groups = [node, .. node.Groups ?? []];
+        return groups.Find(g => g.Group == Group) is { } found ? (asked.Endpoint, found, null)
+            : (asked.Endpoint, null, NoSuchGroup($"node {node.Node}", groups.Select(g => g.Group)));
+    }
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
