@@ -131,7 +131,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
     {
-        MayRest = group != First,
+        MayIdle = group != First,
         LeaderPriority = _settings.GroupSize is null ? _settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
             : node == group.Nodes[0] ? 2 : 1,
     };
@@ -177,7 +177,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     // From the third group on there is one client with long pauses, so that faults also hit idle groups.
     private SimulationSettings ClientSettings(SimulatedGroup group) =>
-        _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * Rest.After };
+        _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * TickSource.IdleAfter };
 
     public void RunTo(TimeSpan until)
     {
@@ -536,7 +536,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         var membership = group.Memberships[start.Name] = new Membership(group.Founding);
         foreach (var id in group.Nodes)
         {
-            membership.ReadsStamps(new NodeId(id), !_settings.OldRelease || _settings.HasMasters);
+            membership.Version.SetSupported(new NodeId(id),
+                _settings.OldRelease && !_settings.HasMasters ? ProtocolVersion.Initial : ClusterVersion.OfThisRelease);
             membership.HasPriority(new NodeId(id), ProtocolOf(group, id).LeaderPriority);
         }
         return Contexts(group, start, self, membership).Select(role => role.Role);

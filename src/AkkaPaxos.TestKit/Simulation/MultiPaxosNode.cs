@@ -80,7 +80,7 @@ public static class MultiPaxosNode
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
         int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null)
     {
-        var (prefix, master, rest) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new Rest());
+        var (prefix, master, ticks) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new TickSource());
         var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
         var health = group?.Health[node.Name] ?? new ReplicaHealth();
         foreach (var (name, role) in Classes(classes))
@@ -90,7 +90,7 @@ public static class MultiPaxosNode
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
             var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
-            { Disk = disk, Master = master, Rest = rest, Health = health, StateFolder = $"/simulated/{node.Name}/{prefix}state" };
+            { Disk = disk, Master = master, Ticks = ticks, Health = health, StateFolder = $"/simulated/{node.Name}/{prefix}state" };
             yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
         }
     }

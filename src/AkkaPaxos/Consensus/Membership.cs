@@ -16,8 +16,6 @@ public sealed class Membership
     private readonly Lock _changing = new();
     private volatile ConfigurationHistory _founding;
     private volatile ConfigurationHistory _history;
-    private volatile ImmutableHashSet<NodeId> _readStamps = [];
-    private volatile bool _hasStamps;
     private volatile ImmutableDictionary<NodeId, int> _priorities = ImmutableDictionary<NodeId, int>.Empty;
 
     /// <summary>The membership of a cluster that these found.</summary>
@@ -32,7 +30,7 @@ public sealed class Membership
     }
 
     /// <summary>The membership that a log has led to.</summary>
-    public Membership(ConfigurationHistory history) => (_founding, _history) = (history, history);
+    public Membership(ConfigurationHistory history) => (_founding, _history, Version) = (history, history, new ClusterVersion(this));
 
     /// <summary>Raised when more is known than before, on the thread of whoever told it.</summary>
     public event Action? Learned;
@@ -75,17 +73,13 @@ public sealed class Membership
     }
 
     /// <summary>
-    /// Whether leaders are to stamp what they propose (<see cref="Stamp"/>). They begin once every member says that it reads stamps, so not
-    /// while a cluster is upgraded node by node. Once the log has a stamp they never end, whoever is silent.
+    /// Whether leaders stamp their proposals (<see cref="Stamp"/>). They start once every member supports stamps, so not during a rolling
+    /// upgrade. Once the log has a stamp they never stop, even if a member is unreachable.
     /// </summary>
-    public bool UsesStamps => _hasStamps || Latest.Ids.All(_readStamps.Contains);
+    public bool UsesStamps => Version.HasStamps;
 
-    /// <summary>From the introduction: whether a node says that it reads stamps.</summary>
-    internal void ReadsStamps(NodeId node, bool does)
-    {
-        if (_readStamps.Contains(node) == does) return;
-        lock (_changing) _readStamps = does ? _readStamps.Add(node) : _readStamps.Remove(node);
-    }
+    /// <summary>The protocol version that the group may use.</summary>
+    internal ClusterVersion Version { get; }
 
     /// <summary>
     /// Who leads among equals: the node with the highest priority, as it last said (<c>akkapaxos.leader.priority</c>). 0 never leads, and 1
@@ -99,9 +93,6 @@ public sealed class Membership
         if (PriorityOf(node) == priority) return;
         lock (_changing) _priorities = _priorities.SetItem(node, priority);
     }
-
-    /// <summary>From the replica: the log has stamps.</summary>
-    internal void HasStamps() => _hasStamps = true;
 
     /// <summary>From the node, before its roles start: what its cluster was founded with, which its own file does not know.</summary>
     public void Found(Configuration founding)

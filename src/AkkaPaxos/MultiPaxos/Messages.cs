@@ -161,8 +161,8 @@ public sealed record Heartbeat(Ballot Ballot, bool IsScouting = false) : IPaxosM
     /// <summary>The highest slot that the replica beside the sender has executed; 0 where there is none, or it is not said.</summary>
     public long Executed { get; init; }
 
-    /// <summary>Whether the sender takes a <see cref="Rest"/>: its next heartbeat is late, unless a <see cref="Poll"/> wakes it.</summary>
-    internal bool Rests { get; init; }
+    /// <summary>Whether the sender is idle: its next heartbeat is late, unless a <see cref="Poll"/> wakes it.</summary>
+    internal bool IsIdle { get; init; }
 }
 
 /// <summary>

@@ -61,13 +61,11 @@ internal sealed class MultiPaxosCodecs : ICodecs
             m => new() { From = m.From.Value, Promised = m.Promised.ToProto(), Slot = m.Slot, Disk = m.Disk.Value },
             p => new(new(p.From), p.Promised.ToBallot(), p.Slot, new(p.Disk))),
         Codec.Of<Decision, Proto.Decision>("Decision/1", ToProto, ToDecision),
-        // The same bytes for both; the number of a poll says which.
+        // Heartbeats and polls share a manifest; see ToPollFrame.
         Codec.OfEither<Heartbeat, Proto.Heartbeat>("Heartbeat/1",
-            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed, Rests = m.Rests },
+            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed, Rests = m.IsIdle },
             ToHeartbeatOrPoll),
-        Codec.OfEither<Poll, Proto.Heartbeat>("Heartbeat/1",
-            m => new() { Ballot = new Ballot(BelowAll, m.From).ToProto(), Scouting = true, Poll = m.Id },
-            ToHeartbeatOrPoll),
+        Codec.OfEither<Poll, Proto.Heartbeat>("Heartbeat/1", ToPollFrame, ToHeartbeatOrPoll),
         Codec.Of<PollResult, Proto.PollResult>("PollResult/1",
             m =>
             {
@@ -156,11 +154,15 @@ internal sealed class MultiPaxosCodecs : ICodecs
             p => new(p.SlotOut, p.Offset, p.Bytes.Memory)),
     ];
 
-    private const long BelowAll = -1; // as a round
+    private const long RoundBelowEveryBallot = -1;
+
+    // A poll is encoded as an outdated scout's heartbeat, which a node of ProtocolVersion.Initial ignores instead of failing to decode.
+    private static Proto.Heartbeat ToPollFrame(Poll poll) =>
+        new() { Ballot = new Ballot(RoundBelowEveryBallot, poll.From).ToProto(), Scouting = true, Poll = poll.Id };
 
     private static object ToHeartbeatOrPoll(Proto.Heartbeat p) =>
         p.Poll > 0 ? new Poll(new(p.Ballot?.Leader ?? 0), p.Poll)
-        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, Rests = p.Rests };
+        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, IsIdle = p.Rests };
 
     private static Proto.Digest? ToProto(ExecutionDigest? digest) =>
         digest is { IsKnown: true } d ? new() { State = d.State, Answers = d.Answers, AnswersFrom = d.AnswersFrom } : null;

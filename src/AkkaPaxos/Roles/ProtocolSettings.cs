@@ -136,8 +136,8 @@ public sealed record ProtocolSettings
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }
 
-    /// <summary>Whether the group takes a <see cref="Rest"/> while nobody uses it, as all but a node's first group do.</summary>
-    internal bool MayRest { get; init; }
+    /// <summary>Whether the group slows down while it has no work (<see cref="TickSource"/>).</summary>
+    internal bool MayIdle { get; init; }
 
     /// <summary>Whether roles publish what they send on the event stream.</summary>
     public bool Trace { get; init; }

@@ -55,7 +55,7 @@ public class Fetcher : UntypedActor, IWithTimers
     /// <inheritdoc/>
     protected override void PreStart() => TickLater();
 
-    private void TickLater() => Timers.TickAfter(_context.Rest.Pace(Self, _context.Settings.ProgressInterval, _lag.Asked != NodeId.None));
+    private void TickLater() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ProgressInterval, _lag.Asked != NodeId.None);
 
     /// <inheritdoc/>
     protected override void OnReceive(object message)

@@ -47,8 +47,8 @@ internal enum LeaderPhase
 /// journal cannot be read. Where for long nobody knows of a leader, it is enough that a quorum of acceptors answers for a time-out.
 /// </para>
 /// <para>
-/// Nobody needs a leader while a group takes a <see cref="Rest"/>, so heartbeats are rare then. A node that gets work wakes all others by a
-/// poll, and their time-outs run from then on: its client waits for a dead leader no longer than in a busy group.
+/// An idle group (<see cref="TickSource"/>) needs no leader, so heartbeats are rare. A node that gets work wakes all others with a poll,
+/// and their timeouts run from then on: its client waits for a dead leader no longer than in a busy group.
 /// </para>
 /// </remarks>
 /// <param name="context">The node's.</param>
@@ -62,7 +62,7 @@ internal sealed class Election(RoleContext context)
     private long _pollsSince;
     private long _scoutsSince;
     private long _insistsUntil;
-    private long _polledAt; // by another node, which does not rest then
+    private long _polledAt; // by another node, which is not idle then
     private long _acceptorsAnswerSince; // they have answered again and again from then ...
     private long _acceptorsAnsweredAt = long.MinValue / 2; // ... to then
 
@@ -75,8 +75,8 @@ internal sealed class Election(RoleContext context)
     /// <summary>Whether the leader has a ballot of its own under way.</summary>
     public bool IsRunning => Phase is LeaderPhase.Scouting or LeaderPhase.Active;
 
-    /// <summary>Whether the last heartbeat, sent or heard, was that of a leader that rests.</summary>
-    public bool IsResting { get; private set; }
+    /// <summary>Whether the last heartbeat, sent or received, was that of an idle leader.</summary>
+    public bool IsIdle { get; private set; }
 
     /// <summary>The highest ballot seen, the leader's own among them.</summary>
     public Ballot Known { get; private set; }
@@ -116,7 +116,7 @@ internal sealed class Election(RoleContext context)
         switch (message)
         {
             case Heartbeat { IsScouting: true } m: OnScouting(m.Ballot); break;
-            case Heartbeat m: OnHeartbeat(m.Ballot, m.Rests); break;
+            case Heartbeat m: OnHeartbeat(m.Ballot, m.IsIdle); break;
             case Silence: OnSilence(fromSlot); break;
             case Poll m: OnPoll(m); break;
             case PollResult m: OnPollResult(m, fromSlot); break;
@@ -130,10 +130,10 @@ internal sealed class Election(RoleContext context)
 
     /// <summary>A heartbeat interval has passed in which the leader did not just watch.</summary>
     /// <param name="fromSlot">As in <see cref="Handle"/>.</param>
-    /// <param name="mayRest">Whether the leader is active, and its node has nothing to do.</param>
-    public IReadOnlyList<LeaderStep> OnTick(long fromSlot, bool mayRest = false)
+    /// <param name="mayIdle">Whether the leader is active, and its node has nothing to do.</param>
+    public IReadOnlyList<LeaderStep> OnTick(long fromSlot, bool mayIdle = false)
     {
-        IsResting = mayRest && (Ticks - _polledAt) * context.Settings.HeartbeatInterval >= Rest.After;
+        IsIdle = mayIdle && (Ticks - _polledAt) * context.Settings.HeartbeatInterval >= TickSource.IdleAfter;
         TickLater();
         Ticks++;
         switch (Phase)
@@ -142,10 +142,10 @@ internal sealed class Election(RoleContext context)
             // One whose scout does not advance must not keep others from trying, ...
             case LeaderPhase.Scouting when _scoutAdvanced: Beat(); break;
             case LeaderPhase.Scouting when Ticks < _insistsUntil: break;
-            case LeaderPhase.Scouting: Ask(); break; // ... and they may have a leader by now.
+            case LeaderPhase.Scouting: SendPoll(); break; // ... and they may have a leader by now.
             case LeaderPhase.Polling:
                 if (_answers.Route(Ticks) is null && _announced is { IsActive: true }) Announce(Known, false);
-                Ask();
+                SendPoll();
                 Consider(fromSlot);
                 break;
         }
@@ -178,31 +178,31 @@ internal sealed class Election(RoleContext context)
 
     private void StopRunning()
     {
-        (Phase, IsResting) = (LeaderPhase.Watching, false);
+        (Phase, IsIdle) = (LeaderPhase.Watching, false);
         Do(new LeaderStep.StopTimer(Tick.Instance));
     }
 
-    private void OnHeartbeat(Ballot ballot, bool rests)
+    private void OnHeartbeat(Ballot ballot, bool isIdle)
     {
         if (ballot < Known || ballot.Leader == context.Self) return; // its sender was preempted, and is about to learn it
         if (IsRunning) GiveUp(ballot);
         Follow(ballot, leads: true);
         Announce(ballot, true);
-        IsResting = rests;
-        if (rests) Do(_detector.BearRest());
+        IsIdle = isIdle;
+        if (isIdle) Do(_detector.ExpectIdleHeartbeat());
     }
 
     /// <summary>The node has work, and needs a leader that is awake.</summary>
     public IReadOnlyList<LeaderStep> Wake()
     {
-        EndRest();
+        LeaveIdle();
         return Steps();
     }
 
-    private void EndRest()
+    private void LeaveIdle()
     {
-        if (!IsResting) return;
-        IsResting = false;
+        if (!IsIdle) return;
+        IsIdle = false;
         if (Phase == LeaderPhase.Active)
         {
             TickLater();
@@ -211,9 +211,15 @@ internal sealed class Election(RoleContext context)
         else if (_detector.HearsLeader)
         {
             Do(_detector.Hear(_detector.Heard, leads: true));
-            _answers.Begin();
-            Ask();
+            WakeOthers();
         }
+    }
+
+    // Any poll ends its receiver's idle mode. A watching leader ignores the answers.
+    private void WakeOthers()
+    {
+        _answers.Begin();
+        SendPoll();
     }
 
     // Another leader's scout advances: it is given the time that it needs. Whether its ballot is adopted the acceptors decide.
@@ -249,15 +255,15 @@ internal sealed class Election(RoleContext context)
     private void BeginPoll(long fromSlot)
     {
         if (Phase == LeaderPhase.Active) Announce(Known, false);
-        (Phase, _pollsSince, IsResting) = (LeaderPhase.Polling, Ticks, false);
+        (Phase, _pollsSince, IsIdle) = (LeaderPhase.Polling, Ticks, false);
         Do(_detector.Stop());
         _answers.Begin();
         TickLater();
-        Ask();
+        SendPoll();
         Consider(fromSlot);
     }
 
-    private void Ask() => Do(new LeaderStep.TellOthers(new Poll(context.Self, _answers.Poll)));
+    private void SendPoll() => Do(new LeaderStep.TellOthers(new Poll(context.Self, _answers.Poll)));
 
     private void Consider(long fromSlot)
     {
@@ -291,7 +297,7 @@ internal sealed class Election(RoleContext context)
     private void OnPoll(Poll poll)
     {
         _polledAt = Ticks;
-        EndRest();
+        LeaveIdle();
         // The leader that this node hears polls, so no quorum answers it any more. Those who heard it had better not all try at one moment.
         if (_detector.HearsLeader && _detector.Heard.Leader == poll.From)
         {
@@ -336,7 +342,7 @@ internal sealed class Election(RoleContext context)
     /// <param name="insists">As in <see cref="LeaderStep.TryToLead"/>.</param>
     public IReadOnlyList<LeaderStep> Begin(bool insists)
     {
-        (Phase, _scoutsSince, _scoutAdvanced, IsResting) = (LeaderPhase.Scouting, Ticks, false, false);
+        (Phase, _scoutsSince, _scoutAdvanced, IsIdle) = (LeaderPhase.Scouting, Ticks, false, false);
         _insistsUntil = insists ? Ticks + 2 * TimeoutTicks : Ticks;
         Do(_detector.Stop());
         _answers.Begin();
@@ -387,11 +393,11 @@ internal sealed class Election(RoleContext context)
         Do(new LeaderStep.EndBallot());
     }
 
-    private void TickLater() =>
-        Do(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance, (IsResting ? Rest.Slower : 1) * context.Settings.HeartbeatInterval));
+    private void TickLater() => Do(new LeaderStep.StartTimer(
+        Tick.Instance, Tick.Instance, (IsIdle ? TickSource.IdleSlowdown : 1) * context.Settings.HeartbeatInterval));
 
     private void Beat() =>
-        Do(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { Rests = IsResting }));
+        Do(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { IsIdle = IsIdle }));
 
     // ---- what the replica is told ----
 

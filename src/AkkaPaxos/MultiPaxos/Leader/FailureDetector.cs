@@ -32,10 +32,10 @@ internal sealed class FailureDetector(RoleContext context)
     private readonly TimeSpan _step = 2 * context.Settings.HeartbeatInterval;
 
     // The leader counts as no longer heard; the rest of the patience is still to pass.
-    private sealed record Doubt(TimeSpan Rest) : INodeMessage;
+    private sealed record Doubt(TimeSpan Remaining) : INodeMessage;
 
     // A step is over, and the message is due after the rest.
-    private sealed record StillWaiting(object Message, TimeSpan Rest) : INodeMessage;
+    private sealed record StillWaiting(object Message, TimeSpan Remaining) : INodeMessage;
 
     /// <summary>How long the node bears silence.</summary>
     public LeaderTimeout Timeout { get; } = new(context.Settings, new Random(context.Seed));
@@ -59,8 +59,9 @@ internal sealed class FailureDetector(RoleContext context)
         return After(_hearsFor, new Doubt(Timeout.Next() - _hearsFor));
     }
 
-    /// <summary>The leader that the node hears takes a <see cref="Rest"/>.</summary>
-    public LeaderStep BearRest() => new LeaderStep.StartTimer(Silence.Instance, new Doubt(Timeout.Next()), Rest.Slower * _hearsFor);
+    /// <summary>The leader has announced that it is idle, so its next heartbeat will be late.</summary>
+    public LeaderStep ExpectIdleHeartbeat() =>
+        new LeaderStep.StartTimer(Silence.Instance, new Doubt(Timeout.Next()), TickSource.IdleSlowdown * _hearsFor);
 
     /// <summary>The node hears nobody, and bears that for a while.</summary>
     public LeaderStep Wait(TimeSpan patience)
@@ -79,8 +80,8 @@ internal sealed class FailureDetector(RoleContext context)
     /// <summary>One of its own timers has struck; null where the message is something else.</summary>
     public IReadOnlyList<LeaderStep>? Handle(object message) => message switch
     {
-        StillWaiting m => [After(m.Rest, m.Message)],
-        Doubt m => IsHearing ? [Wait(m.Rest)] : [],
+        StillWaiting m => [After(m.Remaining, m.Message)],
+        Doubt m => IsHearing ? [Wait(m.Remaining)] : [],
         _ => null,
     };
 

@@ -39,7 +39,7 @@ public class Leader : JournaledRole, IWithTimers
     {
         _context = context;
         _slots = new LeaderSlots(context.Window, context.Settings.WindowBytes);
-        _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Rest.Join(Self));
+        _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Ticks.TryJoinIdle(Self));
         _probes = new QuorumProbe(context, _clock, () => HearsFirst ? _slots.Answerable : _slots.Highest,
             (ballot, id, slot) => Spawn($"confirmer-{ballot.Round}-{id}", NewConfirmer(ballot, id, slot)));
         _reads = new LeaderReads(context, Link, _clock, _slots, _probes);
@@ -71,7 +71,7 @@ public class Leader : JournaledRole, IWithTimers
         if (!_leadership.IsScouting || adopted.Ballot != _ballot) return;
         _scout = null;
         _slots.Adopt(adopted); // proposals := proposals ◁ pmax(pvals)
-        if (_context.Membership.UsesStamps) _slots.BeginEpoch(NewStamp);
+        if (_context.Membership.Version.HasStamps) _slots.BeginEpoch(NewStamp);
         Do(_leadership.OnAdopted()); // active := true
         SpawnCommanders();
     }
@@ -100,7 +100,7 @@ public class Leader : JournaledRole, IWithTimers
     {
         while (IsActive && _slots.TryPeekNext(out var slot, out var value) && KnowsWhoGoverns(slot))
         {
-            if (_context.Membership.UsesStamps) value = _slots.Stamp(slot, NewStamp);
+            if (_context.Membership.Version.HasStamps) value = _slots.Stamp(slot, NewStamp);
             if (value.IsReconfiguration) _leadership.OnReconfiguring(slot);
             _slots.AddCommander(slot, Spawn($"commander-{_ballot.Round}-{slot}", NewCommander(new PValue(_ballot, slot, value))));
         }

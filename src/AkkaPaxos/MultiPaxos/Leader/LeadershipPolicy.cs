@@ -227,7 +227,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
     }
 
     /// <summary>Ends the election's idle mode if the local group has work.</summary>
-    public IEnumerable<LeaderStep> WakeIfBusy() => _election.IsResting && !tryJoinIdle() ? _election.Wake() : [];
+    public IEnumerable<LeaderStep> WakeIfBusy() => _election.IsIdle && !tryJoinIdle() ? _election.Wake() : [];
 
     /// <summary>A heartbeat interval has passed. A watching leader gets a tick only when its group stops being idle.</summary>
     public IEnumerable<LeaderStep> OnTick() => _election.Phase == LeaderPhase.Watching ? _election.Wake() : TickSteps();
@@ -271,7 +271,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
     {
         if (!_master.IsWanted) yield break;
         // The last member may have been upgraded since the ballot was adopted, and a master needs its epoch.
-        if (!slots.HasBegunEpoch && context.Membership.UsesStamps) yield return new LeaderStep.BeginEpoch();
+        if (!slots.HasBegunEpoch && context.Membership.Version.HasStamps) yield return new LeaderStep.BeginEpoch();
         yield return new LeaderStep.Probe(ProbeReason.MasterLease, _ballot);
     }
 

@@ -211,7 +211,7 @@ internal sealed class DecisionLog
         Uncaptured += decision.Value!.Encoded.Length;
         // The roles hear of a configuration before the leader beside the replica may propose for the slots that it governs.
         if (decision.Value!.IsReconfiguration) _context.Membership.Learn(State.Configurations);
-        if (State.Epoch > 0) _context.Membership.HasStamps();
+        if (State.Epoch > 0) _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         return decision.Ballot;
     }
 
@@ -291,7 +291,7 @@ internal sealed class DecisionLog
         _checksums.StartFrom(ComputeChecksum());
         _replay.StartFrom(Checksum);
         _context.Membership.Learn(State.Configurations);
-        if (State.Epoch > 0) _context.Membership.HasStamps();
+        if (State.Epoch > 0) _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
     }
 
     /// <summary>Takes hold of the state, to be written while the replica goes on.</summary>

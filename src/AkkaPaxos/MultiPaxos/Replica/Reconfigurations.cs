@@ -119,7 +119,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
 
     // A live node must never count as silent between two reports, however rare the settings make them.
     private TimeSpan MaxSilence =>
-        (context.Settings.MayRest ? Rest.Slower : 1) * context.Settings.ProgressInterval + ReportDelay is var due && due > MinSilence
+        TickSource.MaxInterval(context.Settings, context.Settings.ProgressInterval) + ReportDelay is var due && due > MinSilence
             ? due : MinSilence;
 
     /// <summary>The slot of the proposed configuration was decided as something else, or the proposal was taken back.</summary>

@@ -192,7 +192,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         foreach (var gap in _log.TrackGaps(_tick, ReplicaRouting.RetryTicks))
             if (_leadership.IsHere && !_proposals.Contains(gap)) _proposals.Propose(gap, Value.NoOp, []);
         ProposeSoon();
-        if (_tick % TicksPerScrub == 0 || _context.Rest.Join(Self)) _log.State.ScrubStep();
+        if (_tick % TicksPerScrub == 0 || _context.Ticks.TryJoinIdle(Self)) _log.State.ScrubStep();
     }
 
     private void Take(ReplicaStep step)
@@ -255,13 +255,13 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (wasUnverified && !_log.IsUnverified) _routing.SendWithheldReplies();
             _recovery.ReleaseHeld(Stash);
         }
-        if (_context.Settings.MayRest) _monitor.UpdateIdleMode(message, _tick, _recovery.IsInProgress);
+        if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _tick, _recovery.IsInProgress);
     }
 
     /// <inheritdoc/>
     protected override void PreStart()
     {
-        _context.Rest.End();
+        _context.Ticks.Wake();
         ScheduleTick();
         _recovery.Start();
     }
@@ -269,7 +269,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected override void PostStop() => _log.State.Close();
 
-    private void ScheduleTick() => Timers.TickAfter(_context.Rest.Pace(Self, _context.Settings.ResendInterval));
+    private void ScheduleTick() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ResendInterval);
 
     /// <summary>Reports the replica's progress.</summary>
     protected virtual ReplicaStatus Status() => _monitor.Status(_slotIn, _recovery.IsReplaying);

@@ -23,7 +23,7 @@ internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leade
     /// <summary>The reply to <see cref="GetVariables"/>.</summary>
     public ReplicaVariables Variables() => new([.. requests.Waiting], [.. proposals.Values], log.Values);
 
-    /// <summary>Enters or leaves idle mode (<see cref="Rest"/>) after the replica has handled a message.</summary>
+    /// <summary>Enters or leaves idle mode (<see cref="TickSource"/>) after the replica has handled a message.</summary>
     public void UpdateIdleMode(object message, long tick, bool isRecovering)
     {
         var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == log.SlotOut;
@@ -31,8 +31,8 @@ internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leade
             || requests.Queued > 0 || proposals.Count > 0 || log.Highest >= log.SlotOut)
         {
             _lastBusyTick = tick;
-            context.Rest.End();
+            context.Ticks.Wake();
         }
-        else if ((tick - _lastBusyTick) * context.Settings.ResendInterval >= Rest.After) context.Rest.Begin();
+        else if ((tick - _lastBusyTick) * context.Settings.ResendInterval >= TickSource.IdleAfter) context.Ticks.EnterIdle();
     }
 }

@@ -137,7 +137,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     }
 
     private void TickLater() =>
-        Timers.TickAfter(_context.Rest.Pace(Self, _settings.ProgressInterval, _writer is not null || _saveAgainAt is not null));
+        _context.Ticks.ScheduleNext(Timers, Self, _settings.ProgressInterval, _writer is not null || _saveAgainAt is not null);
 
     // A replica stands still while its state is captured, and its node is busy with the snapshot afterwards. So nodes take turns: each
     // begins as if its last snapshot were a different part of the interval ago.

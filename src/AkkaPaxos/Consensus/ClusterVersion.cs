@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+
+namespace AkkaPaxos.Consensus;
+
+/// <summary>The protocol levels that have been released. Each includes those before it. The numbers are sent in hellos.</summary>
+internal enum ProtocolVersion
+{
+    /// <summary>Release b0876f8, and any node that has not reported a version.</summary>
+    Initial = 1,
+
+    /// <summary>Release a534204: snapshots in parts.</summary>
+    SnapshotParts = 2,
+
+    /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
+    Stamps = 3,
+}
+
+/// <summary>
+/// The protocol version that a group may use: the lowest that a member supports, but at least the one that its log has fixed. So new
+/// features stay off during a rolling upgrade, and once the log depends on them they stay on, even if a member is unreachable.
+/// </summary>
+/// <remarks>Invariant: the version that the log has fixed never decreases. Any thread may call this class.</remarks>
+/// <param name="membership">The group's members.</param>
+internal sealed class ClusterVersion(Membership membership)
+{
+    /// <summary>The highest version that this release supports.</summary>
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.Stamps;
+
+    private readonly Lock _lock = new();
+    private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
+    private volatile ProtocolVersion _fixed = ProtocolVersion.Initial;
+
+    /// <summary>Whether leaders stamp the values that they propose (<see cref="Stamp"/>).</summary>
+    public bool HasStamps => IsAtLeast(ProtocolVersion.Stamps);
+
+    /// <summary>Whether the group may go idle. An older node would take the rare heartbeats for a failure, and start an election.</summary>
+    public bool HasIdleMode => IsAtLeast(ProtocolVersion.Stamps);
+
+    /// <summary>Records the highest version that a node supports, from its latest hello.</summary>
+    public void SetSupported(NodeId node, ProtocolVersion version) =>
+        ImmutableInterlocked.AddOrUpdate(ref _supported, node, version, (_, _) => version);
+
+    /// <summary>Records that the log holds a value that only nodes of this version can execute.</summary>
+    public void FixAtLeast(ProtocolVersion version)
+    {
+        if (_fixed >= version) return;
+        lock (_lock) _fixed = _fixed > version ? _fixed : version;
+    }
+
+    private bool IsAtLeast(ProtocolVersion version) => _fixed >= version || IsSupportedByAll(version);
+
+    private bool IsSupportedByAll(ProtocolVersion version)
+    {
+        var supported = Volatile.Read(ref _supported);
+        return membership.Latest.Ids.All(id => supported.GetValueOrDefault(id, ProtocolVersion.Initial) >= version);
+    }
+}
