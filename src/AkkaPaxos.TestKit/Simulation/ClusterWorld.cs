@@ -131,7 +131,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
 
     private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
     {
-        MayIdle = group != First,
+        MayIdle = _groups.Count > 1,
         LeaderPriority = _settings.GroupSize is null ? _settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
             : node == group.Nodes[0] ? 2 : 1,
     };
@@ -175,9 +175,11 @@ internal sealed partial class ClusterWorld : SimulatedWorld
                 clients, SeededChance.Seed(seed, "client", i)));
     }
 
-    // From the third group on there is one client with long pauses, so that faults also hit idle groups.
+    // Two groups are busy. Any others have one client with long pauses, so that faults also hit idle groups. The seed picks which of the
+    // first three groups that is.
     private SimulationSettings ClientSettings(SimulatedGroup group) =>
-        _groups.IndexOf(group) < 2 ? _settings : _settings with { Clients = 1, Think = 4 * TickSource.IdleAfter };
+        _groups.Count > 2 && _groups.IndexOf(group) is var place && (place > 2 || place == (uint)_seed % 3)
+            ? _settings with { Clients = 1, Think = 4 * TickSource.IdleAfter } : _settings;
 
     public void RunTo(TimeSpan until)
     {

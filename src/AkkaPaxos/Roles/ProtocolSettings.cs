@@ -136,7 +136,10 @@ public sealed record ProtocolSettings
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }
 
-    /// <summary>Whether the group slows down while it has no work (<see cref="TickSource"/>).</summary>
+    /// <summary>
+    /// Whether the group slows down while it has no work (<see cref="TickSource"/>). All groups of a node do if it hosts several. A single
+    /// group's heartbeats cost little, and let it fail over at once even without clients.
+    /// </summary>
     internal bool MayIdle { get; init; }
 
     /// <summary>Whether roles publish what they send on the event stream.</summary>

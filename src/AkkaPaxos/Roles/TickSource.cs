@@ -20,6 +20,8 @@ internal sealed class TickSource
 
     private readonly Lock _lock = new();
     private volatile List<IActorRef>? _idleRoles; // null unless the group is idle
+    private volatile bool _hasWorked = true; // since the last EnterIdleIfQuiet; if so, the group is not idle
+    private TimeSpan _workedAt;
 
     /// <summary>The longest time between two ticks of a role that asks for <paramref name="interval"/>, on any member.</summary>
     public static TimeSpan MaxInterval(ProtocolSettings settings, TimeSpan interval) => (settings.MayIdle ? IdleSlowdown : 1) * interval;
@@ -44,14 +46,23 @@ internal sealed class TickSource
         }
     }
 
-    /// <summary>Slows the ticks down.</summary>
-    public void EnterIdle() => _idleRoles ??= [];
+    /// <summary>Makes the group idle if nothing has woken it for <see cref="IdleAfter"/>. The replica calls this at its ticks.</summary>
+    /// <param name="now">The scheduler's monotonic clock.</param>
+    public void EnterIdleIfQuiet(TimeSpan now)
+    {
+        lock (_lock)
+        {
+            if (_hasWorked) (_hasWorked, _workedAt) = (false, now);
+            else if (now - _workedAt >= IdleAfter) _idleRoles ??= [];
+        }
+    }
 
-    /// <summary>Restores the normal pace.</summary>
+    /// <summary>Keeps or restores the normal pace for at least <see cref="IdleAfter"/>. Any thread may call this.</summary>
     public void Wake()
     {
-        if (_idleRoles is not { } roles) return;
-        lock (_lock) _idleRoles = null;
-        foreach (var role in roles) role.Tell(Tick.Instance, ActorRefs.NoSender);
+        if (_hasWorked) return; // all that a busy group pays per message
+        List<IActorRef>? roles;
+        lock (_lock) (roles, _idleRoles, _hasWorked) = (_idleRoles, null, true);
+        foreach (var role in roles ?? []) role.Tell(Tick.Instance, ActorRefs.NoSender);
     }
 }

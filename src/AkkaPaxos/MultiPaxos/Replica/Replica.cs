@@ -15,9 +15,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// </remarks>
 public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 {
-    private const long TicksPerScrub = 7; // about a second; an idle group's ticks are rarer than that
-
     private readonly RoleContext _context;
+    private readonly ITimeProvider _clock = Context.System.Scheduler;
     private readonly DecisionLog _log;     // PMMC: state, slot_out and decisions
     private long _slotIn = 1;              // PMMC: slot_in
     private readonly Requests _requests;   // PMMC: requests
@@ -44,7 +43,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _clients = new Clients(context, link, _leadership, _requests, _log);
         _onExecuted = _clients.Executed;
         _reconfigurations = NewReconfigurations(context, _log);
-        _reconfigurations.Clock = Context.System.Scheduler;
+        _reconfigurations.Clock = _clock;
         _routing = new ReplicaRouting(Context, context, link, _log, _leadership, _requests, _proposals, _clients, _reconfigurations);
         _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations);
         _monitor = new ReplicaMonitor(context, _log, _leadership, _requests, _proposals);
@@ -192,7 +191,6 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         foreach (var gap in _log.TrackGaps(_tick, ReplicaRouting.RetryTicks))
             if (_leadership.IsHere && !_proposals.Contains(gap)) _proposals.Propose(gap, Value.NoOp, []);
         ProposeSoon();
-        if (_tick % TicksPerScrub == 0 || _context.Ticks.TryJoinIdle(Self)) _log.State.ScrubStep();
     }
 
     private void Take(ReplicaStep step)
@@ -255,7 +253,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (wasUnverified && !_log.IsUnverified) _routing.SendWithheldReplies();
             _recovery.ReleaseHeld(Stash);
         }
-        if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _tick, _recovery.IsInProgress);
+        if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _clock, _recovery.IsInProgress);
     }
 
     /// <inheritdoc/>

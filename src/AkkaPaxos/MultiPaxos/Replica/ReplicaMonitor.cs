@@ -1,11 +1,11 @@
+using Akka.Actor;
+
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>Reports a replica's condition to its own node: its status, its variables, and whether the group is idle.</summary>
 /// <remarks>It only reads the replica's variables.</remarks>
 internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leadership leadership, Requests requests, Proposals proposals)
 {
-    private long _lastBusyTick;
-
     /// <summary>The reply to <see cref="GetReplicaStatus"/>.</summary>
     public ReplicaStatus Status(long slotIn, bool isReplaying) => new(
         slotIn, log.SlotOut, log.Highest, log.DecidedBy, leadership.Ballot, leadership.IsLed, log.State.Checksum, log.SnapshotSlot,
@@ -24,15 +24,14 @@ internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leade
     public ReplicaVariables Variables() => new([.. requests.Waiting], [.. proposals.Values], log.Values);
 
     /// <summary>Enters or leaves idle mode (<see cref="TickSource"/>) after the replica has handled a message.</summary>
-    public void UpdateIdleMode(object message, long tick, bool isRecovering)
+    public void UpdateIdleMode(object message, ITimeProvider clock, bool isRecovering)
     {
         var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == log.SlotOut;
-        if (!isRoutine || isRecovering || !leadership.IsLed || leadership.IsRelayed
-            || requests.Queued > 0 || proposals.Count > 0 || log.Highest >= log.SlotOut)
-        {
-            _lastBusyTick = tick;
-            context.Ticks.Wake();
-        }
-        else if ((tick - _lastBusyTick) * context.Settings.ResendInterval >= TickSource.IdleAfter) context.Ticks.EnterIdle();
+        if (!isRoutine || isRecovering || HasWork || !context.Membership.Version.HasIdleMode) context.Ticks.Wake();
+        else if (message is Tick) context.Ticks.EnterIdleIfQuiet(clock.MonotonicClock);
     }
+
+    // Each of these states has a timeout that is counted in ticks.
+    private bool HasWork =>
+        !leadership.IsLed || leadership.IsRelayed || requests.HasPending || proposals.Count > 0 || log.Highest >= log.SlotOut;
 }

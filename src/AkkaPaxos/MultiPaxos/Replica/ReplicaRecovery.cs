@@ -16,12 +16,14 @@ internal sealed class ReplicaRecovery(
     IActorContext replica, RoleContext context, RoleLink link, DecisionLog log, Clients clients, Reconfigurations reconfigurations)
 {
     private static readonly TimeSpan StartupPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ScrubInterval = TimeSpan.FromSeconds(1);
 
     private readonly StateLoading _loading = new(replica, context, link, log);
     private readonly Recollection _replay = new(replica.Self, context, log);
     private bool _isHolding;    // client calls are stashed until the state is beyond doubt
     private long _peerSnapshot; // the highest snapshot slot that a peer has reported
-    private long _tick = 1;
+    private TimeSpan? _startupEndsAt;
+    private TimeSpan _scrubbedAt = replica.System.Scheduler.MonotonicClock;
 
     /// <summary>Whether the replica has a state. Until then its messages go to <see cref="HandleWhileLoading"/>.</summary>
     public bool IsLoaded => _loading.IsOver;
@@ -37,6 +39,8 @@ internal sealed class ReplicaRecovery(
 
     /// <summary>The latest leader change that arrived while the state was loading; null if there was none.</summary>
     public LeaderChanged? MissedLeaderChange => _loading.Leader;
+
+    private TimeSpan Now => replica.System.Scheduler.MonotonicClock;
 
     private IActorRef Fetcher => context.Peers.Fetcher(context.Self);
 
@@ -60,13 +64,15 @@ internal sealed class ReplicaRecovery(
 
     private void Reply(object message) => replica.Sender.Tell(message, replica.Self);
 
-    /// <summary>Counts a resend interval.</summary>
+    /// <summary>Counts a resend interval, and verifies the next part of the state machine's files if that is due.</summary>
     public void Tick()
     {
-        _tick++;
         log.Pace?.Tick(context.Settings.ResendInterval, log.Uncaptured);
         _replay.Tick(log.SlotOut);
         UpdateIsBehindSnapshot();
+        if (Now - _scrubbedAt < ScrubInterval) return;
+        _scrubbedAt = Now;
+        log.State.ScrubStep();
     }
 
     // ---- snapshots ----
@@ -139,8 +145,11 @@ internal sealed class ReplicaRecovery(
     }
 
     // Only during startup, because the peer with that snapshot may be gone and this node may be the only one left that can lead.
-    private void UpdateIsBehindSnapshot() =>
-        context.Health.IsBehindSnapshot = log.SlotOut < _peerSnapshot && _tick * context.Settings.ResendInterval < StartupPeriod;
+    private void UpdateIsBehindSnapshot()
+    {
+        _startupEndsAt ??= Now + StartupPeriod; // loading a large state does not count
+        context.Health.IsBehindSnapshot = log.SlotOut < _peerSnapshot && Now < _startupEndsAt;
+    }
 
     // ---- client calls wait while the state is in doubt ----
 

@@ -7,7 +7,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// The commands that a replica sees through until they are executed. Each one waits in a queue (PMMC figure 1: requests), was passed on to
 /// the leader's replica, or stands in one of the replica's <see cref="Proposals"/>.
 /// </summary>
-/// <remarks>Time is counted in the replica's ticks, one each resend interval.</remarks>
+/// <remarks>Time is counted in the replica's ticks, one per resend interval: a group with pending commands is never idle.</remarks>
 /// <param name="settings">The protocol's settings.</param>
 internal sealed class Requests(ProtocolSettings settings)
 {
@@ -27,6 +27,9 @@ internal sealed class Requests(ProtocolSettings settings)
 
     /// <summary>How many commands wait to be proposed or passed on.</summary>
     public int Queued => ForLeader.Count + ForAllLeaders.Count;
+
+    /// <summary>Whether any command is queued, passed on or proposed, and not yet executed.</summary>
+    public bool HasPending => _byId.Count > 0;
 
     /// <summary>The commands that wait, in the order of their turns.</summary>
     public IEnumerable<Command> Waiting => ForAllLeaders.Commands.Concat(ForLeader.Commands);

@@ -41,15 +41,14 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private bool _isUnreadable;              // a chunk of the snapshot is not as it was written
     private IActorRef? _writer;              // of a snapshot that is on its way to the disk
     private long _fetchedSlot;               // the slot of that snapshot, where another node sends it; else 0
-    private long _fetchedAt;                 // the tick at which its last chunk came
+    private TimeSpan _fetchedAt;             // when its last chunk came
     private IActorRef? _replica;             // the replica that runs beside it
     private bool _isTaking;                  // the replica is asked for its state
-    private long? _saveAgainAt;              // the tick for another try, where the last snapshot could not be saved
+    private TimeSpan? _saveAgainAt;          // when to retry, if the last snapshot could not be saved
     private bool _hasFiles;                  // the application keeps its state in files of its own
     private readonly List<IActorRef> _waiting = []; // fetchers of other nodes, for a snapshot with the application's part
     private readonly List<(IActorRef Caller, long SlotOut)> _requests = []; // SaveSnapshotNow
-    private long _inUseUntil = -1;           // the tick until which another node is taken to fetch the snapshot
-    private long _tick;                      // one a progress interval, as a wall clock may jump
+    private TimeSpan _inUseUntil;            // until when another node is assumed to be fetching the snapshot
     private long _lastAt;                    // the replica's slotOut when a snapshot was last tried
     private long _headStart;                 // bytes; see Stagger
     private long _executed = 1;              // the highest slotOut of the replica
@@ -73,6 +72,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private long SavedSlot => _snapshot.SlotOut;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private IActorRef OwnReplica => _context.Peers.Replica(_context.Self);
 
@@ -177,13 +178,10 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private void OnTick()
     {
         TickLater();
-        _tick++;
-        if (_fetchedSlot > 0 && _tick - _fetchedAt > Ticks(FetchPatience)) StopWriting();
+        if (_fetchedSlot > 0 && Now - _fetchedAt > FetchPatience) StopWriting();
         foreach (var fetcher in _waiting) TellToWait(fetcher);
         OwnReplica.Tell(GetReplicaStatus.Instance, Self);
     }
-
-    private long Ticks(TimeSpan time) => (long)Math.Ceiling(time / _settings.ProgressInterval);
 
     private void OnReplicaStatus(ReplicaStatus replica)
     {
@@ -192,7 +190,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever give the occasion
         // This actor may have ended before it told. A change of the members waits until replicas report the snapshot (M3).
         if (replica.SnapshotSlot < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self);
-        if (_isTaking || _writer is not null || (_tick < _saveAgainAt && _requests.Count == 0)) return;
+        if (_isTaking || _writer is not null || (Now < _saveAgainAt && _requests.Count == 0)) return;
         var isDue = (IsDue(replica) && !IsInUse(replica)) || IsDueAsOthersVote(replica) || _saveAgainAt is not null || _requests.Count > 0;
         if (!IsBad && _waiting.Count == 0 && (replica.SlotOut <= SavedSlot || !isDue)) return;
         _isTaking = true;
@@ -226,7 +224,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     }
 
     // Another node that fetches the snapshot would have to begin anew with a newer one, and under load would never catch up.
-    private bool IsInUse(ReplicaStatus replica) => _tick <= _inUseUntil && replica.Uncaptured < MostUncaptured * _settings.SnapshotBytes;
+    private bool IsInUse(ReplicaStatus replica) => Now < _inUseUntil && replica.Uncaptured < MostUncaptured * _settings.SnapshotBytes;
 
     // The disks of today's voters may not hold what earlier voters decided (M3).
     private bool IsDueAsOthersVote(ReplicaStatus replica) =>
@@ -265,13 +263,13 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (chunk.Slot <= SavedSlot) Sender.Tell(new SnapshotKept(chunk.Slot, chunk.Size), Self);
         else if (chunk.Slot == _fetchedSlot) _writer.Forward(chunk);
         else if (chunk.Offset > 0) Sender.Tell(new SnapshotKept(chunk.Slot, 0), Self); // the chunks before it were given up
-        else if (!(_tick < _saveAgainAt))
+        else if (!(Now < _saveAgainAt))
         {
             StopWriting();
             Write(chunk);
             _fetchedSlot = chunk.Slot;
         }
-        _fetchedAt = _tick;
+        _fetchedAt = Now;
     }
 
     private void OnWritten(SavedSnapshot saved)
@@ -303,7 +301,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
                 failed.SlotOut, failed.Cause.OneLine());
             return;
         }
-        _saveAgainAt = _tick + Ticks(SaveAgainAfter);
+        _saveAgainAt = Now + SaveAgainAfter;
         var what = $"the snapshot of slot {failed.SlotOut} could not be saved";
         var failure = new SnapshotFailedException($"{what}: {failed.Cause.OneLine()}", failed.Cause);
         foreach (var (caller, _) in _requests) caller.Tell(failure, Self);
@@ -348,7 +346,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private void OfferToWaiting()
     {
-        if (_waiting.Count > 0) _inUseUntil = _tick + Ticks(InUse);
+        if (_waiting.Count > 0) _inUseUntil = Now + InUse;
         foreach (var fetcher in _waiting) Offer(fetcher);
         _waiting.Clear();
     }
@@ -360,7 +358,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (_snapshot.SlotOut != fetch.Slot || !_snapshot.HasChunkAt(fetch.Offset)) Offer(Sender);
         else
         {
-            if (!Sender.Equals(_replica)) _inUseUntil = _tick + Ticks(InUse);
+            if (!Sender.Equals(_replica)) _inUseUntil = Now + InUse;
             Context.ActorOf(Props.Create(typeof(ChunkReader), PersistenceId, _snapshot, fetch.Offset, Sender));
         }
     }
