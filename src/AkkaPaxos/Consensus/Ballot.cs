@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Consensus;
 
-/// <summary>The number of a node: positive, unique among the members of a cluster, stable over restarts. 0 stands for no node.</summary>
+/// <summary>A node's id: positive, unique in its cluster, and stable across restarts. 0 means no node.</summary>
 /// <param name="Value">The number itself.</param>
 public readonly record struct NodeId(int Value) : IComparable<NodeId>
 {

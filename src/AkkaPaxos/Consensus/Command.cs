@@ -1,7 +1,7 @@
 namespace AkkaPaxos.Consensus;
 
 /// <summary>A command's identity, which a retry shares (PMMC 2.1: the pair of κ and cid).</summary>
-/// <param name="Client">The client's session; 0 where the command asks for a session.</param>
+/// <param name="Client">The client's session; 0 if the command requests a session.</param>
 /// <param name="Sequence">The client's number for the command.</param>
 public readonly record struct CommandId(long Client, long Sequence)
 {
@@ -12,12 +12,12 @@ public readonly record struct CommandId(long Client, long Sequence)
 /// <summary>
 /// A command of a client, c = ⟨κ, cid, op⟩ in PMMC 2.1. The replicated state machine executes it at most once per client and sequence.
 /// </summary>
-/// <param name="Client">The session that numbered it, as the log assigned it; 0 asks for a new session, whose number is the answer.</param>
+/// <param name="Client">The session that the log assigned; 0 requests a new session, whose id is the result.</param>
 /// <param name="Sequence">
 /// The number within the session, from 1, growing by one; with client 0 a random token that pairs the answer with the asker.
 /// </param>
 /// <param name="Oldest">The lowest sequence whose answer the client still waits for: replicas may forget lower ones.</param>
-/// <param name="Operation">What to do, opaque to Paxos; serialized by the client, once.</param>
+/// <param name="Operation">The operation, opaque to Paxos; the client serializes it once.</param>
 public sealed record Command(long Client, long Sequence, long Oldest, ReadOnlyMemory<byte> Operation)
 {
     /// <summary>
@@ -26,14 +26,13 @@ public sealed record Command(long Client, long Sequence, long Oldest, ReadOnlyMe
     internal string? Trace { get; init; }
 
     /// <summary>
-    /// The epoch in which alone it is to be executed (Paxos Made Live 5.3): in the slot where it stands, <see cref="Stamp.Epoch"/> is still
-    /// the same. 0: in any.
+    /// The command is executed only if its slot has this <see cref="Stamp.Epoch"/> (Paxos Made Live 5.3). 0 means any epoch.
     /// </summary>
     public long Epoch { get; init; }
 
     /// <summary>Client and sequence: the command's identity.</summary>
     public CommandId Id => new(Client, Sequence);
 
-    /// <summary>The identity and the operation's size. Its bytes are the client's, and stand in no log.</summary>
+    /// <summary>The identity and the operation's size, but never its content.</summary>
     public override string ToString() => $"{Id} ({Operation.Length} B)";
 }

@@ -171,7 +171,7 @@ internal static class CommandBatch
 
     private static void Skip(ReadOnlySpan<byte> span, ref int at, ulong tag)
     {
-        if (tag >> 3 is 0 or > uint.MaxValue >> 3) throw new FormatException("a field has no number");
+        if (tag >> 3 is 0 or > uint.MaxValue >> 3) throw new FormatException("invalid field number");
         switch ((byte)(tag & 7))
         {
             case Varint: Number(span, ref at); break;
@@ -181,7 +181,7 @@ internal static class CommandBatch
                 var length = Length(span, ref at); // which moves on, too
                 at += length;
                 break;
-            default: throw new FormatException("a field is of a type that no version writes");
+            default: throw new FormatException("unknown field type");
         }
     }
 
@@ -192,14 +192,14 @@ internal static class CommandBatch
     }
 
     private static int Within(ReadOnlySpan<byte> span, int at, ulong length) =>
-        length <= (ulong)(span.Length - at) ? (int)length : throw new FormatException("it ends within a field");
+        length <= (ulong)(span.Length - at) ? (int)length : throw new FormatException("truncated field");
 
     private static ulong Number(ReadOnlySpan<byte> span, ref int at)
     {
         var number = 0UL;
         for (var shift = 0; shift < 64; shift += VarintBits)
         {
-            if (at == span.Length) throw new FormatException("it ends within a number");
+            if (at == span.Length) throw new FormatException("truncated number");
             var next = span[at++];
             number |= (ulong)(next & 0x7f) << shift;
             if (next < 0x80) return number;

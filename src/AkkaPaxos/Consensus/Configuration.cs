@@ -4,12 +4,10 @@ namespace AkkaPaxos.Consensus;
 /// The members of the cluster, and which of their sets are quorums. A configuration is the value of a slot like any other: decided in slot
 /// s, it governs the slots from s + <see cref="Window"/> on (PMMC 2.4 and 4.4).
 /// </summary>
-/// <remarks>
-/// Every role that asks gets the same configuration for a slot (M1). It is immutable. Lamport, Malkhi and Zhou call the distance α.
-/// </remarks>
+/// <remarks>Immutable. Every role gets the same configuration for a slot (M1). Lamport, Malkhi and Zhou call the window α.</remarks>
 public sealed class Configuration : IEquatable<Configuration>
 {
-    /// <summary>How many slots lie between a change and its effect where the founding file does not say.</summary>
+    /// <summary>The default number of slots between a change and its effect.</summary>
     public const long DefaultWindow = 64;
 
     private readonly NodeId[] _ids; // in the order of the members
@@ -17,7 +15,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>A configuration with these members.</summary>
     /// <param name="members">In whatever order.</param>
-    /// <param name="version">How many changes led to it: 0 for the one that founds a cluster.</param>
+    /// <param name="version">The number of changes so far: 0 for the initial configuration.</param>
     /// <param name="window">Slots between a change and its effect; the same for as long as the cluster lives.</param>
     /// <param name="quorums">Which sets of those that vote are quorums; null: majorities.</param>
     /// <exception cref="ArgumentException">
@@ -28,18 +26,18 @@ public sealed class Configuration : IEquatable<Configuration>
     {
         Members = [.. members.OrderBy(m => m.Id)];
         (Version, Window, Quorums) = (version, window, quorums ?? QuorumSystem.Majority);
-        if (Members.Count == 0) throw new ArgumentException("a membership has at least one member", nameof(members));
-        if (Members[0].Id.Value <= 0) throw new ArgumentException($"a node id is a positive number, not {Members[0].Id}", nameof(members));
+        if (Members.Count == 0) throw new ArgumentException("a membership must have at least one member", nameof(members));
+        if (Members[0].Id.Value <= 0) throw new ArgumentException($"a node id must be positive, found {Members[0].Id}", nameof(members));
         foreach (var same in Members.GroupBy(m => m.Id).Where(g => g.Count() > 1))
-            throw new ArgumentException($"node id {same.Key} is given to {string.Join(" and ", same.Select(m => m.Address))}",
+            throw new ArgumentException($"node id {same.Key} is used by {string.Join(" and ", same.Select(m => m.Address))}",
                 nameof(members));
         foreach (var same in Members.GroupBy(m => m.Address).Where(g => g.Count() > 1))
-            throw new ArgumentException($"address {same.Key} is given to nodes {string.Join(" and ", same.Select(m => m.Id))}",
+            throw new ArgumentException($"address {same.Key} is used by nodes {string.Join(" and ", same.Select(m => m.Id))}",
                 nameof(members));
-        if (window <= 0) throw new ArgumentException($"a window is a positive number of slots, not {window}", nameof(window));
+        if (window <= 0) throw new ArgumentException($"the window must be a positive number of slots, found {window}", nameof(window));
         _ids = [.. Members.Select(m => m.Id)];
         _voters = [.. Members.Where(m => m.Votes).Select(m => m.Id)];
-        if (_voters.Length == 0) throw new ArgumentException("no member votes", nameof(members));
+        if (_voters.Length == 0) throw new ArgumentException("at least one member must be a voter", nameof(members));
         if (Quorums.Against(_voters) is { } against) throw new ArgumentException(against, nameof(quorums));
         (Phase1, Phase2) = Quorums.Over(_voters);
     }
@@ -47,12 +45,12 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>All members, by id.</summary>
     public IReadOnlyList<Member> Members { get; }
 
-    /// <summary>How many changes led to it.</summary>
+    /// <summary>The number of changes since the initial configuration.</summary>
     public long Version { get; }
 
     /// <summary>
-    /// PMMC's WINDOW: the number of slots between the one that decides a configuration and the first that it governs. Nobody proposes
-    /// farther beyond what is executed.
+    /// PMMC's WINDOW: the number of slots between the one that decides a configuration and the first that it governs. No slot further
+    /// beyond the executed ones is proposed.
     /// </summary>
     public long Window { get; }
 
@@ -72,12 +70,12 @@ public sealed class Configuration : IEquatable<Configuration>
     public Quorum Phase2 { get; }
 
     /// <summary>
-    /// Whether these nodes make up a quorum of both phases. Then every quorum has one of them, so they can keep what must stay known as
-    /// long as any quorum is there: snapshots of what acceptors forget, and which disk is whose.
+    /// Whether these nodes form a quorum of both phases. Every quorum then includes one of them, so they can hold what any quorum must
+    /// know: snapshots of truncated slots, and the members' disk ids.
     /// </summary>
     public bool IsKeptBy(IReadOnlySet<NodeId> who) => Phase1.IsMetBy(who) && Phase2.IsMetBy(who);
 
-    /// <summary>The member of that number; null where there is none.</summary>
+    /// <summary>The member with this id, or null.</summary>
     // Each vote and each message to another node asks for a member.
     public Member? Find(NodeId node) => Array.BinarySearch(_ids, node) is >= 0 and var at ? Members[at] : null;
 
@@ -126,7 +124,7 @@ public sealed class Configuration : IEquatable<Configuration>
         }
         catch (ArgumentException e)
         {
-            throw new FormatException($"a configuration that cannot be: {e.Message}", e);
+            throw new FormatException($"invalid configuration: {e.Message}", e);
         }
     }
 

@@ -5,9 +5,7 @@ namespace AkkaPaxos.Consensus;
 /// <summary>A configuration and the slots that it governs.</summary>
 /// <param name="From">The first of them; the next one's is their end.</param>
 /// <param name="Configuration">The configuration.</param>
-/// <param name="QuorumsFrom">
-/// The first slot from which on votes are counted as in it: lower where earlier configurations counted them alike.
-/// </param>
+/// <param name="QuorumsFrom">The first slot with the same quorums: lower if earlier configurations had them too.</param>
 public sealed record Governing(long From, Configuration Configuration, long QuorumsFrom)
 {
     /// <summary>The encoding of consensus.proto.</summary>
@@ -20,8 +18,8 @@ public sealed record Governing(long From, Configuration Configuration, long Quor
 }
 
 /// <summary>
-/// Which configuration governs which slot, as far as the log up to some slot says. It is immutable, and a part of the replicated state:
-/// equal logs give equal histories.
+/// The configuration that governs each slot, up to some position in the log. It is immutable and part of the replicated state: equal logs
+/// give equal histories.
 /// </summary>
 public sealed class ConfigurationHistory
 {
@@ -29,22 +27,22 @@ public sealed class ConfigurationHistory
 
     private ConfigurationHistory(ImmutableArray<Governing> entries) => _entries = entries;
 
-    /// <summary>The history of a cluster that <paramref name="founding"/> founded: it governs from slot 1 on.</summary>
+    /// <summary>The history of a new cluster: <paramref name="founding"/> governs from slot 1.</summary>
     public ConfigurationHistory(Configuration founding) : this([new Governing(1, founding, 1)])
     {
     }
 
     /// <summary>The history with these entries.</summary>
-    /// <exception cref="FormatException">There is none, or they are in no order.</exception>
+    /// <exception cref="FormatException">The entries are empty or out of order.</exception>
     public static ConfigurationHistory Of(IEnumerable<Governing> entries)
     {
         ImmutableArray<Governing> all = [.. entries];
-        if (all.IsEmpty) throw new FormatException("no configuration governs");
+        if (all.IsEmpty) throw new FormatException("the configuration history is empty");
         for (var i = 1; i < all.Length; i++)
             if (all[i].From <= all[i - 1].From || all[i].Configuration.Version <= all[i - 1].Configuration.Version)
                 throw new FormatException(
-                    $"{all[i].Configuration} from slot {all[i].From} on stands behind {all[i - 1].Configuration} from slot "
-                        + $"{all[i - 1].From} on");
+                    $"the configuration history is out of order: {all[i].Configuration} from slot {all[i].From} follows "
+                        + $"{all[i - 1].Configuration} from slot {all[i - 1].From}");
         return new ConfigurationHistory(all);
     }
 
@@ -54,9 +52,7 @@ public sealed class ConfigurationHistory
     /// <summary>The one that was decided last; it may govern later slots only.</summary>
     public Configuration Latest => _entries[^1].Configuration;
 
-    /// <summary>
-    /// The member of that number as it is, or was last where it is one no more; null where it never was any, as far as is known.
-    /// </summary>
+    /// <summary>The current or former member with this id; null if no known configuration has it.</summary>
     public Member? FindLast(NodeId node)
     {
         for (var i = _entries.Length - 1; i >= 0; i--)
@@ -70,7 +66,7 @@ public sealed class ConfigurationHistory
     /// <summary>The first slot from which on votes are counted as in <see cref="Latest"/>.</summary>
     public long QuorumsFrom => _entries[^1].QuorumsFrom;
 
-    /// <summary>The one that governs a slot; for slots before what is remembered, the first one that is.</summary>
+    /// <summary>The configuration that governs a slot; for older slots, the oldest one kept.</summary>
     public Configuration At(long slot) => _entries[IndexAt(slot)].Configuration;
 
     /// <summary>Those that govern a slot or a later one.</summary>
@@ -87,8 +83,8 @@ public sealed class ConfigurationHistory
     public IEnumerable<Configuration> Between(long from, long to) => From(from).Take(1 + IndexAt(to) - IndexAt(from));
 
     /// <summary>
-    /// The history with a configuration that a slot decided. Of two that were made from the same one, the later has no effect: a
-    /// configuration counts only if it is the next of the latest. Entries that govern no slot from that one on are dropped.
+    /// Returns the history with a configuration that a slot decided. It takes effect only if it directly follows the latest, so the second
+    /// of two concurrent changes is ignored. Entries that govern only earlier slots are dropped.
     /// </summary>
     public ConfigurationHistory Decided(long slot, Configuration configuration) =>
         configuration.Version != Latest.Version + 1 || configuration.Window != Latest.Window

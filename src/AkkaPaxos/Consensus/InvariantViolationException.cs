@@ -1,8 +1,8 @@
 namespace AkkaPaxos.Consensus;
 
 /// <summary>
-/// An invariant of the protocol does not hold: by a bug, by two clusters that got mixed up, or by a disk that lied. The role that finds it
-/// stops for good, as a restart would only repeat it, and a wrong state is not to be served.
+/// A protocol invariant was violated, because of a bug, two clusters that were mixed up, or a faulty disk. The role stops permanently: a
+/// restart would repeat the violation, and a wrong state must not be served.
 /// </summary>
 /// <remarks>
 /// The invariants by name, which comments use and the simulator checks:
@@ -15,7 +15,7 @@ namespace AkkaPaxos.Consensus;
 /// <item>R1: no two replicas learn different decisions for a slot. R2: a replica executes a slot only after all lower ones.</item>
 /// <item>R3: replicas at the same slot have equal states. R4: a replica proposes only for slots within the window.</item>
 /// <item>R5: a command takes effect at most once.</item>
-/// <item>S1: an acceptor says nothing before it is in its journal. S2: a leader never uses a round again.</item>
+/// <item>S1: an acceptor journals a vote before it replies. S2: a leader never uses a round again.</item>
 /// <item>M1: every role knows the same configuration for a slot. M2: a node votes only from the disk that the log knows it by.</item>
 /// <item>M3: votes change only once a quorum has in snapshots what was decided before they last changed.</item>
 /// </list>

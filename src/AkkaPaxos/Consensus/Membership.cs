@@ -3,13 +3,12 @@ using System.Collections.Immutable;
 namespace AkkaPaxos.Consensus;
 
 /// <summary>
-/// What a node knows of the configurations. Its roles ask here who votes on a slot, leads it and learns it, and so all get the same answer
-/// (M1). Its replica tells it what the log says.
+/// The configurations that a node knows. All its roles look up a slot's voters, leaders and replicas here, and so agree (M1). The replica
+/// updates it from the log.
 /// </summary>
 /// <remarks>
-/// What is known only grows, also where a replica starts over, as a decided configuration stays decided. A slot's configuration is known
-/// once the slots up to <see cref="Configuration.Window"/> before it are executed; a leader proposes nothing before that (R4). Any thread
-/// may ask.
+/// It only grows, even if the replica restarts, because a decided configuration stays decided. A slot's configuration is known once the
+/// slots up to <see cref="Configuration.Window"/> before it are executed; a leader proposes nothing before that (R4). Thread-safe.
 /// </remarks>
 public sealed class Membership
 {
@@ -18,24 +17,24 @@ public sealed class Membership
     private volatile ConfigurationHistory _history;
     private volatile ImmutableDictionary<NodeId, int> _priorities = ImmutableDictionary<NodeId, int>.Empty;
 
-    /// <summary>The membership of a cluster that these found.</summary>
+    /// <summary>The membership of a new cluster with these initial members.</summary>
     /// <exception cref="ArgumentException">As <see cref="Configuration"/>'s.</exception>
     public Membership(IEnumerable<Member> members) : this(new Configuration(members))
     {
     }
 
-    /// <summary>The membership of a cluster that <paramref name="founding"/> founds.</summary>
+    /// <summary>The membership of a new cluster with this initial configuration.</summary>
     public Membership(Configuration founding) : this(new ConfigurationHistory(founding))
     {
     }
 
-    /// <summary>The membership that a log has led to.</summary>
+    /// <summary>The membership that a log has produced.</summary>
     public Membership(ConfigurationHistory history) => (_founding, _history, Version) = (history, history, new ClusterVersion(this));
 
-    /// <summary>Raised when more is known than before, on the thread of whoever told it.</summary>
+    /// <summary>Raised after a new configuration is learned, on the caller's thread.</summary>
     public event Action? Learned;
 
-    /// <summary>What a state before the first slot begins with.</summary>
+    /// <summary>The history before the first slot.</summary>
     public ConfigurationHistory Founding => _founding;
 
     /// <summary>All that is known.</summary>
@@ -63,8 +62,8 @@ public sealed class Membership
     public IReadOnlyList<NodeId> Leaders(long slot) => At(slot).Voters;
 
     /// <summary>
-    /// The nodes whose replicas learn <paramref name="slot"/>, by id: also those that take part only in later ones, which need it to get
-    /// there.
+    /// The nodes whose replicas learn <paramref name="slot"/>, by id. This includes members of later configurations, which need it to catch
+    /// up.
     /// </summary>
     public IReadOnlyList<NodeId> Replicas(long slot)
     {
@@ -82,8 +81,8 @@ public sealed class Membership
     internal ClusterVersion Version { get; }
 
     /// <summary>
-    /// Who leads among equals: the node with the highest priority, as it last said (<c>akkapaxos.leader.priority</c>). 0 never leads, and 1
-    /// is the default, also of a node that has said nothing.
+    /// The priority that a node last reported (<c>akkapaxos.leader.priority</c>), or 1. The highest is preferred as leader, and 0 never
+    /// leads.
     /// </summary>
     public int PriorityOf(NodeId node) => _priorities.GetValueOrDefault(node, 1);
 
@@ -94,7 +93,7 @@ public sealed class Membership
         lock (_changing) _priorities = _priorities.SetItem(node, priority);
     }
 
-    /// <summary>From the node, before its roles start: what its cluster was founded with, which its own file does not know.</summary>
+    /// <summary>Sets the cluster's initial configuration, which the node's settings may lack. Call it before the roles start.</summary>
     public void Found(Configuration founding)
     {
         lock (_changing)
@@ -104,8 +103,8 @@ public sealed class Membership
         }
     }
 
-    /// <summary>From the replica: what the log says now.</summary>
-    /// <returns>Whether it says anything new.</returns>
+    /// <summary>Adds the configurations that the replica has read from the log.</summary>
+    /// <returns>Whether any of them is new.</returns>
     public bool Learn(ConfigurationHistory history)
     {
         lock (_changing)

@@ -9,7 +9,7 @@ public sealed class Quorum
 
     private Quorum(string name, Func<IReadOnlySet<NodeId>, bool> suffices) => (Name, _suffices) = (name, suffices);
 
-    /// <summary>What it takes, for example <c>2 of 1,2,3</c>.</summary>
+    /// <summary>A description, for example <c>2 of 1,2,3</c>.</summary>
     public string Name { get; }
 
     /// <summary>More than half of <paramref name="nodes"/>.</summary>
@@ -37,10 +37,8 @@ public sealed class Quorum
     /// <summary>Whether the nodes in <paramref name="who"/> make up a quorum; nodes without a vote do not count.</summary>
     public bool IsMetBy(IReadOnlySet<NodeId> who) => _suffices(who);
 
-    /// <summary>
-    /// The first of some nodes that make up a quorum, without those among them that it does not need; all where they make up none.
-    /// </summary>
-    /// <param name="nodes">Who comes first is taken first.</param>
+    /// <summary>The first of these nodes that form a quorum, without redundant ones; all of them if they form none.</summary>
+    /// <param name="nodes">The nodes, in order of preference.</param>
     public IReadOnlyList<NodeId> FirstOf(IEnumerable<NodeId> nodes)
     {
         List<NodeId> few = [];

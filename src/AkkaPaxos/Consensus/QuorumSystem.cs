@@ -32,17 +32,17 @@ public sealed class QuorumSystem : IEquatable<QuorumSystem>
 
         string? Against(IReadOnlyList<NodeId> voters) =>
             Math.Max(phase1, phase2) > voters.Count
-                ? $"{name} takes {Math.Max(phase1, phase2)} voters for a quorum, and there are {voters.Count}: {string.Join(", ", voters)}"
+                ? $"{name} needs {Math.Max(phase1, phase2)} voters for a quorum, but there are {voters.Count}: {string.Join(", ", voters)}"
             : phase1 + phase2 <= voters.Count
             ? $"{name} of {voters.Count} voters: {string.Join(", ", voters.Take(phase1))} of phase 1 and "
                 + $"{string.Join(", ", voters.TakeLast(phase2))} of phase 2 "
-                + $"would be quorums, and have no node in common; the two numbers must add up to more than {voters.Count}"
+                + $"would be quorums with no node in common; the two numbers must add up to more than {voters.Count}"
             : null;
     }
 
     /// <summary>
-    /// The voters stand in a grid, by id, row by row: a row leads, a column chooses. The last places may be empty; what has a gap is no
-    /// quorum, so that each row and column that is one have a node in common.
+    /// The voters fill a grid by id, row by row: a row elects, and a column chooses. The last places may be empty. An incomplete row or
+    /// column is not a quorum, so quorums of the two phases always intersect.
     /// </summary>
     public static QuorumSystem Grid(int rows, int columns)
     {
@@ -54,9 +54,9 @@ public sealed class QuorumSystem : IEquatable<QuorumSystem>
 
         string? Against(IReadOnlyList<NodeId> voters) =>
             voters.Count > (long)rows * columns
-                ? $"{name} has {(long)rows * columns} places, and there are {voters.Count} voters: {string.Join(", ", voters)}"
+                ? $"{name} has {(long)rows * columns} places, but there are {voters.Count} voters: {string.Join(", ", voters)}"
             : voters.Count <= (rows - 1L) * columns || voters.Count < columns
-                ? $"{name} takes {Math.Max((rows - 1L) * columns + 1, columns)} voters for a whole row and a whole column, and there are "
+                ? $"{name} needs {Math.Max((rows - 1L) * columns + 1, columns)} voters for a whole row and a whole column, but there are "
                     + $"{voters.Count}: {string.Join(", ", voters)}"
             : null;
     }
@@ -79,8 +79,8 @@ public sealed class QuorumSystem : IEquatable<QuorumSystem>
     /// <exception cref="FormatException">It is no quorum system.</exception>
     internal static QuorumSystem FromText(string text) => text.Length == 0 ? Majority : Parse(text);
 
-    /// <summary>Reads what <see cref="ToString"/> writes.</summary>
-    /// <exception cref="FormatException">It is no quorum system; one line that says what there is.</exception>
+    /// <summary>Parses the format of <see cref="ToString"/>.</summary>
+    /// <exception cref="FormatException">The text is not a quorum system; the message lists the valid forms.</exception>
     public static QuorumSystem Parse(string text)
     {
         var (name, rest) = text.Split('(', 2) is [var head, var tail] ? (head.Trim(), tail.Trim()) : (text.Trim(), "");
@@ -115,12 +115,11 @@ public sealed class QuorumSystem : IEquatable<QuorumSystem>
         return weights;
     }
 
-    /// <summary>What says that one is missing: <c>majority</c>, or <c>quorum of flexible(4, 2)</c>.</summary>
+    /// <summary>A quorum's name in messages: <c>majority</c>, or <c>quorum of flexible(4, 2)</c>.</summary>
     public string One => Equals(Majority) ? _name : $"quorum of {_name}";
 
     /// <summary>
-    /// Why these cannot vote so: no quorum is possible, or two of different phases could miss each other, which are named. Null where they
-    /// can.
+    /// Why these voters are invalid: they allow no quorum, or quorums of the two phases might not intersect. Null if they are valid.
     /// </summary>
     /// <param name="voters">By id.</param>
     public string? Against(IReadOnlyList<NodeId> voters) => _against(voters);

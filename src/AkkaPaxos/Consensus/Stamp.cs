@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace AkkaPaxos.Consensus;
 
 /// <summary>
-/// What a leader adds to a batch of commands before it first asks acceptors to accept the batch. It stands in the slot's value, so it is
-/// the same on every node, after each restart, and under each later ballot.
+/// The epoch and time that a leader adds to a batch before proposing it. It is stored in the slot's value, so it is the same on every node,
+/// after each restart, and under each later ballot.
 /// </summary>
 /// <param name="Epoch">That leader's ballot, as <see cref="Ballot.Epoch"/> has it.</param>
 /// <param name="Time">The time by that leader's clock, to the millisecond.</param>
@@ -35,7 +35,7 @@ public readonly record struct Stamp(long Epoch, DateTimeOffset Time)
     {
         if (value.IsEmpty || value[0] != Tag) return null;
         if (value.Length < Size || value[1] != BodySize || value[2] != EpochTag || value[3 + sizeof(long)] != TimeTag)
-            throw new FormatException($"the value of a slot ({value.Length} bytes) begins with a stamp that this release does not read");
+            throw new FormatException($"the value of a slot ({value.Length} bytes) has a stamp that this release cannot read");
         return new Stamp(BinaryPrimitives.ReadInt64LittleEndian(value[3..]),
             DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(value[(4 + sizeof(long))..])));
     }

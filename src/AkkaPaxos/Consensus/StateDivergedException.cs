@@ -1,8 +1,8 @@
 namespace AkkaPaxos.Consensus;
 
 /// <summary>
-/// A majority of the replicas has another state than this one at the same slot (R3): by a fault of memory or of a disk, or as the state
-/// machine is not deterministic. This replica must not answer anybody any more; the others are right to go on.
+/// This replica's state differs from a majority's at the same slot (R3), because of faulty memory or storage, or a nondeterministic state
+/// machine. This replica must stop serving; the others can continue.
 /// </summary>
 /// <param name="message">What was found, and where.</param>
 public sealed class StateDivergedException(string message) : InvariantViolationException("R3", message);

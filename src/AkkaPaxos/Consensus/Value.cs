@@ -6,8 +6,8 @@ namespace AkkaPaxos.Consensus;
 /// What a slot decides: a batch of commands, a configuration, or a no-op that fills a gap.
 /// </summary>
 /// <remarks>
-/// A value is immutable and carries its encoding, which was made once where the value was proposed. So messages and journals copy bytes,
-/// and never serialize a batch again.
+/// A value is immutable and carries its encoding, created once by its proposer. Messages and journals copy those bytes, and never serialize
+/// a batch again.
 /// </remarks>
 public sealed class Value : IEquatable<Value>
 {
@@ -25,10 +25,10 @@ public sealed class Value : IEquatable<Value>
     public bool IsNoOp => WithoutStamp.IsEmpty;
 
     /// <summary>
-    /// The commands in the order in which they execute; none for a no-op or a configuration. Each use decodes them, as acceptors long keep
-    /// values that nobody looks into again.
+    /// The commands in execution order; empty for a no-op or a configuration. Each access decodes them, because acceptors keep many values
+    /// that are never read again.
     /// </summary>
-    /// <exception cref="FormatException">The encoding this value was made from is not one.</exception>
+    /// <exception cref="FormatException">The value's encoding is invalid.</exception>
     public IReadOnlyList<Command> Commands
     {
         get
@@ -45,12 +45,12 @@ public sealed class Value : IEquatable<Value>
     }
 
     /// <summary>A value that executes <paramref name="commands"/> in their order.</summary>
-    /// <exception cref="ArgumentException">There is no command: that would be a no-op.</exception>
+    /// <exception cref="ArgumentException">There are no commands; use a no-op instead.</exception>
     public static Value Batch(IReadOnlyList<Command> commands) => commands.Count > 0
         ? new Value(CommandBatch.Encode(commands))
-        : throw new ArgumentException("a batch has at least one command", nameof(commands));
+        : throw new ArgumentException("a batch must have at least one command", nameof(commands));
 
-    /// <summary>A value without commands, which says that a leader has begun its epoch.</summary>
+    /// <summary>A value without commands that marks the start of a leader's epoch.</summary>
     public static Value Begins(Stamp stamp)
     {
         var encoded = new byte[Consensus.Stamp.Size];
@@ -65,13 +65,12 @@ public sealed class Value : IEquatable<Value>
     /// <summary>Whether somebody traces one of its commands (<see cref="Command.Trace"/>).</summary>
     internal bool IsTraced => CommandBatch.IsTraced(WithoutStamp);
 
-    /// <summary>What the leader added that first proposed these commands; null where none did.</summary>
+    /// <summary>The stamp of the leader that first proposed these commands, or null.</summary>
     /// <exception cref="FormatException">It is not a stamp that this release reads.</exception>
     public Stamp? Stamp => Consensus.Stamp.Read(Encoded.Span);
 
     /// <summary>
-    /// The same with a stamp, in the place of an earlier one. What never had one and has no commands stays as it is: a no-op that fills a
-    /// gap, and a configuration.
+    /// Returns this value with the stamp added or replaced. A configuration, or a no-op that fills a gap, is returned unchanged.
     /// </summary>
     public Value With(Stamp stamp)
     {
@@ -83,7 +82,7 @@ public sealed class Value : IEquatable<Value>
         return new Value(encoded);
     }
 
-    /// <summary>Whether both say the same, whatever leaders have added.</summary>
+    /// <summary>Whether both are equal apart from their stamps.</summary>
     public bool IsSameButForStamp(Value other) => ReferenceEquals(this, other) || WithoutStamp.SequenceEqual(other.WithoutStamp);
 
     private ReadOnlySpan<byte> WithoutStamp => Stamp is null ? Encoded.Span : Encoded.Span[Consensus.Stamp.Size..];
@@ -91,8 +90,8 @@ public sealed class Value : IEquatable<Value>
     /// <summary>Whether it changes the members.</summary>
     public bool IsReconfiguration => !Encoded.IsEmpty && Encoded.Span[0] == ConfigurationTag;
 
-    /// <summary>The configuration that it brings; null where it brings none. Each use decodes it.</summary>
-    /// <exception cref="FormatException">The encoding this value was made from is not one.</exception>
+    /// <summary>Its configuration, or null. Each access decodes it.</summary>
+    /// <exception cref="FormatException">The value's encoding is invalid.</exception>
     public Configuration? Configuration
     {
         get
@@ -139,5 +138,5 @@ public sealed class Value : IEquatable<Value>
 /// <summary>⟨b, s, c⟩ in PMMC 2.2: a value that is proposed or accepted for a slot under a ballot.</summary>
 /// <param name="Ballot">The ballot under which it is proposed.</param>
 /// <param name="Slot">The position in the log, from 1.</param>
-/// <param name="Value">What the slot is to decide.</param>
+/// <param name="Value">The proposed value.</param>
 public sealed record PValue(Ballot Ballot, long Slot, Value Value);

@@ -94,13 +94,11 @@ public sealed record Prepare(Ballot Ballot, long FromSlot) : IPaxosMessage;
 
 /// <summary>Acceptor to scout: ⟨p1b, α, b, accepted⟩ (PMMC figure 4), one page of it.</summary>
 /// <param name="From">The acceptor's node.</param>
-/// <param name="Promised">
-/// The acceptor's ballot, on disk: equal to the scout's where it was adopted, higher where the scout is preempted.
-/// </param>
-/// <param name="FromSlot">The first slot of this page: what the answered <see cref="Prepare"/> asked for.</param>
-/// <param name="NextSlot">Where the next page starts; 0 where this page is the last.</param>
+/// <param name="Promised">The acceptor's journaled ballot: the scout's if it was adopted, or higher if the scout is preempted.</param>
+/// <param name="FromSlot">The first slot of this page, as requested by the <see cref="Prepare"/>.</param>
+/// <param name="NextSlot">The first slot of the next page; 0 if this is the last.</param>
 /// <param name="TruncatedBelow">
-/// The acceptor's truncation point: every lower slot is decided, and in the snapshots of a quorum. 1 where nothing was truncated.
+/// The acceptor's truncation point: every lower slot is decided, and in the snapshots of a quorum. 1 if nothing was truncated.
 /// </param>
 /// <param name="Accepted">For each slot of the page the pvalue with the highest ballot, by slot.</param>
 /// <param name="Disk">The acceptor's disk: the promise counts only from the one that the log knows the node by (M2).</param>
@@ -113,7 +111,7 @@ public sealed record Accept(PValue PValue) : IPaxosMessage;
 
 /// <summary>Acceptor to commander: ⟨p2b, α, b⟩ (PMMC figure 4).</summary>
 /// <param name="From">The acceptor's node.</param>
-/// <param name="Promised">The acceptor's ballot, on disk: equal to the commander's where it accepted, higher where it refused.</param>
+/// <param name="Promised">The acceptor's journaled ballot: the commander's if it accepted, or higher if it refused.</param>
 /// <param name="Slot">The slot.</param>
 /// <param name="Disk">The acceptor's disk (M2).</param>
 public sealed record Accepted(NodeId From, Ballot Promised, long Slot, DiskId Disk = default) : IPaxosMessage, IDeadLetterSuppression;
@@ -128,8 +126,8 @@ public sealed record Learned(PValue PValue) : INodeMessage;
 /// <param name="Slot">The slot.</param>
 /// <param name="Ballot">The ballot under which the value was chosen.</param>
 /// <param name="Value">
-/// The value; null where the acceptor beside the replica accepted it under this very ballot, or soon may. A replica that never gets the
-/// value asks for it.
+/// The value; null if the replica's local acceptor accepted it under this ballot, or soon may. A replica that never gets the value fetches
+/// it.
 /// </param>
 public sealed record Decision(long Slot, Ballot Ballot, Value? Value) : IPaxosMessage;
 
@@ -196,21 +194,19 @@ public sealed record Lead(Ballot Instead) : IPaxosMessage
     public static readonly Lead InsteadOfAnybody = new(new Ballot(long.MaxValue, NodeId.None));
 }
 
-/// <summary>Scout to its leader: a page of a promise has come, and others follow.</summary>
+/// <summary>Scout to its leader: a page of a promise has arrived, and more follow.</summary>
 /// <param name="Ballot">The scout's.</param>
 public sealed record ScoutAdvanced(Ballot Ballot) : INodeMessage;
 
-/// <summary>Leader to the replica beside it, at each change: which node leads, as far as this leader knows.</summary>
-/// <param name="Ballot">The highest ballot that is known to be led, or to have preempted this leader.</param>
+/// <summary>Leader to the local replica, on each change: which node leads, as far as this leader knows.</summary>
+/// <param name="Ballot">The highest ballot known to have a leader, or to have preempted this leader.</param>
 /// <param name="IsActive">
 /// Whether that ballot's leader is known to be active: it has sent a heartbeat, or is this leader and was adopted.
 /// </param>
-/// <param name="Via">The node that passes messages on to that leader; <see cref="NodeId.None"/> where this node reaches it itself.</param>
+/// <param name="Via">The node that relays messages to that leader; <see cref="NodeId.None"/> if it is directly reachable.</param>
 public sealed record LeaderChanged(Ballot Ballot, bool IsActive, NodeId Via = default) : INodeMessage;
 
-/// <summary>
-/// Replica to the leader beside it: I have executed every slot below, so you need propose nothing there.
-/// </summary>
+/// <summary>Replica to the local leader: every lower slot is executed, and needs no proposal.</summary>
 public sealed record Executed(long SlotOut) : INodeMessage
 {
     /// <summary>The epoch that these slots have led to; 0 where the log has none yet.</summary>
@@ -264,28 +260,26 @@ public sealed record BallotConfirmed(long Id, TimeSpan Lease = default) : INodeM
 
 // ---- a node, and tests, to the roles of the same node ----
 
-/// <summary>To a replica on the same node: where are you? It answers with its <see cref="ReplicaStatus"/>.</summary>
+/// <summary>Asks the local replica for its <see cref="ReplicaStatus"/>.</summary>
 public sealed record GetReplicaStatus : INodeMessage
 {
     /// <summary>The one there is.</summary>
     public static readonly GetReplicaStatus Instance = new();
 }
 
-/// <summary>Where a replica is.</summary>
+/// <summary>A replica's progress.</summary>
 /// <param name="SlotIn">The next slot for which it would propose.</param>
 /// <param name="SlotOut">The lowest slot that it has not executed.</param>
 /// <param name="Decided">The highest slot that it knows to be decided.</param>
-/// <param name="DecidedBy">The leader that last told it of a decision; <see cref="NodeId.None"/> where none has.</param>
-/// <param name="Ballot">The highest ballot that the leader beside it knows of.</param>
+/// <param name="DecidedBy">The leader that sent the latest decision; <see cref="NodeId.None"/> if none has.</param>
+/// <param name="Ballot">The highest ballot that the local leader knows of.</param>
 /// <param name="IsLed">Whether that ballot's leader is known to be active.</param>
 /// <param name="Checksum">The state's checksum at <paramref name="SlotOut"/>.</param>
-/// <param name="SnapshotSlot">Every slot below is in the snapshot on disk; 1 where there is none.</param>
+/// <param name="SnapshotSlot">Every lower slot is in the snapshot on disk; 1 if there is none.</param>
 /// <param name="Uncaptured">Bytes of the values that it has executed since its state was last captured.</param>
 /// <param name="Queued">Commands that wait to be proposed or passed on.</param>
 /// <param name="Proposals">Slots that it has proposed for and does not know to be decided.</param>
-/// <param name="Via">
-/// The node that passes messages on to the active leader; <see cref="NodeId.None"/> where this node reaches that leader itself.
-/// </param>
+/// <param name="Via">The node that relays messages to the active leader; <see cref="NodeId.None"/> if it is directly reachable.</param>
 /// <param name="Agreed">The state's checksum at the latest slot at which all replicas report theirs; of slot 0 before the first.</param>
 public sealed record ReplicaStatus(
     long SlotIn,

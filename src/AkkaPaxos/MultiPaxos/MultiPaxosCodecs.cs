@@ -148,7 +148,7 @@ internal sealed class MultiPaxosCodecs : ICodecs
         Codec.Of<SavedSnapshot, Proto.SavedSnapshot>("SavedSnapshot/1",
             m => new() { SlotOut = m.SlotOut, Size = m.Size, ChunkBytes = m.ChunkBytes, Place = m.Place, FirstChunk = m.FirstChunk },
             p => p.ChunkBytes > 0 ? new(p.SlotOut, p.Size, p.ChunkBytes, p.Place, p.FirstChunk)
-            : throw new FormatException("a snapshot's chunks have no size")),
+            : throw new FormatException("a snapshot's chunk size must be positive")),
         Codec.Of<SavedChunk, Proto.SavedChunk>("SavedChunk/1",
             m => new() { SlotOut = m.SlotOut, Offset = m.Offset, Bytes = m.Bytes.ToProto() },
             p => new(p.SlotOut, p.Offset, p.Bytes.Memory)),

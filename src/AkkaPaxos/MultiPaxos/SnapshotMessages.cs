@@ -73,7 +73,7 @@ public sealed record GetOthersProgress : INodeMessage
 }
 
 /// <summary>How far the other nodes' replicas are.</summary>
-/// <param name="Peers">What each one last reported, by node.</param>
+/// <param name="Peers">Each peer's latest report, by node.</param>
 public sealed record OthersProgress(IReadOnlyList<Progress> Peers) : INodeMessage;
 
 /// <summary>Fetcher to a replica that is ahead, or a replica to the one that it follows: send me the decisions from this slot on.</summary>
@@ -113,12 +113,12 @@ public sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotChunk(long Slot, long Offset, long Size, ReadOnlyMemory<byte> Bytes) : IPaxosMessage;
 
-/// <summary>Snapshotter to the fetcher beside it: so much of another node's snapshot is on disk here.</summary>
+/// <summary>Snapshotter to the local fetcher: this much of a peer's snapshot is on disk.</summary>
 /// <param name="Slot">The snapshot's.</param>
-/// <param name="Bytes">How many bytes; all only once the snapshot counts, and the replica has been told of it.</param>
+/// <param name="Bytes">The bytes saved; the full size only once the snapshot is complete and the replica is notified.</param>
 public sealed record SnapshotKept(long Slot, long Bytes) : INodeMessage;
 
-/// <summary>Replica to the fetcher beside it: I have executed what you brought, as far as it goes.</summary>
+/// <summary>Replica to the local fetcher: the fetched decisions are executed, as far as possible.</summary>
 /// <param name="SlotOut">The lowest slot that is not executed.</param>
 public sealed record CaughtUp(long SlotOut) : INodeMessage;
 
@@ -171,24 +171,22 @@ internal sealed record Recalled(long FromSlot, IReadOnlyList<Decision> Entries) 
     public ImmutableSortedDictionary<long, ExecutionDigest> Digests { get; init; } = ImmutableSortedDictionary<long, ExecutionDigest>.Empty;
 }
 
-/// <summary>Replica to the snapshotter beside it: what is on disk? The snapshotter answers with <see cref="RestoreFrom"/>.</summary>
+/// <summary>Replica to the local snapshotter: requests the saved state. The reply is <see cref="RestoreFrom"/>.</summary>
 public sealed record GetState : INodeMessage
 {
     /// <summary>The one there is.</summary>
     public static readonly GetState Instance = new();
 }
 
-/// <summary>Snapshotter to the replica beside it: fetch this snapshot, and start from it.</summary>
-/// <param name="Snapshot">The latest on disk; null where there is none.</param>
+/// <summary>Snapshotter to the local replica: fetch this snapshot, and start from it.</summary>
+/// <param name="Snapshot">The latest on disk; null if there is none.</param>
 public sealed record RestoreFrom(SnapshotOffer? Snapshot) : INodeMessage;
 
-/// <summary>Snapshotter to the replica beside it, in the place of a chunk: the chunk cannot be read.</summary>
+/// <summary>Snapshotter to the local replica: the requested chunk cannot be read.</summary>
 /// <param name="Cause">Why.</param>
 public sealed record SnapshotUnread(Exception Cause) : INodeMessage;
 
-/// <summary>
-/// Snapshotter to the replica beside it: a snapshot is due, give me your state. The replica answers with a <see cref="CapturedState"/>.
-/// </summary>
+/// <summary>Snapshotter to the local replica: a snapshot is due. The reply is <see cref="CapturedState"/>.</summary>
 public sealed record CaptureState : INodeMessage
 {
     /// <summary>For this node: an application with files of its own keeps its part there.</summary>
@@ -216,7 +214,7 @@ internal sealed record NotCaptured : INodeMessage;
 /// <summary>A replica's state at a slot.</summary>
 /// <param name="SlotOut">Every slot below is executed in it.</param>
 /// <param name="Encode">
-/// Encodes the state, part by part (<see cref="StateMachine.ReplicatedState.Snapshot"/>). To be called once, on any thread.
+/// Encodes the state in parts (<see cref="StateMachine.ReplicatedState.Snapshot"/>). Call it once, on any thread.
 /// </param>
 public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory<byte>>> Encode) : INodeMessage
 {
@@ -230,13 +228,11 @@ public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory
 }
 
 /// <summary>
-/// Snapshotter to the replica beside it: a snapshot is on disk. One that is ahead of the replica came from another node, and the replica
-/// goes on from it.
+/// Snapshotter to the local replica: a snapshot is on disk. If it is ahead of the replica, it came from a peer, and the replica continues
+/// from it.
 /// </summary>
 /// <param name="SlotOut">Every slot below is in the snapshot.</param>
 public sealed record SnapshotSaved(long SlotOut) : INodeMessage;
 
-/// <summary>
-/// Snapshotter to the acceptor beside it: the snapshots of a quorum hold every slot below this one, so forget your pvalues there.
-/// </summary>
+/// <summary>Snapshotter to the local acceptor: the snapshots of a quorum cover every lower slot, so those pvalues can be dropped.</summary>
 public sealed record Truncate(long BelowSlot) : INodeMessage;

@@ -53,7 +53,7 @@ internal sealed class ClientCodecs : ICodecs
             ReplyStatus.TooLarge => Proto.Reply.Types.Status.TooLarge,
             ReplyStatus.NotExecuted => Proto.Reply.Types.Status.NotExecuted,
             ReplyStatus.EpochOver => Proto.Reply.Types.Status.EpochOver,
-            _ => throw new FormatException($"a reply's status cannot be {r.Status}"),
+            _ => throw new FormatException($"invalid reply status {r.Status}"),
         },
         Result = r.Result.ToProto(),
         Slot = r.Slot,
@@ -67,7 +67,7 @@ internal sealed class ClientCodecs : ICodecs
         Proto.Reply.Types.Status.TooLarge => ReplyStatus.TooLarge,
         Proto.Reply.Types.Status.NotExecuted => ReplyStatus.NotExecuted,
         Proto.Reply.Types.Status.EpochOver => ReplyStatus.EpochOver,
-        _ => throw new FormatException($"a reply's status cannot be {(int)r.Status}"),
+        _ => throw new FormatException($"invalid reply status {(int)r.Status}"),
     }, r.Result.Memory)
     { Slot = r.Slot };
 
@@ -80,7 +80,7 @@ internal sealed class ClientCodecs : ICodecs
             QueryStatus.Ok => Proto.QueryResult.Types.Status.Ok,
             QueryStatus.Overloaded or QueryStatus.Failed => Proto.QueryResult.Types.Status.Overloaded,
             QueryStatus.TooLarge => Proto.QueryResult.Types.Status.TooLarge,
-            _ => throw new FormatException($"a read's status cannot be {r.Status}"),
+            _ => throw new FormatException($"invalid read status {r.Status}"),
         },
         More = r.Size - r.Result.Length,
         Epoch = r.Epoch,
@@ -92,7 +92,7 @@ internal sealed class ClientCodecs : ICodecs
         Proto.QueryResult.Types.Status.Ok => QueryStatus.Ok,
         Proto.QueryResult.Types.Status.Overloaded => r.Failed ? QueryStatus.Failed : QueryStatus.Overloaded,
         Proto.QueryResult.Types.Status.TooLarge => QueryStatus.TooLarge,
-        _ => throw new FormatException($"a read's status cannot be {(int)r.Status}"),
+        _ => throw new FormatException($"invalid read status {(int)r.Status}"),
     }, r.Result.Length + Math.Max(0, r.More))
     { Epoch = r.Epoch };
 }

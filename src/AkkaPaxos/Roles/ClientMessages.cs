@@ -14,12 +14,12 @@ public sealed record Request(IReadOnlyList<Command> Commands) : IPaxosMessage;
 /// <summary>Replica to client: answers to its commands, in the order in which they were executed.</summary>
 /// <param name="Replies">The answers.</param>
 /// <param name="Round">
-/// The highest round that the replica knows to have led. It is never lower than in an answer of any replica that came before one of these
-/// commands was sent.
+/// The highest round known to have had an active leader. It is never lower than in any reply received before one of these commands was
+/// sent.
 /// </param>
 public sealed record Response(IReadOnlyList<Reply> Replies, long Round = 0) : IPaxosMessage;
 
-/// <summary>What became of a command.</summary>
+/// <summary>The outcome of a command.</summary>
 public enum ReplyStatus
 {
     /// <summary>
@@ -33,20 +33,18 @@ public enum ReplyStatus
     /// </summary>
     SessionUnknown,
 
-    /// <summary>The client had said that it no longer waits for this command's answer. It may have been executed.</summary>
+    /// <summary>The client had stopped waiting for this command's result. It may have been executed.</summary>
     Stale,
 
-    /// <summary>
-    /// It is larger than <c>akkapaxos.max-request-bytes</c> of the node that was asked, and was not executed. The result says so, as text.
-    /// </summary>
+    /// <summary>It exceeds the node's <c>akkapaxos.max-request-bytes</c>, and was not executed. The result is an error text.</summary>
     TooLarge,
 
     /// <summary>It was not executed, by no try, and never will be: its session was forgotten before it came.</summary>
     NotExecuted,
 
     /// <summary>
-    /// It was not executed, by no try, and never will be: it was for another epoch than the one in which it stands. The result is that one,
-    /// 8 bytes big-endian.
+    /// It was not executed, and never will be: it required another epoch than its slot's. The result is the slot's epoch, 8 bytes
+    /// big-endian.
     /// </summary>
     EpochOver,
 }
@@ -54,24 +52,22 @@ public enum ReplyStatus
 /// <summary>The answer to one command.</summary>
 /// <param name="Client">The command's client.</param>
 /// <param name="Sequence">The command's sequence.</param>
-/// <param name="Status">What became of it.</param>
-/// <param name="Result">
-/// The state machine's answer, or what the status says; empty where it says nothing.
-/// </param>
+/// <param name="Status">The outcome.</param>
+/// <param name="Result">The state machine's result, or the data that the status describes; otherwise empty.</param>
 public sealed record Reply(long Client, long Sequence, ReplyStatus Status, ReadOnlyMemory<byte> Result)
 {
-    /// <summary>The slot in which it was executed; 0 where it was not, or where that is not known any more.</summary>
+    /// <summary>The slot in which it was executed; 0 if it was not, or if that is no longer known.</summary>
     public long Slot { get; init; }
 }
 
-/// <summary>A read: it asks the state machine without changing it.</summary>
+/// <summary>A read: it queries the state machine without changing it.</summary>
 /// <param name="Id">Pairs the answer with the read; the client chooses it.</param>
 /// <param name="Serializable">
 /// True: the replica answers from its state as it is, which may be old. False: the read is linearizable, and its answer reflects every
 /// write that was acknowledged before the read was sent.
 /// </param>
-/// <param name="Operation">What is read, opaque to Paxos.</param>
-/// <param name="IsHeld">True: the replica answers from its state once there is something to tell, and after a second in any case.</param>
+/// <param name="Operation">The query, opaque to Paxos.</param>
+/// <param name="IsHeld">True for a long poll: the replica answers from its state when there is news, or after a second.</param>
 public sealed record Query(long Id, bool Serializable, ReadOnlyMemory<byte> Operation, bool IsHeld = false)
 {
     /// <summary>
@@ -104,16 +100,16 @@ internal static class RequestSize
         : $"the request has {operation.Length} bytes, and the limit is {limit} (akkapaxos.max-request-bytes)";
 }
 
-/// <summary>What became of a read.</summary>
+/// <summary>The outcome of a read.</summary>
 public enum QueryStatus
 {
     /// <summary>It is answered.</summary>
     Ok,
 
-    /// <summary>Too much waits at this replica already, and the read was dropped. The result says what waits, as text.</summary>
+    /// <summary>The replica is overloaded, and dropped the read. The result is an error text.</summary>
     Overloaded,
 
-    /// <summary>It is larger than <c>akkapaxos.max-request-bytes</c> of this node. The result says so, as text.</summary>
+    /// <summary>It exceeds the node's <c>akkapaxos.max-request-bytes</c>. The result is an error text.</summary>
     TooLarge,
 
     /// <summary>The state machine threw. The result has the exception's type and message, as text.</summary>
@@ -123,8 +119,8 @@ public enum QueryStatus
 /// <summary>The answer to one read.</summary>
 /// <param name="Id">The read's.</param>
 /// <param name="Result">The state machine's answer, or the first part of it.</param>
-/// <param name="Status">What became of the read.</param>
-/// <param name="Size">Bytes of the whole answer; where the result has fewer, the rest is to be fetched (<see cref="FetchAnswer"/>).</param>
+/// <param name="Status">The outcome.</param>
+/// <param name="Size">The size of the whole answer; if the result is shorter, fetch the rest (<see cref="FetchAnswer"/>).</param>
 public sealed record QueryResult(long Id, ReadOnlyMemory<byte> Result, QueryStatus Status, long Size)
 {
     /// <summary>A whole answer.</summary>
@@ -132,7 +128,7 @@ public sealed record QueryResult(long Id, ReadOnlyMemory<byte> Result, QueryStat
     {
     }
 
-    /// <summary>The epoch of the state from which it was answered; 0 where the log has none yet.</summary>
+    /// <summary>The epoch of the state that answered it; 0 if the log has none yet.</summary>
     public long Epoch { get; init; }
 }
 

@@ -3,7 +3,7 @@ using AkkaPaxos.Hocon;
 
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>The part of <c>akkapaxos</c> in HOCON that roles read; reference.conf says what each key means.</summary>
+/// <summary>The settings under <c>akkapaxos</c> that roles read; reference.conf documents each key.</summary>
 public sealed record ProtocolSettings
 {
     /// <summary>The dispatcher of actors whose turns are short; reference.conf says which those are.</summary>
@@ -51,12 +51,10 @@ public sealed record ProtocolSettings
     /// <summary>Slots that may be proposed beyond slotOut.</summary>
     public long Window { get; init; }
 
-    /// <summary>Bytes of values that may be in flight at once; a single larger one still is.</summary>
+    /// <summary>The maximum bytes of values in flight; a single larger value is still allowed.</summary>
     public long WindowBytes { get; init; }
 
-    /// <summary>
-    /// Bytes of values that may be on their way to one node. Values that the others decide without the node come on top of those in flight.
-    /// </summary>
+    /// <summary>The maximum bytes of values in transit to one node, including values that the others decide without it.</summary>
     public long UnderWayBytes => 2 * WindowBytes;
 
     /// <summary>
@@ -73,7 +71,7 @@ public sealed record ProtocolSettings
     /// <summary>Between two heartbeats of the active leader.</summary>
     public TimeSpan HeartbeatInterval { get; init; }
 
-    /// <summary>Silence after which another leader tries; the lower bound of the adaptive time-out.</summary>
+    /// <summary>The silence after which another node tries to lead; the minimum adaptive timeout.</summary>
     public TimeSpan LeaderTimeout { get; init; }
 
     /// <summary><see cref="LeaderTimeout"/> in whole heartbeat intervals.</summary>
@@ -82,21 +80,21 @@ public sealed record ProtocolSettings
     /// <summary>The node's priority as a leader: the higher one leads among equals, and 0 never does.</summary>
     public int LeaderPriority { get; init; }
 
-    /// <summary>The upper bound of the adaptive time-out.</summary>
+    /// <summary>The maximum adaptive timeout.</summary>
     public TimeSpan LeaderTimeoutMax { get; init; }
 
-    /// <summary>What a success takes off the time-out.</summary>
+    /// <summary>The amount by which a success shortens the timeout.</summary>
     public TimeSpan LeaderTimeoutStep { get; init; }
 
-    /// <summary>What a preemption multiplies the time-out by.</summary>
+    /// <summary>The factor by which a preemption extends the timeout.</summary>
     public double LeaderTimeoutFactor { get; init; }
 
-    /// <summary>The random part of the time-out, as a share of it.</summary>
+    /// <summary>The random part of the timeout, as a fraction of it.</summary>
     public double LeaderJitter { get; init; }
 
     /// <summary>
-    /// How long the acceptors that confirm a leader's ballot promise no other leader anything, so that the leader answers reads without
-    /// asking them again. Zero: the leader asks for each read.
+    /// How long acceptors that confirm a ballot refuse other leaders, so that its leader can serve reads without contacting them. Zero:
+    /// each read is confirmed.
     /// </summary>
     public TimeSpan ReadLease { get; init; }
 
@@ -142,6 +140,6 @@ public sealed record ProtocolSettings
     /// </summary>
     internal bool MayIdle { get; init; }
 
-    /// <summary>Whether roles publish what they send on the event stream.</summary>
+    /// <summary>Whether roles publish sent messages on the event stream.</summary>
     public bool Trace { get; init; }
 }

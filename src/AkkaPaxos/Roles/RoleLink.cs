@@ -5,22 +5,22 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// A role tells its parent that it stops, as it cannot read its journal. Akka.Persistence stops such an actor without failing it, so the
-/// supervisor would not learn why.
+/// Notifies a role's parent that the role is stopping because it cannot read its journal. Akka.Persistence stops such an actor without
+/// failing it, so the supervisor would not learn why.
 /// </summary>
 /// <param name="Cause">Why.</param>
 public sealed record RecoveryFailed(Exception Cause) : INodeMessage;
 
 /// <summary>
-/// A role tells its parent that it stops, as a write to its journal failed and its memory may be ahead of the disk. What is on disk is
-/// sound, so the role can start again at once; see <see cref="RoleContext.WritesAfter"/>.
+/// Notifies a role's parent that the role is stopping because a journal write failed, so its memory may be ahead of the disk. The disk is
+/// intact, and the role can restart at once; see <see cref="RoleContext.WritesAfter"/>.
 /// </summary>
 /// <param name="Cause">Why.</param>
 public sealed record WriteFailed(Exception Cause) : INodeMessage;
 
 /// <summary>
-/// An event that a role publishes on the EventStream when it sends a message, where <see cref="ProtocolSettings.Trace"/> is on. Sequence
-/// diagrams are drawn from these events.
+/// Published on the EventStream for each message that a role sends, if <see cref="ProtocolSettings.Trace"/> is on. Sequence diagrams are
+/// drawn from these events.
 /// </summary>
 /// <param name="At">The scheduler's time.</param>
 /// <param name="From">The sender's node; <see cref="NodeId.None"/> for a client.</param>
@@ -30,7 +30,7 @@ public sealed record WriteFailed(Exception Cause) : INodeMessage;
 /// </param>
 /// <param name="To">The receiver's node; <see cref="NodeId.None"/> for a client.</param>
 /// <param name="ToRole">The receiver's role.</param>
-/// <param name="Slot">The slot that the message is about; 0 where it is about none.</param>
+/// <param name="Slot">The slot that the message is about; 0 if none.</param>
 /// <param name="Message">The message.</param>
 public sealed record MessageSent(DateTimeOffset At, NodeId From, string FromRole, NodeId To, string ToRole, long Slot, object Message)
     : INodeMessage;
@@ -97,7 +97,7 @@ internal sealed class RoleLink(IActorContext actor, RoleContext context, string 
     public void TellRecoveryFailed(ILoggingAdapter log, Exception cause, string? of = null)
     {
         // The line does not say how far the journal was read: at an entry that it cannot read, it may drop others that it had read already.
-        log.Error("{0} of node {1}: {2} cannot be read: {3}; it answers nothing until it is started again with success",
+        log.Error("{0} of node {1}: {2} cannot be read: {3}; the role is unavailable until it restarts successfully",
             role, context.Self, context.PersistenceId(of ?? role), cause.OneLine());
         actor.Parent.Tell(new RecoveryFailed(cause), actor.Self);
     }

@@ -1,12 +1,12 @@
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// How a role's journal and snapshots do: the role writes here which call it waits for and since when, and its node reads it. A call that
-/// never comes back fails nowhere, so the node has to look at the clock.
+/// The health of a role's journal and snapshot store. The role records its pending calls here, and the node checks their age, because a
+/// call that hangs raises no error.
 /// </summary>
 public sealed class StoreWatch
 {
-    private const string Reading = "the store, asked for what the role has on disk,";
+    private const string Reading = "the store being read for recovery";
 
     private readonly Lock _lock = new();
     private int _calls;
@@ -17,7 +17,7 @@ public sealed class StoreWatch
     private DateTimeOffset _failingSince;
 
     /// <summary>A call to the store begins.</summary>
-    /// <param name="call">What is called, as the report names it: <c>the journal</c>.</param>
+    /// <param name="call">The target's name in reports: <c>the journal</c>.</param>
     /// <param name="patience">How long it may take; of calls that wait at the same time the first one's counts.</param>
     /// <param name="now">The time.</param>
     public void Asked(string call, TimeSpan patience, DateTimeOffset now)
@@ -28,7 +28,7 @@ public sealed class StoreWatch
         }
     }
 
-    /// <summary>A call has come back with success.</summary>
+    /// <summary>A call has succeeded.</summary>
     /// <param name="now">The time.</param>
     public void Answered(DateTimeOffset now)
     {
@@ -39,8 +39,8 @@ public sealed class StoreWatch
         }
     }
 
-    /// <summary>A call has come back with a failure, or has not come back in time.</summary>
-    /// <param name="what">What cannot be done and why, in one line: <c>the journal cannot be written: disk full</c>.</param>
+    /// <summary>A call has failed or timed out.</summary>
+    /// <param name="what">The failure and its cause, in one line: <c>the journal cannot be written: disk full</c>.</param>
     /// <param name="now">The time.</param>
     public void Failed(string what, DateTimeOffset now)
     {
@@ -51,7 +51,7 @@ public sealed class StoreWatch
         }
     }
 
-    /// <summary>The role begins to read what it has on disk. No answer to a call before that start will come.</summary>
+    /// <summary>The role starts recovery. Calls from before this start will never complete.</summary>
     /// <param name="patience">How long that may take.</param>
     /// <param name="now">The time.</param>
     public void Starts(TimeSpan patience, DateTimeOffset now)
@@ -74,7 +74,7 @@ public sealed class StoreWatch
         }
     }
 
-    /// <summary>Whether the role has not read yet what it has on disk.</summary>
+    /// <summary>Whether the role is still recovering.</summary>
     public bool IsReading
     {
         get
@@ -83,14 +83,14 @@ public sealed class StoreWatch
         }
     }
 
-    /// <summary>For how long nothing has come back while something was asked for; zero where nothing is.</summary>
+    /// <summary>How long calls have been pending without any completing; zero if there are none.</summary>
     /// <param name="now">The time.</param>
     public TimeSpan Waits(DateTimeOffset now)
     {
         lock (_lock) return _calls > 0 && now > _waitsSince ? now - _waitsSince : TimeSpan.Zero;
     }
 
-    /// <summary>What is wrong with the store, in one line; null where nothing is.</summary>
+    /// <summary>The store's problem, in one line; null if it is healthy.</summary>
     /// <param name="now">The time.</param>
     public string? Problem(DateTimeOffset now)
     {

@@ -5,12 +5,12 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// Brings the replica beside it what it missed (PMMC leaves that to whoever builds it). The fetcher tells the other nodes how far its
-/// replica is, and where others stay ahead asks one of them for decisions.
+/// Fetches the decisions that the local replica missed, which PMMC leaves open. It reports the replica's progress to its peers, and
+/// requests decisions from one that stays ahead.
 /// </summary>
 /// <remarks>
-/// Where the decisions are no longer kept, the other node offers its snapshot, which goes chunk by chunk to the snapshotter beside the
-/// fetcher. The fetcher remembers nothing that matters: started again, it looks anew.
+/// If the peer no longer keeps the decisions, it offers its snapshot, which is passed in chunks to the local snapshotter. The fetcher has
+/// no state that must survive a restart.
 /// </remarks>
 public class Fetcher : UntypedActor, IWithTimers
 {
@@ -169,7 +169,7 @@ public class Fetcher : UntypedActor, IWithTimers
         _isGoingOn = goesOn;
         if (!goesOn)
         {
-            _log.Info("node {0} is at slot {1} and fetches a snapshot of slot {2}, {3} bytes", _context.Self,
+            _log.Info("node {0} is at slot {1} and fetches a snapshot of slot {2} ({3} bytes)", _context.Self,
                 _slotOut, offer.Slot, offer.Size);
             _transfer = new SnapshotTransfer(offer, Self);
             _isWriting = false;

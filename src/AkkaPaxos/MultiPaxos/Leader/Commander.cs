@@ -4,8 +4,8 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// The commander of PMMC 2.3 (figure 6): makes a majority of acceptors accept one pvalue, and then tells all replicas that it is decided.
-/// One a slot in flight; it ends with <see cref="SlotChosen"/> or <see cref="Preempted"/>.
+/// The commander of PMMC 2.3 (figure 6): gets a quorum of acceptors to accept one pvalue, then sends the decision to all replicas. There is
+/// one per slot in flight; it ends with <see cref="SlotChosen"/> or <see cref="Preempted"/>.
 /// </summary>
 /// <remarks>It has no timer of its own, as one is made for every slot: the leader's <see cref="Resend"/> paces the repeats.</remarks>
 public class Commander : UntypedActor
@@ -76,8 +76,8 @@ public class Commander : UntypedActor
         }
     }
 
-    /// <summary>Whom to ask to accept, of those that vote on the slot: all. Asked at the start, and at each <see cref="Resend"/>.</summary>
-    /// <param name="governing">What governs the slot.</param>
+    /// <summary>The acceptors to ask; by default all of the slot's voters. Called at the start and on each <see cref="Resend"/>.</summary>
+    /// <param name="governing">The slot's configuration.</param>
     protected virtual IReadOnlyList<NodeId> ToAsk(Configuration governing) => governing.Voters;
 
     /// <summary>
@@ -85,7 +85,7 @@ public class Commander : UntypedActor
     /// </summary>
     protected virtual bool IsQuorum(IReadOnlySet<NodeId> acceptors) => _configuration.Phase2.IsMetBy(acceptors);
 
-    /// <summary>Whom to tell that the slot is decided: all.</summary>
+    /// <summary>The replicas that get the decision; by default all.</summary>
     /// <param name="replicas">The nodes that have one.</param>
     protected virtual IReadOnlyList<NodeId> ToTell(IReadOnlyList<NodeId> replicas) => replicas;
 

@@ -4,13 +4,12 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// Makes sure, for a linearizable read, that its leader still leads: asks acceptors whether they have promised a higher ballot. One a read;
-/// it ends with <see cref="BallotConfirmed"/> or <see cref="Preempted"/>.
+/// Confirms for a linearizable read that its leader still leads, by asking acceptors whether they have promised a higher ballot. There is
+/// one per read; it ends with <see cref="BallotConfirmed"/> or <see cref="Preempted"/>.
 /// </summary>
 /// <remarks>
-/// A quorum of phase 2 is enough, as it has a node in common with every quorum of phase 1. Each of its acceptors answers after the read
-/// came, and has told nobody of a higher promise until then. So no higher ballot had a quorum of phase 1 when the read came, and nothing
-/// can have been chosen under one.
+/// A phase 2 quorum is enough, because it intersects every phase 1 quorum. Each of its acceptors replies after the read arrived, and has
+/// sent no higher promise until then. So no higher ballot was adopted when the read arrived, and nothing can have been chosen under one.
 /// </remarks>
 public class Confirmer : UntypedActor
 {
@@ -28,7 +27,7 @@ public class Confirmer : UntypedActor
 
     /// <summary>A confirmer of <paramref name="ballot"/>.</summary>
     /// <param name="context">The node's.</param>
-    /// <param name="leader">Who is told.</param>
+    /// <param name="leader">Gets the result.</param>
     /// <param name="ballot">The leader's ballot.</param>
     /// <param name="id">Pairs the answer with the read.</param>
     /// <param name="slot">The slot whose acceptors are asked: the first that another leader might have had decided.</param>
@@ -79,7 +78,7 @@ public class Confirmer : UntypedActor
         }
     }
 
-    /// <summary>Whom to ask, of those that vote: all. Asked at the start, and at each <see cref="Resend"/>.</summary>
+    /// <summary>The acceptors to ask; by default all voters. Called at the start and on each <see cref="Resend"/>.</summary>
     /// <param name="governing">Who votes.</param>
     protected virtual IReadOnlyList<NodeId> ToAsk(Configuration governing) => governing.Voters;
 

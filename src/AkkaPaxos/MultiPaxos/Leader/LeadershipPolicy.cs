@@ -101,7 +101,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
     /// <summary>The new ballot is in the journal, and its scout is about to start at <paramref name="fromSlot"/>.</summary>
     public IEnumerable<LeaderStep> OnScouting(Ballot ballot, long fromSlot)
     {
-        log().Debug("leader of node {0} tries ballot {1} from slot {2} on", context.Self, ballot, fromSlot);
+        log().Debug("leader of node {0} starts ballot {1} from slot {2}", context.Self, ballot, fromSlot);
         _ballot = ballot;
         _scouted.Begin(fromSlot);
         return _election.Tries(ballot);
@@ -130,7 +130,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
     /// <summary>The leader is running <see cref="LeaderStep.EndBallot"/>.</summary>
     public void OnBallotEnded()
     {
-        log().Debug("leader of node {0} gives up ballot {1}", context.Self, _ballot);
+        log().Debug("leader of node {0} abandons ballot {1}", context.Self, _ballot);
         _master.End();
     }
 
@@ -139,7 +139,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
     {
         if (!IsActive || _handOver.PickAfterStall(duration, Leaders, Ticks, _progressedAt) is not { } next) yield break;
         yield return new LeaderStep.TellLeader(next, new Lead(_ballot));
-        log().Warning("leader of node {0}: the journal here has not answered for {1:0.0} s; node {2} is told to lead",
+        log().Warning("leader of node {0}: the local journal has not answered for {1:0.0} s; transferring leadership to node {2}",
             context.Self, duration.TotalSeconds, next);
     }
 
@@ -280,7 +280,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
         var silence = Ticks - _quorumAnsweredAt;
         if (silence >= _election.TimeoutTicks) yield return new LeaderStep.Probe(ProbeReason.CheckQuorum, _ballot);
         if (silence <= MaxTimeoutsWithoutQuorum * _election.TimeoutTicks) yield break;
-        log().Info("leader of node {0} leads no more with ballot {1}: no {2} answers it", context.Self, _ballot,
+        log().Info("leader of node {0} steps down from ballot {1}: no {2} is reachable", context.Self, _ballot,
             context.Membership.Latest.Quorums.One);
         foreach (var step in StepDown()) yield return step;
     }

@@ -4,10 +4,10 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// The scout of PMMC 2.3 (figure 6): makes a majority of acceptors adopt a ballot, and collects what they had accepted. One an attempt at a
+/// The scout of PMMC 2.3 (figure 6): gets a quorum of acceptors to adopt a ballot, and collects their accepted pvalues. There is one per
 /// ballot; it ends with <see cref="Adopted"/> or <see cref="Preempted"/>.
 /// </summary>
-/// <remarks>A promise comes in pages; an acceptor counts when its last page has come. <see cref="Resend"/> paces the repeats.</remarks>
+/// <remarks>A promise arrives in pages; an acceptor counts after its last page. <see cref="Resend"/> paces the retries.</remarks>
 public class Scout : UntypedActor
 {
     private readonly RoleContext _context;
@@ -84,9 +84,7 @@ public class Scout : UntypedActor
             Finish(new Adopted(_ballot, _truncatedBelow, [.. _pvalues.Values]));
     }
 
-    /// <summary>
-    /// Whether a pvalue takes the place of another one that was found in its slot: pmax of PMMC 2.3, the highest ballot wins.
-    /// </summary>
+    /// <summary>Whether a pvalue replaces another for the same slot. In pmax of PMMC 2.3, the highest ballot wins.</summary>
     protected virtual bool Supersedes(PValue found, PValue known) => found.Ballot > known.Ballot;
 
     private bool IsAdopted(Configuration configuration) =>

@@ -71,11 +71,11 @@ internal sealed class ChecksumHistory(NodeId self)
         }
         foreach (var (slot, reports) in differ)
             if (reports.Values.Any(report => !report.Matches(_latest[slot % Kept]) && majority.IsMetBy(Alike(report).ToHashSet())))
-                throw new StateDivergedException($"{Difference(slot, reports)}, as a majority has");
+                throw new StateDivergedException($"{Difference(slot, reports)}, which a majority agrees with");
         var (last, of) = differ[^1];
         Doubt = Difference(last, of);
         if (!voters.All(v => v == self || of.ContainsKey(v))) return;
-        throw new InvariantViolationException("R3", $"{Doubt}, and no majority has the same");
+        throw new InvariantViolationException("R3", $"{Doubt}, and no majority agrees on a state");
     }
 
     private void Note(NodeId from, StateChecksum report)
@@ -95,7 +95,7 @@ internal sealed class ChecksumHistory(NodeId self)
         var own = _latest[slot % Kept];
         var (node, other) = reports.First(s => !s.Value.Matches(own));
         return other.Digest.IsKnown && other.Digest.State == own.Digest.State
-            ? $"before slot {slot} the state machine of node {self} gave other answers than that of node {node}"
+            ? $"before slot {slot} the state machine of node {self} returned different results than that of node {node}"
             : $"before slot {slot} the state of node {self} has checksum {own.Checksum:x16}, and that of node {node} {other.Checksum:x16}";
     }
 }

@@ -73,13 +73,13 @@ internal sealed class Reads
         {
             var read = new PendingRead(_replica.Sender, query, _tick);
             if (!IsKnown)
-                Refuse(read, QueryStatus.Overloaded, $"node {_context.Self} has a new disk, and answers nothing before the log knows it");
+                Refuse(read, QueryStatus.Overloaded, $"node {_context.Self} has a new disk, and serves no reads until it is readmitted");
             else if (RequestSize.Problem(query.Operation, _settings.MaxRequestBytes) is { } tooLarge)
                 Refuse(read, QueryStatus.TooLarge, tooLarge);
             else if (query.IsHeld) Hold(read);
             else if (query.Serializable) serializable.Add(read);
             else if (_linearizable.Bytes + query.Operation.Length > _settings.PendingBytes)
-                Refuse(read, QueryStatus.Overloaded, $"{_linearizable.Bytes} bytes of reads wait at node {_context.Self} already");
+                Refuse(read, QueryStatus.Overloaded, $"{_linearizable.Bytes} bytes of reads are already queued at node {_context.Self}");
             else _linearizable.Add(read);
         }
         Answer(serializable);
@@ -133,7 +133,7 @@ internal sealed class Reads
             if (work is null) return ResultFor(read, answer);
             if (!_long.IsBusy) _reader.Tell(new AnswerLong(read, work, _long.Start(read)), _replica.Self);
             else if (!_long.TryWait(read))
-                Refuse(read, QueryStatus.Overloaded, $"too many long reads wait at node {_context.Self} already");
+                Refuse(read, QueryStatus.Overloaded, $"too many long reads are already queued at node {_context.Self}");
         }
         catch (Exception e)
         {
@@ -203,7 +203,7 @@ internal sealed class Reads
         if (_held.Bytes + read.Bytes > _settings.PendingBytes)
         {
             Refuse(read, QueryStatus.Overloaded,
-                $"{_held.Bytes} bytes of reads wait at node {_context.Self} for something to tell already");
+                $"{_held.Bytes} bytes of long polls are already waiting at node {_context.Self}");
             return;
         }
         try
@@ -250,7 +250,7 @@ internal sealed class Reads
         if (_largeAnswers.TryHold(read.Client, read.Query.Id, answer, _tick))
             return new QueryResult(read.Query.Id, answer[..(int)_settings.PageBytes], QueryStatus.Ok, answer.Length) { Epoch = read.Epoch };
         Refuse(read, QueryStatus.Overloaded,
-            $"an answer of {answer.Length} bytes does not fit beside others that clients of node {_context.Self} are fetching");
+            $"node {_context.Self} has no room for a result of {answer.Length} bytes while clients are fetching other large results");
         return null;
     }
 

@@ -50,7 +50,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     private void Add(Reconfigure change, IActorRef client)
     {
         if (_asked.Count < MostAsked) _asked.Add(new Asked(change, client));
-        else client.Tell(new Reconfigured($"{MostAsked} changes of the members wait already", null));
+        else client.Tell(new Reconfigured($"{MostAsked} membership changes are already pending", null));
     }
 
     /// <summary>Takes the next configuration to propose, and refuses changes that cannot be made.</summary>
@@ -86,20 +86,21 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
             if (next.Find(promoted)?.Disk == DiskId.None && Decided.Latest.Members.Any(m => m.Disk != DiskId.None))
                 return $"the disk of node {promoted} is not known yet: start the node first";
         if (what.Force || next.HasQuorumsOf(Decided.Latest)) return "";
+        // Released versions of `akkapaxos member` retry on "is not known yet", "nothing is heard of" and "slots behind".
         foreach (var promoted in promotions)
         {
             if (promoted == context.Self || next.Find(promoted) is not { Disk: var disk }) continue;
             if (!IsHeard(promoted) || (disk != DiskId.None && _heard[promoted].Progress.Disk != disk))
-                return $"nothing is heard of node {promoted}: a node is promoted when it is there and has caught up";
+                return $"nothing is heard of node {promoted}: it must be reachable and caught up to be promoted";
             if (Behind(promoted) is var behind && behind > 2 * context.Settings.Window)
-                return $"node {promoted} is {behind} slots behind: it is promoted when it has caught up";
+                return $"node {promoted} is {behind} slots behind: it must catch up to be promoted";
         }
         // A vote from another disk than the configuration names would not count.
         HashSet<NodeId> heard = [context.Self, .. _heard.Keys.Where(n => IsHeard(n) && next.Counts(n, _heard[n].Progress.Disk))];
         return next.Phase1.IsMetBy(heard) && next.Phase2.IsMetBy(heard)
             ? ""
-            : $"no {next.Quorums.One} would be left: of {string.Join(", ", next.Voters)}, nothing is heard of "
-                + $"{string.Join(", ", next.Voters.Where(v => !heard.Contains(v)))}, or its disk is not the one that is known";
+            : $"no {next.Quorums.One} would be left: of voters {string.Join(", ", next.Voters)}, nothing is heard of "
+                + $"{string.Join(", ", next.Voters.Where(v => !heard.Contains(v)))}, or its disk differs from the recorded one";
     }
 
     /// <summary>Whether a quorum of today's voters has in snapshots what was decided before they voted.</summary>

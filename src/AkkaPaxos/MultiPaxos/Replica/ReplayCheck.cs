@@ -53,7 +53,7 @@ internal sealed class ReplayCheck
         {
             var slots = Verified.Slot == state.Slot - 1 ? $"slot {Verified.Slot}" : $"one of slots {Verified.Slot} to {state.Slot - 1}";
             throw new ReplayMismatchException($"this release or configuration executes {slots} differently than before the restart "
-                + $"({(recorded.State == state.Digest.State ? "other answers" : "another state")}), or the state machine is not "
+                + $"({(recorded.State == state.Digest.State ? "different results" : "different state")}), or the state machine is not "
                 + "deterministic; the data is intact, and the previous release and configuration will start");
         }
         Verified = state;

@@ -90,7 +90,7 @@ internal sealed class ReplicaRouting
         if (!_leadership.IsHere) _reconfigurations.GiveUp();
         if (!hasNewRoute) return ReplicaStep.None;
         _logger.Info("node {0} leads with ballot {1}{2}", changed.Ballot.Leader, changed.Ballot, changed.Via == NodeId.None
-            ? "" : $", and is reached by way of node {changed.Via}");
+            ? "" : $", and is reached via node {changed.Via}");
         _requests.AnotherLeads();
         // Proposals would not reach this leader, so their commands are relayed instead. If one of the withdrawn proposals is still chosen,
         // sessions keep its commands from being executed twice (R5).

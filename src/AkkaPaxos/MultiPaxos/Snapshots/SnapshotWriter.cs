@@ -104,7 +104,7 @@ internal sealed class SnapshotWriter : UntypedActor
         }
         else if (sent.Offset != _kept) TellKept();
         else if (sent.Bytes.Length != Math.Min(_snapshot.ChunkBytes, _snapshot.Size - _kept))
-            Fail(new FormatException($"its chunk at byte {_kept} has another size than the first"));
+            Fail(new FormatException($"its chunk at byte {_kept} differs in size from the first"));
         else Save(sent.Bytes);
     }
 
@@ -180,7 +180,7 @@ internal sealed class SnapshotWriter : UntypedActor
         if (_sent is null) SaveNext();
         else if (_kept < _snapshot.Size) TellKept();
         else if (_sent.IsRight) SaveWhole();
-        else Fail(new FormatException("its bytes have another checksum than it says"));
+        else Fail(new FormatException("checksum mismatch"));
     }
 
     private void Ask(object request)

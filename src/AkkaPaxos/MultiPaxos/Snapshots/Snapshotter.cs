@@ -8,14 +8,14 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// Keeps a replica's snapshot on disk, so that the node can forget the past (Paxos Made Live 5.5). The replica starts from it, and so do
-/// other nodes that are far behind. The acceptor beside it forgets pvalues that the snapshots of a quorum cover.
+/// Keeps a replica's snapshot on disk, so that the log can be truncated (Paxos Made Live 5.5). The replica starts from it, as do peers that
+/// are far behind. The local acceptor drops pvalues that the snapshots of a quorum cover.
 /// </summary>
 /// <remarks>
-/// The snapshotter never holds a state in memory: a <see cref="SnapshotWriter"/> writes it in chunks, and a <see cref="ChunkReader"/> reads
-/// each. It serves a snapshot only while a replica runs that started from it or made it. So a replica that found an invariant violated
-/// hands its state to nobody. Where the application keeps its own files, a snapshot is a checkpoint of these and a record that says so. One
-/// that holds the whole state is made when another node asks for it.
+/// It never holds a state in memory: a <see cref="SnapshotWriter"/> writes it in chunks, and a <see cref="ChunkReader"/> reads each. It
+/// serves a snapshot only while the replica that loaded or created it is running, so a state that violated an invariant does not spread. If
+/// the application keeps its own files, a snapshot is a checkpoint of them plus a record; a full snapshot is created when a peer requests
+/// one.
 /// </remarks>
 public class Snapshotter : UntypedPersistentActor, IWithTimers
 {
@@ -124,7 +124,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             case Terminated m: OnTerminated(m); break;
             case DeleteSnapshotsSuccess: break;
             case DeleteSnapshotsFailure m:
-                Log.Warning("node {0} could not delete older snapshots: {1}; the next one tries again", _context.Self, m.Cause.OneLine());
+                Log.Warning("node {0} could not delete older snapshots: {1}; it will retry after the next snapshot",
+                    _context.Self, m.Cause.OneLine());
                 break;
             default: Unhandled(message); break;
         }
@@ -372,7 +373,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         {
             // The replica has that state and more, so a new snapshot takes the place of the one that cannot be read.
             if (!_isUnreadable)
-                Log.Error("node {0} cannot read its snapshot, and saves another one: {1}", _context.Self, unread.Cause.OneLine());
+                Log.Error("node {0} cannot read its snapshot, and will save a new one: {1}", _context.Self, unread.Cause.OneLine());
             _isUnreadable = true;
             unread.Asker.Tell(new Decisions([]), Self);
         }
@@ -396,8 +397,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     }
 
     /// <summary>
-    /// The acceptor beside it may forget nothing from this slot on. Its pvalues of lower slots are in this node's own snapshot, so this
-    /// disk still has them if all others are lost.
+    /// The local acceptor must keep this slot and later ones. Lower slots are in this node's own snapshot, so this disk still has them if
+    /// all others are lost.
     /// </summary>
     protected virtual long Kept => SavedSlot;
 

@@ -83,7 +83,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
                     break;
                 case RestoreFrom { Snapshot: { Size: 0 } offer }:
                     throw new StateFilesException($"the state machine's files in {context.StateFolder} are missing or an older copy: they "
-                        + $"should hold every slot before {offer.Slot}, and hold those before {log.SlotOut}", isDamage: true);
+                        + $"should hold every slot before {offer.Slot}, but hold only those before {log.SlotOut}", isDamage: true);
                 case RestoreFrom { Snapshot: { } offer }: Fetch(offer); break;
                 case RestoreFrom: Over(); break; // no snapshot is there: the replica starts before the first slot
                 case SnapshotChunk chunk when _transfer?.IsNext(chunk) == true: Restore(chunk, _transfer); break;
@@ -126,9 +126,9 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
         if (!transfer.IsComplete) transfer.AskAgain(); // the snapshotter reads the next chunk while this one is restored
         _parts!.Add(chunk.Bytes);
         if (!transfer.IsComplete) return;
-        if (!_parts.IsWhole) throw new FormatException($"its last part is not whole after {chunk.Size} bytes");
+        if (!_parts.IsWhole) throw new FormatException($"its last part is truncated after {chunk.Size} bytes");
         log.State.Restored();
-        if (log.SlotOut != chunk.Slot) throw new FormatException($"it says slot {chunk.Slot}, and holds slot {log.SlotOut}");
+        if (log.SlotOut != chunk.Slot) throw new FormatException($"expected slot {chunk.Slot}, found slot {log.SlotOut}");
         Over();
         log.Saved(chunk.Slot);
     }
