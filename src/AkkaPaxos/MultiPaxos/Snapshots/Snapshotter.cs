@@ -48,7 +48,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private bool _hasFiles;                  // the application keeps its state in files of its own
     private readonly List<IActorRef> _waiting = []; // fetchers of other nodes, for a snapshot with the application's part
     private readonly List<(IActorRef Caller, long SlotOut)> _requests = []; // SaveSnapshotNow
-    private TimeSpan _inUseUntil;            // until when another node is assumed to be fetching the snapshot
+    private TimeSpan? _inUseUntil;           // until when another node is assumed to be fetching the snapshot
     private long _lastAt;                    // the replica's slotOut when a snapshot was last tried
     private long _headStart;                 // bytes; see Stagger
     private long _executed = 1;              // the highest slotOut of the replica
@@ -225,7 +225,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     }
 
     // Another node that fetches the snapshot would have to begin anew with a newer one, and under load would never catch up.
-    private bool IsInUse(ReplicaStatus replica) => Now < _inUseUntil && replica.Uncaptured < MostUncaptured * _settings.SnapshotBytes;
+    private bool IsInUse(ReplicaStatus replica) => Now <= _inUseUntil && replica.Uncaptured < MostUncaptured * _settings.SnapshotBytes;
 
     // The disks of today's voters may not hold what earlier voters decided (M3).
     private bool IsDueAsOthersVote(ReplicaStatus replica) =>
