@@ -1,0 +1,12 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.TestKit;
+
+namespace AkkaPaxos.TestKit;
+
+/// <summary>Akka's test scheduler, but its monotonic clock also follows virtual time instead of real time.</summary>
+internal sealed class VirtualClockScheduler(Config config, ILoggingAdapter log) : TestScheduler(config, log), ITimeProvider
+{
+    TimeSpan ITimeProvider.MonotonicClock => Now - DateTimeOffset.UnixEpoch;
+}
