@@ -46,7 +46,8 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
     /// <summary>The configuration of a system that can serialize AkkaPaxos' messages and journal entries.</summary>
     protected static Config Config(string hocon, bool virtualTime = false)
     {
-        var scheduler = virtualTime ? "Akka.TestKit.TestScheduler, Akka.TestKit" : "Akka.Actor.HashedWheelTimerScheduler, Akka";
+        var scheduler = virtualTime ? "AkkaPaxos.TestKit.VirtualClockScheduler, AkkaPaxos.TestKit"
+            : "Akka.Actor.HashedWheelTimerScheduler, Akka";
         return ConfigurationFactory.ParseString($$"""
                 akka.loglevel = INFO
                 akka.scheduler.implementation = "{{scheduler}}"

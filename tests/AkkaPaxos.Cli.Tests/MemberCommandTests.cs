@@ -71,12 +71,13 @@ public sealed class MemberCommandTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(1, "node 2 is a member already, at akka.tcp://akkapaxos@127.0.0.1:4052", "add", "2", At4)]
-    [InlineData(1, "address akka.tcp://akkapaxos@127.0.0.1:4052 is that of node 2", "add", "4", "akka.tcp://akkapaxos@127.0.0.1:4052")]
+    [InlineData(1, "node 2 is already a member, at akka.tcp://akkapaxos@127.0.0.1:4052", "add", "2", At4)]
+    [InlineData(1, "address akka.tcp://akkapaxos@127.0.0.1:4052 is already used by node 2",
+        "add", "4", "akka.tcp://akkapaxos@127.0.0.1:4052")]
     [InlineData(1, "\"ftp://10.0.0.4:2380\" is not an address", "add", "4", "ftp://10.0.0.4:2380")]
-    [InlineData(1, "node 2 votes already", "promote", "2")]
-    [InlineData(1, "node 9 is no member; members are 1, 2", "promote", "9")]
-    [InlineData(1, "node 9 is no member; members are 1, 2", "remove", "9")]
+    [InlineData(1, "node 2 is already a voter", "promote", "2")]
+    [InlineData(1, "node 9 is not a member; members are 1, 2", "promote", "9")]
+    [InlineData(1, "node 9 is not a member; members are 1, 2", "remove", "9")]
     [InlineData(1, "node 9 is not a member; the members are 1, 2", "replace", "9", "4", At4)]
     [InlineData(2, "the node ID must be positive, not 0", "add", "0", At4)]
     [InlineData(2, "node 2 cannot replace itself", "replace", "2", "2", At4)]
@@ -104,7 +105,7 @@ public sealed class MemberCommandTests : IAsyncLifetime
     {
         await Member("add", "4", At4);
         foreach (var why in (string[])["the disk of node 4 is not known yet: start the node first",
-            "nothing is heard of node 4: a node is promoted when it is there and has caught up"]) _node.Refusals.Enqueue(why);
+            "nothing is heard of node 4: it must be reachable and caught up to be promoted"]) _node.Refusals.Enqueue(why);
         var outcome = await Member("promote", "4");
         Assert.Equal((0, "node 4 is a voter; voters: 1, 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
         Assert.All(outcome.ErrorLines, line => Assert.StartsWith("waiting: ", line));
@@ -121,13 +122,13 @@ public sealed class MemberCommandTests : IAsyncLifetime
     {
         var adding = await Member("add", "4", At4); // an interrupted replacement has done this
         Assert.Equal(0, adding.Code);
-        foreach (var behind in (string[])["node 4 is 500 slots behind: it is promoted when it has caught up",
-            "node 4 is 500 slots behind: it is promoted when it has caught up"])
+        foreach (var behind in (string[])["node 4 is 500 slots behind: it must catch up to be promoted",
+            "node 4 is 500 slots behind: it must catch up to be promoted"])
             _node.Refusals.Enqueue(behind);
         var outcome = await Member("replace", "1", "4", At4);
         Assert.Equal((0, "node 4 has replaced node 1 as a voter; voters: 2, 4; learners: none\n"), (outcome.Code, outcome.Output));
         // The same reason for waiting is printed once.
-        Assert.EndsWith("node 4 is 500 slots behind: it is promoted when it has caught up", Assert.Single(outcome.ErrorLines));
+        Assert.EndsWith("node 4 is 500 slots behind: it must catch up to be promoted", Assert.Single(outcome.ErrorLines));
         Assert.StartsWith("waiting: ", outcome.Error);
         Assert.Equal((2, 2), (_node.Members.Version, _node.Members.Voters.Count));
 

@@ -144,6 +144,7 @@ public sealed class ProcessTests : NodeTestBase
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task A_second_process_gets_neither_the_port_nor_the_folder_of_one_that_runs_nor_another_nodes_folder()
     {
         var config = Config();
@@ -205,6 +206,7 @@ public sealed class ProcessTests : NodeTestBase
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task Under_nohup_a_node_outlives_its_terminal()
     {
         var process = Start("trap '' HUP; exec \"$@\"", "node", "--config", Config());

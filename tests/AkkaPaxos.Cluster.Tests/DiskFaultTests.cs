@@ -33,6 +33,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : RealProcesses
     private int _marks;
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task A_disk_that_has_forgotten_costs_nothing_that_was_acknowledged()
     {
         using var cluster = Cluster(

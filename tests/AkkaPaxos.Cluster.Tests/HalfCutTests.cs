@@ -42,6 +42,7 @@ public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(outp
 
     [Trait("Circle", "outer")]
     [FactWhereNamespacesArePermitted]
+    [Trait("Circle", "outer")]
     public async Task In_a_chain_of_five_one_that_reaches_a_majority_leads_and_clients_of_every_node_are_served()
     {
         using var network = new NetworkNamespaces(5);

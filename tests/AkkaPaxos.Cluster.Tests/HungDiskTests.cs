@@ -10,6 +10,7 @@ public sealed class HungDiskTests(ITestOutputHelper output) : RealProcesses
     protected override bool IsOnLog => true;
 
     [FactWhereDisksCanHang]
+    [Trait("Circle", "outer")]
     public async Task Another_node_leads_soon_and_the_disk_is_used_again_when_it_goes_on()
     {
         using var cluster = Cluster(3, "akkapaxos.journal-log.segment-bytes=2 MiB");
@@ -34,7 +35,7 @@ public sealed class HungDiskTests(ITestOutputHelper output) : RealProcesses
             await load.WaitForMore(200, Patience);
             output.WriteLine($"another node leads {moved.TotalMilliseconds:0} ms after the disk hangs; longest gap of writes "
                 + $"{load.LongestStall(at).TotalMilliseconds:0} ms");
-            Assert.Contains("is told to lead", await File.ReadAllTextAsync(hung.LogFile));
+            Assert.Contains("transferring leadership to node", await File.ReadAllTextAsync(hung.LogFile));
 
             disk.Thaw();
             await load.WaitForMore(200, Patience);

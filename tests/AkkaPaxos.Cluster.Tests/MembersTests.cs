@@ -129,8 +129,9 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
             using var response = await asked.Http.PostAsJsonAsync($"/v3/cluster/member/{what}", body);
             said = await response.Content.ReadAsStringAsync();
             if (response.StatusCode == HttpStatusCode.OK) return true;
-            return said.Contains("votes already", StringComparison.Ordinal) || said.Contains("is no member", StringComparison.Ordinal)
-                || said.Contains("is a member already", StringComparison.Ordinal);
+            return said.Contains("is already a voter", StringComparison.Ordinal)
+                || said.Contains("is not a member", StringComparison.Ordinal)
+                || said.Contains("is already a member", StringComparison.Ordinal);
         });
     }
 

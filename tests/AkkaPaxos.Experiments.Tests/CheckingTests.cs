@@ -31,6 +31,7 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void Of_a_run_that_hangs_the_slot_is_drawn_that_does_from_its_first_message_on()
     {
         var experiment = Experiment.Named("thrifty");

@@ -5,6 +5,7 @@ namespace AkkaPaxos.Experiments.Tests;
 public sealed class DuelTests
 {
     [Fact]
+    [Trait("Circle", "outer")]
     public void It_says_and_draws_how_long_leaders_refuse_each_other()
     {
         var file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.svg");
@@ -26,6 +27,7 @@ public sealed class DuelTests
 
     /// <summary>Who waits for a random time is not refused as often as who does not, whichever seeds there are.</summary>
     [Fact]
+    [Trait("Circle", "outer")]
     public void A_random_delay_helps()
     {
         var (atOnce, later) = (Median(Duel.Ways[0].Run), Median(Duel.Ways[1].Run));

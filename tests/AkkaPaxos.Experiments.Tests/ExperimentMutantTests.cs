@@ -26,6 +26,7 @@ public sealed class ExperimentMutantTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Explored))]
+    [Trait("Circle", "outer")]
     public void Every_order_of_messages_keeps_what_a_decree_promises(string name, string file)
     {
         // --check has the crashes.

@@ -26,6 +26,7 @@ public sealed class SideBySideTests : IDisposable
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task On_real_nodes_the_variants_roles_run()
     {
         var found = await Run("compartmentalized", new Comparing(3, [8], false, 1, TimeSpan.Zero, 0, false, _plot));

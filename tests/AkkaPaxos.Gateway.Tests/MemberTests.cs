@@ -77,12 +77,12 @@ public sealed class MemberTests : ServedNodeTests
     [InlineData("add", """{"peerURLs": ["akka.tcp://a@b:1"], "isLearner": true, "ID": "2147483648"}""", 404, 5,
         "etcdserver: member not found: ID: expected a node ID from 1 to 2147483647, found 2147483648")]
     [InlineData("add", """{"peerURLs": ["akka.tcp://a@b:1"], "isLearner": true, "ID": "2"}""", 412, 9,
-        "etcdserver: member ID already exist: node 2 is a member already, at akka.tcp://akkapaxos@127.0.0.1:4052")]
+        "etcdserver: member ID already exist: node 2 is already a member, at akka.tcp://akkapaxos@127.0.0.1:4052")]
     [InlineData("update", """{"ID": "2", "peerURLs": ["akka.tcp://akkapaxos@127.0.0.1:4051"]}""", 412, 9,
-        "etcdserver: Peer URLs already exists: address akka.tcp://akkapaxos@127.0.0.1:4051 is that of node 1")]
-    [InlineData("promote", """{"ID": "2"}""", 412, 9, "etcdserver: can only promote a learner member: node 2 votes already")]
-    [InlineData("promote", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is no member; members are 1, 2")]
-    [InlineData("remove", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is no member; members are 1, 2")]
+        "etcdserver: Peer URLs already exists: address akka.tcp://akkapaxos@127.0.0.1:4051 is already used by node 1")]
+    [InlineData("promote", """{"ID": "2"}""", 412, 9, "etcdserver: can only promote a learner member: node 2 is already a voter")]
+    [InlineData("promote", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is not a member; members are 1, 2")]
+    [InlineData("remove", """{"ID": "9"}""", 404, 5, "etcdserver: member not found: node 9 is not a member; members are 1, 2")]
     [InlineData("remove", "{}", 404, 5, "etcdserver: member not found: ID: expected a node ID from 1 to 2147483647, found 0")]
     public async Task What_is_refused_says_why(string what, string body, int status, int code, string message)
     {

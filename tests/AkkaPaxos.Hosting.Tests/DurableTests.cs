@@ -49,6 +49,7 @@ public sealed class DurableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task All_that_was_acknowledged_is_there_after_all_three_were_killed()
     {
         StartAll();

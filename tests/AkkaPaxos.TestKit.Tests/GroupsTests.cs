@@ -69,7 +69,7 @@ public sealed class GroupsTests
     }
 
     [Fact]
-    public void Fifteen_groups_that_rest_send_less_than_one_that_does_not() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 1, 2);
+    public void Sixteen_idle_groups_send_less_than_a_single_group() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 0.5, 1);
 
     [Theory]
     [InlineData(1)]

@@ -66,6 +66,7 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void The_log_begins_segments_and_is_rid_of_them()
     {
         var (begun, gone) = (0L, 0L);

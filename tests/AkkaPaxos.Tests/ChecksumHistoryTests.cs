@@ -23,7 +23,7 @@ public sealed class ChecksumHistoryTests
         Says(Two, 2050, 7); // node 3 will tell which of them is right
         var why = Assert.Throws<StateDivergedException>(() => Says(Three, 2050, 7));
         Assert.Equal("invariant R3 violated: before slot 2050 the state of node 1 has checksum 0000000000000802, and that of node 2 "
-            + "0000000000000007, as a majority has", why.Message);
+            + "0000000000000007, which a majority agrees with", why.Message);
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class ChecksumHistoryTests
     {
         _one.Add(new StateChecksum(2051, 5) { Digest = new(5, 1, 1) });
         Reports(Two, answers: 2);
-        Assert.Equal("before slot 2051 the state machine of node 1 gave other answers than that of node 2", _one.Doubt);
+        Assert.Equal("before slot 2051 the state machine of node 1 returned different results than that of node 2", _one.Doubt);
         Assert.Throws<StateDivergedException>(() => Reports(Three, answers: 2));
     }
 
@@ -79,7 +79,7 @@ public sealed class ChecksumHistoryTests
     {
         Says(Two, 2050, 7);
         var why = Assert.Throws<InvariantViolationException>(() => Says(Three, 2050, 8));
-        Assert.Contains("and no majority has the same", why.Message);
+        Assert.Contains("and no majority agrees on a state", why.Message);
     }
 
     [Fact]

@@ -75,20 +75,20 @@ public sealed class ConfigurationTests
     [Fact]
     public void What_cannot_be_is_refused_and_says_why()
     {
-        Assert.Equal("nothing is to be changed", Refused(Three));
-        Assert.Equal($"node 3 is a member already, at {At(3)}", Refused(Three, Add(3)));
-        Assert.Equal($"address {At(3)} is that of node 3", Refused(Three, Add(4, At(3))));
-        Assert.Equal($"address {At(3)} is that of node 3", Refused(Three, Change(MemberChangeKind.Update, 2, At(3))));
-        Assert.Equal("a node's number is positive, not 0", Refused(Three, Add(0)));
-        Assert.Equal("node 9 is no member; members are 1, 2, 3", Refused(Three, Remove(9)));
-        Assert.Equal("node 9 is no member; members are 1, 2, 3", Refused(Three, Promote(9)));
-        Assert.Equal("node 2 votes already", Refused(Three, Promote(2)));
-        Assert.Equal($"node 2 is at {At(2)} already", Refused(Three, Change(MemberChangeKind.Update, 2, At(2))));
-        Assert.Equal($"node 2 has disk {new DiskId(7)} already",
+        Assert.Equal("no changes were requested", Refused(Three));
+        Assert.Equal($"node 3 is already a member, at {At(3)}", Refused(Three, Add(3)));
+        Assert.Equal($"address {At(3)} is already used by node 3", Refused(Three, Add(4, At(3))));
+        Assert.Equal($"address {At(3)} is already used by node 3", Refused(Three, Change(MemberChangeKind.Update, 2, At(3))));
+        Assert.Equal("a node id must be positive, found 0", Refused(Three, Add(0)));
+        Assert.Equal("node 9 is not a member; members are 1, 2, 3", Refused(Three, Remove(9)));
+        Assert.Equal("node 9 is not a member; members are 1, 2, 3", Refused(Three, Promote(9)));
+        Assert.Equal("node 2 is already a voter", Refused(Three, Promote(2)));
+        Assert.Equal($"node 2 is already at {At(2)}", Refused(Three, Change(MemberChangeKind.Update, 2, At(2))));
+        Assert.Equal($"node 2 already has disk {new DiskId(7)}",
             Refused(Of(Voter(1), Voter(2, 7)), Change(MemberChangeKind.Readmit, 2, disk: 7)));
         Assert.Equal("no voter would be left", Refused(Of(Voter(1), Learner(2)), Remove(1)));
         Assert.Equal("no voter would be left", Refused(Of(Voter(1, 7)), Change(MemberChangeKind.Readmit, 1, disk: 8)));
-        Assert.Equal("node 9 is no member; members are 1, 2, 3, 4", Refused(Three, Add(4), Remove(9))); // of more than one, none is made
+        Assert.Equal("node 9 is not a member; members are 1, 2, 3, 4", Refused(Three, Add(4), Remove(9))); // of more than one, none is made
     }
 
     // configurations

@@ -78,7 +78,7 @@ public sealed class CorruptRecordTests : IDisposable
             var error = (Error)watcher.FishForMessage(m => m is Error e && e.LogSource.Contains("/acceptor-"), InTime);
             Assert.Null(error.Cause); // it would bring a stack trace
             Assert.StartsWith(about, $"{error.Message}");
-            Assert.Contains("is corrupt: checksum mismatch", $"{error.Message}");
+            Assert.Matches("is corrupt( at offset [0-9]+: .*|: checksum mismatch)", $"{error.Message}");
             Assert.DoesNotContain('\n', $"{error.Message}");
         }
     }

@@ -89,7 +89,7 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
 
     [Theory]
     [InlineData(false, "the state machine's files in .*/state-[0-9a-f]{16} are missing or an older copy: they should hold every slot "
-        + "before [0-9]+, and hold those before 1")]
+        + "before [0-9]+, but hold only those before 1")]
     [InlineData(true, ".*/state-[0-9a-f]{16}/state.db is damaged: .*")]
     public async Task Where_the_files_are_not_what_was_written_the_node_says_in_one_line_what_is_wrong_and_what_to_do(
         bool areThere, string problem)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Tests;
@@ -12,6 +13,7 @@ public sealed class IntroductionTests : RoleTestBase
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
     private readonly PaxosSettings _settings;
     private readonly IActorRef _introduction;
+    private readonly TickSource _ticks = new();
 
     public IntroductionTests()
         : base(virtualTime: true)
@@ -26,7 +28,7 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null));
+                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks));
         ExpectMsg<GetDisk>(InTime);
     }
 
@@ -99,6 +101,34 @@ public sealed class IntroductionTests : RoleTestBase
         NobodyRuns();
         Hello(3, Claim(3, DiskStage.Member, Known(1, 3)));
         MayRun();
+    }
+
+    [Fact]
+    public void An_overdue_hello_wakes_an_idle_group_once()
+    {
+        _introduction.Tell(Founded);
+        EnterIdle();
+        for (var i = 0; i < 4; i++)
+        {
+            Hello(2, Claim(2, DiskStage.Member));
+            Assert.True(IsIdleAfter(intervals: 1));
+        }
+        Assert.False(IsIdleAfter(intervals: 3));
+        EnterIdle();
+        Assert.True(IsIdleAfter(intervals: 4));
+
+        void EnterIdle()
+        {
+            _ticks.EnterIdleIfQuiet(TimeSpan.Zero);
+            _ticks.EnterIdleIfQuiet(TickSource.IdleAfter);
+        }
+
+        bool IsIdleAfter(int intervals)
+        {
+            for (var i = 0; i < intervals; i++) Told();
+            Handled(_introduction);
+            return _ticks.TryJoinIdle(ActorRefs.Nobody);
+        }
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public class LeadershipPolicyTests
         var policy = Active();
         while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(policy.OnTick());
         _context.Master.IsWanted = true;
-        _context.Membership.HasStamps();
+        _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         Assert.Equal([true], policy.OnTick().OfType<BeginEpoch>().Select(_ => policy.IsActive).ToList());
         Assert.False(policy.IsActive);
     }

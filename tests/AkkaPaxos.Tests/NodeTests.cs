@@ -316,7 +316,8 @@ public sealed class NodeTests : IAsyncLifetime
 
         var why = await nodes[2].DiskLost.WaitAsync(InTime);
         Assert.Contains("replica: invariant R3 violated: before slot ", why);
-        Assert.Contains("as a majority has; a majority of the other nodes is serving, so stop", (await nodes[2].Status()).Problem);
+        Assert.Contains("which a majority agrees with; a majority of the other nodes is serving, so stop",
+            (await nodes[2].Status()).Problem);
         await Assert.ThrowsAsync<NodeFailedException>(() => nodes[2].Query(default, serializable: true, Soon));
         await nodes[1].Submit(Bytes("c"), Soon);
         Assert.Equal("a,b,c", Text(await nodes[0].Query(default, cancellation: Soon)));
@@ -379,7 +380,7 @@ public sealed class NodeTests : IAsyncLifetime
         var status = await nodes[0].Until(s => s.ConfigurationVersion == founded.ConfigurationVersion + 1);
         Assert.Equal([true, true, true, false], status.Peers.Select(p => p.Votes));
         Assert.Equal(DiskId.None, status.Peers[3].Disk);
-        Assert.Contains("is a member already",
+        Assert.Contains("is already a member",
             (await Assert.ThrowsAsync<ReconfigurationRefusedException>(() => other.Reconfigure([add], cancellation: Soon))).Message);
         Assert.Contains("the disk of node 4 is not known yet",
             (await Assert.ThrowsAsync<ReconfigurationRefusedException>(

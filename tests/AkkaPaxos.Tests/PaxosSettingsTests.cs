@@ -53,9 +53,9 @@ public sealed class PaxosSettingsTests
     [InlineData("""akkapaxos.members = [{ id = 2, address = "nowhere" }]""", "nowhere")]
     [InlineData("""akkapaxos.members = [{ id = x, address = "akka.tcp://s@h:1" }]""", "akkapaxos.members")]
     [InlineData("""akkapaxos.members = [{ id = 2, address = "akka.tcp://s@h:1" }, { id = 2, address = "akka.tcp://s@g:1" }]""",
-        "given to akka.tcp")]
+        "is used by akka.tcp")]
     [InlineData("""akkapaxos.members = [{ id = 2, address = "akka.tcp://s@h:1" }, { id = 1, address = "akka.tcp://s@h:1" }]""",
-        "is given to nodes")]
+        "is used by nodes")]
     [InlineData("akkapaxos.group = \"a/b\"", "akkapaxos.group")]
     [InlineData("akkapaxos.window = 0", "akkapaxos.window")]
     [InlineData("akkapaxos.durability = some", "akkapaxos.durability")]

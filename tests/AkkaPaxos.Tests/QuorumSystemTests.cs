@@ -68,12 +68,12 @@ public sealed class QuorumSystemTests
     [Fact]
     public void Two_quorums_that_would_miss_each_other_are_named()
     {
-        Assert.Equal("flexible(2, 2) of 5 voters: 1, 2 of phase 1 and 4, 5 of phase 2 would be quorums, and have no node in common; the "
+        Assert.Equal("flexible(2, 2) of 5 voters: 1, 2 of phase 1 and 4, 5 of phase 2 would be quorums with no node in common; the "
             + "two numbers must add up to more than 5",
             QuorumSystem.Parse("flexible(2,2)").Against(Nodes(5)));
-        Assert.Equal("flexible(4, 2) takes 4 voters for a quorum, and there are 3: 1, 2, 3", QuorumSystem.Flexible(4, 2).Against(Nodes(3)));
-        Assert.Equal("grid(2, 2) has 4 places, and there are 5 voters: 1, 2, 3, 4, 5", QuorumSystem.Grid(2, 2).Against(Nodes(5)));
-        Assert.Equal("grid(2, 3) takes 4 voters for a whole row and a whole column, and there are 3: 1, 2, 3",
+        Assert.Equal("flexible(4, 2) needs 4 voters for a quorum, but there are 3: 1, 2, 3", QuorumSystem.Flexible(4, 2).Against(Nodes(3)));
+        Assert.Equal("grid(2, 2) has 4 places, but there are 5 voters: 1, 2, 3, 4, 5", QuorumSystem.Grid(2, 2).Against(Nodes(5)));
+        Assert.Equal("grid(2, 3) needs 4 voters for a whole row and a whole column, but there are 3: 1, 2, 3",
             QuorumSystem.Grid(2, 3).Against(Nodes(3)));
         Assert.Throws<ArgumentException>(() => Of("flexible(2, 2)", 5));
     }
@@ -151,10 +151,10 @@ public sealed class QuorumSystemTests
         var four = Of("flexible(3, 2)", 4);
         Assert.Null(MemberChange.Apply(four, [new(MemberChangeKind.Remove, new NodeId(1)), new(MemberChangeKind.Remove, new NodeId(2))],
             out var refusal));
-        Assert.Equal("flexible(3, 2) takes 3 voters for a quorum, and there are 2: 3, 4", refusal);
+        Assert.Equal("flexible(3, 2) needs 3 voters for a quorum, but there are 2: 3, 4", refusal);
         Assert.Null(MemberChange.Apply(four,
             [new(MemberChangeKind.Add, new NodeId(5), "akka://n5"), new(MemberChangeKind.Promote, new NodeId(5))], out refusal));
-        Assert.StartsWith("flexible(3, 2) of 5 voters: 1, 2, 3 of phase 1 and 4, 5 of phase 2 would be quorums, and have no node in common",
+        Assert.StartsWith("flexible(3, 2) of 5 voters: 1, 2, 3 of phase 1 and 4, 5 of phase 2 would be quorums with no node in common",
             refusal);
         // a learner changes no quorum
         Assert.NotNull(MemberChange.Apply(four, [new(MemberChangeKind.Add, new NodeId(5), "akka://n5")], out _));
@@ -163,7 +163,7 @@ public sealed class QuorumSystemTests
     [Fact]
     public void A_node_is_told_at_its_start_what_is_wrong_with_its_quorums()
     {
-        Assert.Equal("akkapaxos.quorums: flexible(1, 2) of 3 voters: 1 of phase 1 and 2, 3 of phase 2 would be quorums, and have no node "
+        Assert.Equal("akkapaxos.quorums: flexible(1, 2) of 3 voters: 1 of phase 1 and 2, 3 of phase 2 would be quorums with no node "
             + "in common; the two numbers must add up to more than 3",
             Assert.ThrowsAny<ConfigurationException>(() => Settings("flexible(1, 2)")).Message);
         Assert.StartsWith("akkapaxos.quorums: expected one of majority, flexible(q1, q2)",

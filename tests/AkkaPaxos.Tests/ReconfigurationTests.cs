@@ -106,11 +106,11 @@ public sealed class ReconfigurationTests : ReplicaTestBase
     {
         var replica = StartLeading();
         Ask(replica, Remove(9));
-        Assert.Equal("node 9 is no member; members are 1, 2, 3", Refusal());
+        Assert.Equal("node 9 is not a member; members are 1, 2, 3", Refusal());
         Ask(replica, Remove(1), Remove(2), Remove(3));
         Assert.Equal("no voter would be left", Refusal());
         Ask(replica);
-        Assert.Equal("nothing is to be changed", Refusal());
+        Assert.Equal("no changes were requested", Refusal());
         Assert.Empty(Proposed(replica));
     }
 
@@ -130,7 +130,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         Assert.Equal([1, 2, 3, 4, 5], second.Ids.Select(i => i.Value));
         Decide(replica, later, second);
         Assert.Equal(second, Answer().Configuration);
-        Assert.Equal($"node 4 is a member already, at {At(4)}", Refusal());
+        Assert.Equal($"node 4 is already a member, at {At(4)}", Refusal());
     }
 
     [Fact]
@@ -204,7 +204,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
     {
         var replica = StartLeading(alone: true);
         Ask(replica, Remove(3));
-        Assert.StartsWith("no majority would be left: of 1, 2, nothing is heard of 2", Refusal());
+        Assert.StartsWith("no majority would be left: of voters 1, 2, nothing is heard of 2", Refusal());
         Hear(replica, 2, disk: 7); // none is known, so any will do
         Ask(replica, Remove(3));
         var (slot, next) = ExpectProposed();
@@ -222,7 +222,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         Decide(replica, 2, With(Voter(1), Voter(2, 7), Voter(3, 8)));
         Hear(replica, 2, disk: 9);
         Ask(replica, Remove(3));
-        Assert.Contains("nothing is heard of 2, or its disk is not the one that is known", Refusal());
+        Assert.Contains("nothing is heard of 2, or its disk differs from the recorded one", Refusal());
         Hear(replica, 2, disk: 7);
         Ticks(replica, 3 + (int)Math.Ceiling(TimeSpan.FromSeconds(5) / Settings.ResendInterval));
         Ask(replica, Remove(3));
@@ -236,7 +236,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
     [InlineData(1000, 24, false)]
     public void Silence_is_measured_by_the_clock_in_an_idle_group(int progressMilliseconds, int silentSeconds, bool isAllowed)
     {
-        Settings = Settings with { MayRest = true, ProgressInterval = TimeSpan.FromMilliseconds(progressMilliseconds) };
+        Settings = Settings with { MayIdle = true, ProgressInterval = TimeSpan.FromMilliseconds(progressMilliseconds) };
         var replica = StartLeading();
         Ticks(replica, (int)(TimeSpan.FromSeconds(silentSeconds) / Settings.ResendInterval));
         Ask(replica, Remove(3));
@@ -256,10 +256,10 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         foreach (var node in (int[])[2, 3]) Hear(replica, node, close.SlotOut, checksum: close.Checksum);
         DecideNoOps(replica, 273, 400);
         Ask(replica, Promote(4));
-        Assert.Equal("nothing is heard of node 4: a node is promoted when it is there and has caught up", Refusal());
+        Assert.Equal("nothing is heard of node 4: it must be reachable and caught up to be promoted", Refusal());
         Hear(replica, 4, tooFar.SlotOut, checksum: tooFar.Checksum);
         Ask(replica, Promote(4));
-        Assert.Equal("node 4 is 129 slots behind: it is promoted when it has caught up", Refusal()); // more than two windows of 64
+        Assert.Equal("node 4 is 129 slots behind: it must catch up to be promoted", Refusal()); // more than two windows of 64
         Hear(replica, 4, close.SlotOut, checksum: close.Checksum);
         Ask(replica, Promote(4));
         Assert.Equal([1, 2, 3, 4], ExpectProposed().Configuration.Voters.Select(i => i.Value));
@@ -275,7 +275,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         foreach (var node in (int[])[2, 3]) Hear(replica, node, 1000);
         Hear(replica, 4, here.SlotOut, checksum: here.Checksum);
         Ask(replica, Promote(4));
-        Assert.Equal("node 4 is 997 slots behind: it is promoted when it has caught up", Refusal());
+        Assert.Equal("node 4 is 997 slots behind: it must catch up to be promoted", Refusal());
     }
 
     [Fact]

@@ -89,8 +89,8 @@ public sealed class ReconfigureTests : IAsyncLifetime
     {
         Learn(Next(Add(4)));
         var refused = await Assert.ThrowsAsync<ReconfigurationRefusedException>(
-            () => Ask([Add(4)], new Reconfigured("node 4 is a member already, at X", null)));
-        Assert.Equal("node 4 is a member already, at X", refused.Message);
+            () => Ask([Add(4)], new Reconfigured("node 4 is already a member, at X", null)));
+        Assert.Equal("node 4 is already a member, at X", refused.Message);
         Assert.Single(_asked);
     }
 
@@ -109,14 +109,14 @@ public sealed class ReconfigureTests : IAsyncLifetime
     public async Task Where_this_node_learns_later_that_it_was_made_it_counts_too()
     {
         var next = Next(Add(4));
-        var asking = Ask([Add(4)], new(Reconfigured.LeadsNoMore, null), new("node 4 is a member already", null));
+        var asking = Ask([Add(4)], new(Reconfigured.LeadsNoMore, null), new("node 4 is already a member", null));
         while (_asked.Count < 2) await Task.Delay(10, Soon);
         Learn(next);
         Assert.Equal(next, await asking);
         // Another change came in its place.
         var other = await Assert.ThrowsAsync<ReconfigurationRefusedException>(
-            () => Ask([Add(5)], new(Reconfigured.LeadsNoMore, null), new("address X is that of node 4", null)));
-        Assert.Equal("address X is that of node 4", other.Message);
+            () => Ask([Add(5)], new(Reconfigured.LeadsNoMore, null), new("address X is already used by node 4", null)));
+        Assert.Equal("address X is already used by node 4", other.Message);
     }
 
     [Theory]

@@ -60,7 +60,7 @@ public sealed class ReplayTests : FaultTestBase
         var changed = await Start<Tally.Doubling>();
         var refusal = await Assert.ThrowsAsync<NodeFailedException>(() => Query(changed));
         Assert.IsType<ReplayMismatchException>(refusal.ReplicaFailure);
-        Assert.Matches("this release or configuration executes .*slot.* differently .*another state.* previous release", refusal.Message);
+        Assert.Matches("this release or configuration executes .*slot.* differently .*different state.* previous release", refusal.Message);
         Assert.Equal(refusal.Message, (await changed.Failed).Message);
         Assert.False(changed.DiskLost.IsCompleted);
 
@@ -86,7 +86,7 @@ public sealed class ReplayTests : FaultTestBase
     {
         await AddFiveAndLeaveLog<Tally.WithoutChecksum>();
         var changed = await Start<Tally.DoublingWithoutChecksum>();
-        Assert.Contains("(other answers)", (await changed.Failed.WaitAsync(Soon)).Message);
+        Assert.Contains("(different results)", (await changed.Failed.WaitAsync(Soon)).Message);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class ReplayTests : FaultTestBase
     {
         var nodes = await StartThree<RandomAnswers>();
         await Submit(nodes[0], "5");
-        foreach (var node in nodes) await node.Until(s => s.Problem?.Contains("gave other answers") == true);
+        foreach (var node in nodes) await node.Until(s => s.Problem?.Contains("returned different results") == true);
         Assert.DoesNotContain(nodes, node => node.DiskLost.IsCompleted);
     }
 

@@ -47,6 +47,8 @@ public class ReplicaPartsTests
     {
         var monitor = new ReplicaMonitor(
             _context, NewLog(), _leadership, new Requests(_context.Settings), new Proposals(_context, null!, _leadership));
+        var clock = new Clock();
+        _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         Assert.False(IsIdleAfter(Tick.Instance, 100));
         _leadership.Update(new LeaderChanged(B(1, 2), IsActive: true));
         Assert.False(IsIdleAfter(Tick.Instance, 200, isRecovering: true));
@@ -54,10 +56,18 @@ public class ReplicaPartsTests
         Assert.True(IsIdleAfter(Tick.Instance, 300));
         Assert.False(IsIdleAfter(new Request([]), 300));
 
-        bool IsIdleAfter(object message, long tick, bool isRecovering = false)
+        bool IsIdleAfter(object message, int seconds, bool isRecovering = false)
         {
-            monitor.UpdateIdleMode(message, tick, isRecovering);
-            return _context.Rest.Join(ActorRefs.Nobody);
+            clock.MonotonicClock = TimeSpan.FromSeconds(seconds);
+            monitor.UpdateIdleMode(message, clock, isRecovering);
+            return _context.Ticks.TryJoinIdle(ActorRefs.Nobody);
         }
+    }
+
+    private sealed class Clock : ITimeProvider
+    {
+        public DateTimeOffset Now => DateTimeOffset.UnixEpoch + MonotonicClock;
+        public TimeSpan MonotonicClock { get; set; }
+        public TimeSpan HighResMonotonicClock => MonotonicClock;
     }
 }

@@ -14,7 +14,7 @@ public class ReplicaRelayTests : ReplicaTestBase
 
     private TestProbe Peer(int node) => Peers.ReplicaProbe(node);
 
-    /// <summary>Node 3 leads, and is reached by way of node 2.</summary>
+    /// <summary>Node 3 leads, and is reached via node 2.</summary>
     private void LeadByWayOf2(IActorRef replica, long round = 1)
     {
         replica.Tell(new LeaderChanged(B(round, 3), true, Two), Leader.Ref);

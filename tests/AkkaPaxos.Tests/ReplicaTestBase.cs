@@ -19,7 +19,6 @@ public abstract class ReplicaTestBase() : RoleTestBase(Hocon, virtualTime: true)
     private const string Hocon = """
         akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
         akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
-        akka.scheduler.implementation = "AkkaPaxos.Tests.VirtualClockScheduler, AkkaPaxos.Tests"
         """;
 
     /// <summary>The probe in the place of node 1's leader.</summary>

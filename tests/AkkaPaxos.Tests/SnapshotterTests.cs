@@ -333,7 +333,7 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         var snapshotter = Start();
         var sent = Sent(90, [9], new byte[40]);
         sent.Bytes[20] ^= 1;
-        EventFilter.Error(contains: "received a snapshot of slot 90 that it cannot use: its bytes have another checksum than it says")
+        EventFilter.Error(contains: "received a snapshot of slot 90 that it cannot use: checksum mismatch")
             .ExpectOne(() =>
         {
             for (var offset = 0; offset < sent.Bytes.Length; offset += 10)

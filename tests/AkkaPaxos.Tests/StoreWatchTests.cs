@@ -48,7 +48,7 @@ public class StoreWatchTests
     {
         var store = new StoreWatch();
         store.Starts(Patience, At(0));
-        Assert.Equal("the store, asked for what the role has on disk, has not answered for 20 s", store.Problem(At(20)));
+        Assert.Equal("the store being read for recovery has not answered for 20 s", store.Problem(At(20)));
         store.Stops();
         Assert.Null(store.Problem(At(20)));
     }

@@ -170,6 +170,16 @@ public class WireTests : RoleTestBase
     }
 
     [Theory]
+    [InlineData("", 1)]
+    [InlineData("3801", 3)] // reads stamps, and reports no version
+    [InlineData("38015809", 9)] // of a later release
+    public void A_hello_reports_or_implies_a_protocol_version(string fields, int version)
+    {
+        var hello = new PaxosSerializer((ExtendedActorSystem)Sys).FromBinary(Convert.FromHexString($"0801120161{fields}"), "Hello/1");
+        Assert.Equal((ProtocolVersion)version, ((Hello)ThereAndBack(hello)).Supported);
+    }
+
+    [Theory]
     [InlineData("2A00")] // a claim without a start
     [InlineData("2A090804120009000000")] // not whole
     public void A_claim_that_is_none_is_refused(string disk) => Assert.Throws<SerializationException>(

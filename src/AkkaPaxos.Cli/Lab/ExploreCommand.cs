@@ -24,7 +24,7 @@ internal static class ExploreCommand
         var retries = Number("--retries", "How many times each proposer or leader may retry after a rejection or a crash.", 0);
         var time = Number("--time", "The timeout, in seconds.", 60);
         var command = new Command("explore", """
-            Model-checks Paxos under every order of messages, losses and crashes.
+            Model-checks Paxos with reordering, losses and crashes.
 
             Losses and crashes are limited by a budget. Exits with 1 if a state
             violates an invariant, and with 3 if the search times out before it has

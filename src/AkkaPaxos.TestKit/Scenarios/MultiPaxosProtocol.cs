@@ -113,7 +113,7 @@ internal sealed class MultiPaxosProtocol : Protocol
     private Membership NewMembership()
     {
         var membership = new Membership(Founding);
-        foreach (var id in Founding.Ids) membership.ReadsStamps(id, _useStamps);
+        foreach (var id in Founding.Ids) membership.Version.SetSupported(id, _useStamps ? ProtocolVersion.Stamps : ProtocolVersion.Initial);
         return membership;
     }
 

@@ -81,7 +81,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly NodeRole _introduction = new("introduction");
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
-    private readonly Rest _rest = new();
+    private readonly TickSource _ticks = new();
     private GroupState _state;
     private string? _whyStopped;
     private IActorRef? _awaitsDetach;
@@ -123,7 +123,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (_settings.Warning is { } warning) _log.Warning(warning);
         foreach (var role in _roles)
             if (_settings.Registry.OtherClass(role.Name) is { } other)
-                _log.Info("node {0} runs the custom class {1} as its {2}", _settings.NodeId, other, role.Name);
+                _log.Info("node {0} runs {1} as its {2} (a custom class)", _settings.NodeId, other, role.Name);
         Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
         _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links), "links");
         if (_settings.JoinCluster) Context.ActorOf(new RoleRouter(() => _node.ClusterJoin).Props(), ClusterJoin.Name);
@@ -196,7 +196,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private void StartOnDisk()
     {
-        Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port));
+        Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -230,7 +230,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         _state = GroupState.Running;
         foreach (var role in DiskUsers) role.Reset();
         _settings.ResetMembership();
-        _rest.End();
+        _ticks.Wake();
         UseDisk(stores);
         if (!_paxos.Failed.IsCompleted) _paxos.FailCalls(null);
         StartOnDisk();
@@ -297,7 +297,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Dropped = _dropped,
             Master = _paxos.MasterLease,
             Subscriptions = _paxos.Subscriptions,
-            Rest = _rest,
+            Ticks = _ticks,
             WritesAfter = writesAfter,
             Disk = Disk,
             StateFolder = StateFolder.Path,
@@ -388,7 +388,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     {
         // The only node that can lead has to, or its replica would never get the slots that it lost.
         _health.IsFailing = _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
-        _rest.End(); // so that an idle leader steps down now
+        _ticks.Wake(); // so that an idle leader steps down now
         if (!replica.IsOver) return;
         var failure = new NodeFailedException($"group {_settings.Group} has stopped on this node: {replica.Problem}")
         {

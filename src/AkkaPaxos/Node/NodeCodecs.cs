@@ -22,13 +22,14 @@ internal sealed class NodeCodecs : ICodecs
                     Members = { m.Members.Select(n => new Proto.Member { Id = n.Id.Value, Address = n.Address }) },
                 Problem = m.Problem, Disk = m.Disk is { } disk ? ToProto(disk) : null, ClientUrl = m.ClientUrl,
                 ReadsStamps = m.ReadsStamps, LeaderPriority = m.LeaderPriority, StateMachine = m.StateMachine,
-                AbsentClientUrls = { m.AbsentClientUrls.Select(ToProto) },
+                AbsentClientUrls = { m.AbsentClientUrls.Select(ToProto) }, ProtocolVersion = (int?)m.Version ?? 0,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
             {
                 ReadsStamps = p.ReadsStamps, LeaderPriority = p.HasLeaderPriority ? Math.Max(0, p.LeaderPriority) : 1,
                 StateMachine = p.StateMachine, AbsentClientUrls = p.AbsentClientUrls.Select(ToClientUrl).ToArray(),
+                Version = p.ProtocolVersion > 0 ? (ProtocolVersion)p.ProtocolVersion : null,
             }),
         Codec.Of<Welcome, Proto.Welcome>("Welcome/1", m => new() { From = m.From.Value }, p => new(new(p.From))),
         Codec.Of<Refused, Proto.Refused>("Refused/1",

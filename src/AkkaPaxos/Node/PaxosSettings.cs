@@ -66,7 +66,7 @@ public sealed class PaxosSettings
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
-        Protocol = new ProtocolSettings(section.Config) { MayRest = place > 0 };
+        Protocol = new ProtocolSettings(section.Config) { MayIdle = Declared(config).Count > 1 };
         // Each group prefers another node, so that their leaders spread by themselves.
         if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)

@@ -39,7 +39,7 @@ public abstract class JournaledRole : UntypedPersistentActor
     protected override void Unhandled(object message)
     {
         if (message is DeleteMessagesFailure m)
-            Log.Warning("{0}: journal entries up to {1} cannot be deleted: {2}; the next time tries again",
+            Log.Warning("{0}: journal entries up to {1} cannot be deleted: {2}; the next deletion will retry",
                 PersistenceId, m.ToSequenceNr, m.Cause.OneLine());
         else if (message is not DeleteMessagesSuccess) base.Unhandled(message);
     }

@@ -41,8 +41,8 @@ public sealed record RoleContext(
     /// <summary>Where the leader says until when its node is the master.</summary>
     internal MasterLease Master { get; init; } = new();
 
-    /// <summary>Where the replica tells the other roles of its node that there is nothing to do.</summary>
-    internal Rest Rest { get; init; } = new();
+    /// <summary>Sets the pace of the ticks of the group's roles on this node.</summary>
+    internal TickSource Ticks { get; init; } = new();
 
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();

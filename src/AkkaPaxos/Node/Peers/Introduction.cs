@@ -22,6 +22,12 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
     /// <summary>Whether it reads values with a <see cref="Stamp"/>; release a534204 says nothing of it.</summary>
     public bool ReadsStamps { get; init; }
 
+    /// <summary>The highest protocol version that it supports; null if its release does not report one.</summary>
+    internal ProtocolVersion? Version { get; init; }
+
+    /// <summary><see cref="Version"/>, or else what the other fields imply.</summary>
+    internal ProtocolVersion Supported => Version ?? (ReadsStamps ? ProtocolVersion.Stamps : ProtocolVersion.Initial);
+
     /// <summary>Its priority as a leader.</summary>
     public int LeaderPriority { get; init; } = 1;
 
@@ -77,6 +83,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     // A node that no majority has welcomed yet says hello more often, as its roles wait for that.
     private static readonly TimeSpan UntilWelcomed = TimeSpan.FromMilliseconds(100);
     private const int SeenForTicks = 4;
+    private const int OverdueAfterTicks = 3; // 1 to 1.5 s after a peer's last hello
     // Refusals decide at once where they leave no majority. Otherwise a misconfigured peer has this long to be outvoted.
     private const int GraceTicks = 10;
     // Members that are started together welcome each other in less time, and nothing need be said.
@@ -93,6 +100,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly PaxosSettings _settings;
     private readonly Func<NodeId, IActorRef> _others;
     private readonly int? _linkPort;
+    private readonly TickSource? _groupTicks;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
@@ -111,17 +119,18 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="settings">The node's settings.</param>
     /// <param name="others">Finds the introductions of other nodes.</param>
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
-    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort)
+    /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
+    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks)
     {
-        (_settings, _others, _linkPort) = (settings, others, linkPort);
+        (_settings, _others, _linkPort, _groupTicks) = (settings, others, linkPort, groupTicks);
         _disk = new DiskStanding(settings);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
         _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
     }
 
     /// <summary>See the constructor.</summary>
-    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort));
+    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -132,7 +141,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
-        _settings.Membership.ReadsStamps(_settings.NodeId, true);
+        _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
         AgainLater();
@@ -148,6 +157,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             case Tick:
                 Timers.TickAfter(Interval);
                 _tick++;
+                if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks?.Wake();
                 _clientUrls.ForgetRemoved();
                 RecordClientUrls();
                 SayHello();
@@ -218,6 +228,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             _disk.Claim(), _own.ClientUrl)
         {
             ReadsStamps = true,
+            Version = ClusterVersion.OfThisRelease,
             LeaderPriority = _settings.Protocol.LeaderPriority,
             StateMachine = _settings.StateMachineName,
             AbsentClientUrls = _clientUrls.Except(Lately()),
@@ -240,7 +251,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         var reason = known is null
             ? $"node id {hello.From} is not among the members that node {_settings.NodeId} "
                 + $"knows{(_disk.IsChanged ? $", which are those of configuration {_settings.Membership.Latest.Version}" : "")}; add it "
-                + "with `akkapaxos member add`"
+                + $"with `akkapaxos member add{(_settings.IsNamedGroup ? $" --group {_settings.Group}" : "")}`"
             : known.Address != hello.Address
                 ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
             : !IsFounded(hello) && !hello.Members.Select(m => (m.Id, m.Address))
@@ -261,7 +272,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         else _problems[hello.From] = hello.Problem;
         _clientUrls.Learn(hello);
         RecordClientUrls();
-        _settings.Membership.ReadsStamps(hello.From, hello.ReadsStamps);
+        _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
         _settings.Membership.HasPriority(hello.From, hello.LeaderPriority);
         // A sender with the same members knows this node as this node knows itself.
         Saw(hello.From);

@@ -32,7 +32,7 @@ public class Admission : UntypedActor, IWithTimers
     /// <inheritdoc/>
     protected override void PreStart() => TickLater();
 
-    private void TickLater() => Timers.TickAfter(_context.Rest.Pace(Self, _context.Settings.ProgressInterval, Needed() is not null));
+    private void TickLater() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ProgressInterval, Needed() is not null);
 
     /// <inheritdoc/>
     protected override void OnReceive(object message)
