@@ -89,7 +89,7 @@ public sealed class DiskTests : RealProcesses
         cluster.Start(three);
         await Says(two, "its data directory is an older copy");
         await Says(three,
-            "node 2 does not vote: its disk is at start 2, but node 3 has already seen start 2: its data directory is an older copy");
+            "node 2 does not vote: its start counter is 2, but node 3 saw 2 in an earlier run: its data directory is an older copy");
         foreach (var node in (LocalNode[])[two, three])
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await Read(node, "k", serializable: true));
         cluster.Start(one);

@@ -83,7 +83,7 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
 
         Assert.True((await cluster.WaitForAgreement(Patience)).SlotOut >= agreed.SlotOut);
         Assert.Equal("value", await Kv.Get(node.Http, $"key-{keys}"));
-        Assert.DoesNotContain("fetches a snapshot", await File.ReadAllTextAsync(node.LogFile));
+        Assert.DoesNotContain("fetching a snapshot", await File.ReadAllTextAsync(node.LogFile));
 
         Task Write() => Until("a write is not taken", () => Kv.TryPut(node.Http, $"key-{++keys}", "value"));
         static async Task<long> SnapshotSlot(LocalNode of) => (await of.Http.GetFromJsonAsync<NodeReport>("/status"))!.SnapshotSlot;

@@ -157,5 +157,5 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
     }
 
     private static bool StartedAgain(LocalNode node) =>
-        File.ReadLines(node.LogFile).Any(l => l.Contains("needs a restart", StringComparison.Ordinal));
+        File.ReadLines(node.LogFile).Any(l => l.Contains("needs a new actor system", StringComparison.Ordinal));
 }

@@ -26,9 +26,9 @@ public sealed class DiskMemoryTests
     [Fact]
     public void An_earlier_start_a_number_that_comes_again_and_another_disk_are_refuted()
     {
-        Assert.Equal("it reports start 2, but start 3 was seen earlier: its data directory is an older copy",
+        Assert.Equal("its start counter is 2, but was 3 in an earlier run: its data directory is an older copy",
             Knows(Start(3)).Refutes(Two, Start(2)));
-        Assert.Equal("it reports start 3, but start 3 was seen earlier: its data directory is an older copy",
+        Assert.Equal("its start counter is 3, but was 3 in an earlier run: its data directory is an older copy",
             Knows(Start(3)).Refutes(Two, Start(3, incarnation: 8)));
         Assert.Equal("it has disk 0000000000000005, but is registered with disk 0000000000000001",
             Knows(Start(3)).Refutes(Two, Start(9, disk: 5)));

@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor;
 using Akka.Persistence;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
@@ -97,7 +98,30 @@ public sealed class DiskRecoveryTests : GroupsTestBase
         await StopAndCorruptThird();
         var third = StartNode(3);
         Assert.Contains("its journal cannot be read", await third[0].DiskLost.WaitAsync(InTime));
-        await third[0].Until(s => s.Problem?.Contains("stop this node, move its data directory away") == true);
+        await third[0].Until(s => s.Problem?.Contains("which no other node has, so save those first") == true);
+        Assert.Empty(SetAside);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_group_that_has_removed_the_node_does_not_block_its_recovery()
+    {
+        await StartAllAndWrite($"bills {{ {Machine} }}\n{Orders<Forgetful.ListMachine>()}");
+        await Paxos.Get(_systems[1], "bills").Reconfigure([new(MemberChangeKind.Remove, new NodeId(3))], cancellation: Soon);
+        Assert.True((await Paxos.Get(_systems[3], "bills").Failed.WaitAsync(InTime)).IsRemoved);
+        await Add(Paxos.Get(_systems[1], "orders"), "glitch");
+        await Eventually.Holds(() => SetAside.Length > 0);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task The_group_that_blocks_recovery_is_named()
+    {
+        await StartAllAndWrite();
+        await StopAndCorruptThird();
+        await _systems[2].Terminate();
+        StartNode(2, $"orders {{ {Machine} }}");
+        await StartNode(3)[1].Until(s => s.Problem?.Contains("is also serving group bills") == true);
         Assert.Empty(SetAside);
     }
 

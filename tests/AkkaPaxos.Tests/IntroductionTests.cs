@@ -170,7 +170,7 @@ public sealed class IntroductionTests : RoleTestBase
         var why = Until(s => s.Problem?.Contains("node 5 does not vote: its disk is half") == true).Problem;
         Assert.Contains("node 2 must not vote: its disk 0000000000000002 is empty, but it is registered with disk 0000000000000002", why);
         Assert.Contains("node 3 must not vote: it has disk 0000000000000007, but is registered with disk 0000000000000003", why);
-        Assert.Contains("node 4 must not vote: it reports start 1, but start 2 was seen earlier", why);
+        Assert.Contains("node 4 must not vote: its start counter is 1, but was 2 in an earlier run", why);
         NobodyRuns();
     }
 
@@ -201,7 +201,7 @@ public sealed class IntroductionTests : RoleTestBase
         MayRun();
         Hello(4, Claim(4, DiskStage.Member, new KnownStart(new NodeId(1), StartOf(1, 2), [new NodeId(4)])));
         var over = Until(s => s.IsOver);
-        Assert.StartsWith("its disk is at start 1, but node 4 has already seen start 2: its data directory is an older copy", over.Problem);
+        Assert.StartsWith("its start counter is 1, but node 4 saw 2 in an earlier run: its data directory is an older copy", over.Problem);
         Hello(3, Claim(3, DiskStage.Member, Known(1, 2, 3, 4, 5)));
         NobodyRuns();
     }

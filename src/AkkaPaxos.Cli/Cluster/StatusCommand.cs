@@ -17,9 +17,9 @@ internal static class StatusCommand
             Shows the leader and each node's progress and problems.
 
             Exits with 0 if every endpoint responds, every node is ready and no alarm is
-            active; it is then safe to stop one node. Otherwise exits with 1 and prints
-            the reasons. Warnings, such as a certificate that is about to expire, do not
-            change the exit code.
+            active; with three or more voters one node can then stop. Otherwise exits
+            with 1 and prints the reasons. Warnings, such as a certificate that is about
+            to expire, do not change the exit code.
             """)
         {
             json,

@@ -117,7 +117,7 @@ internal static class SnapshotCommand
     {
         var file = File("A file written by `akkapaxos snapshot save`.");
         var command = new Command("restore", """
-            Fills a new node's data directory from a snapshot file.
+            Initializes a new node's data directory from a snapshot file.
 
             Run it for every node of the new cluster, with the same file, before any of
             them starts. The new cluster may have more, fewer or different nodes. Nodes

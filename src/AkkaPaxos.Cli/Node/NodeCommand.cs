@@ -169,7 +169,7 @@ internal static class NodeCommand
             await using (gateway)
             {
                 gateway.ServeIn(system, settings.Group);
-                log.Info("listening at {0} for nodes", settings.Address);
+                log.Info("listening at {0} for peers", settings.Address);
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);
                 List<Task> ends = [serving, paxos.RestartNeeded, paxos.Failed, system.WhenTerminated, WhenCancelled(cancel)];
@@ -191,7 +191,9 @@ internal static class NodeCommand
                     // The Akka cluster may be unreachable, so leaving it could only time out.
                     shutdownFrom = CoordinatedShutdown.PhaseActorSystemTerminate;
                     // Not the exit code of an invalid configuration, which supervisors do not restart.
-                    return failed.NeedsNewProcess ? throw new CliException(failed.Message) : Next.Restart;
+                    if (failed.NeedsNewProcess) throw new CliException(failed.Message);
+                    log.Info("node {0} is restarting within this process", settings.NodeId);
+                    return Next.Restart;
                 }
                 if (first == system.WhenTerminated && !cancel.IsCancellationRequested)
                     throw new CliException("the actor system terminated unexpectedly; see the log");

@@ -83,7 +83,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly DroppedVotes _dropped = new();
     private readonly TickSource _ticks = new();
     private GroupState _state;
-    private string? _whyStopped;
+    private NodeFailedException? _whyStopped;
     private IActorRef? _awaitsDetach;
 
     // These belong to one disk.
@@ -206,7 +206,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     {
         if (_state == GroupState.Running) _state = GroupState.Detached;
         _awaitsDetach = Sender;
-        _node.ServingPeers.Report(_settings.Group, false);
+        ReportWhetherServed();
         foreach (var role in DiskUsers)
         {
             Timers.Cancel(role.Name);
@@ -362,7 +362,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             (_servedChecks, _fetchableChecks) = (0, 0);
             // Akka.NET logs no stack trace for a child that its supervisor stops.
             _log.Error(role.Cause is StateMachineException ? role.Cause : null, "role {0} of node {1} stopped{2}: {3}", role.Name,
-                _settings.NodeId, role.AfterEnd == AfterEnd.NeedsRebuild ? "" : " permanently", role.Problem);
+                _settings.NodeId, MayHeal(role) ? "" : " permanently", role.Problem);
             return;
         }
         var pause = role.NextPause(Now);
@@ -383,6 +383,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
                 pause.TotalMilliseconds, role.Problem);
         Timers.StartSingleTimer(role.Name, new StartRole(role.Name), pause);
     }
+
+    private bool MayHeal(NodeRole role) => role.AfterEnd == AfterEnd.NeedsRebuild
+        || (role.AfterEnd == AfterEnd.NeedsEmptyDisk && _settings.Recovers && _settings.Membership.Members.Count > 1);
 
     private void OnReplicaEnded(NodeRole replica)
     {
@@ -459,7 +462,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (_state == GroupState.Detached) return;
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
-        _node.ServingPeers.Report(_settings.Group, _state == GroupState.Running && _gate.Admissibility.OthersSuffice);
+        ReportWhetherServed();
         _servedChecks = _gate.Admissibility.OthersSuffice ? _servedChecks + 1 : 0;
         _fetchableChecks = _gate.Admissibility.AnotherServes ? _fetchableChecks + 1 : 0;
         var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
@@ -470,6 +473,10 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         else if (_settings.Recovers && _fetchableChecks >= ChecksUntilConfirmed && MayRun
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
     }
+
+    // A removed node stops only once the others no longer need its data: see DiskGate.IsDismissed.
+    private void ReportWhetherServed() => _node.ServingPeers.Report(_settings.Group,
+        _whyStopped?.IsRemoved == true || (_state == GroupState.Running && _gate.Admissibility.OthersSuffice));
 
     // Null unless the disk is useless to this node and every group can do without it.
     private string? WhyDiskMayGo() =>
@@ -503,15 +510,28 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         new(role.Name, role.Actor is not null, role.ProblemAt(Now) ?? role.Problem) { Class = _settings.Registry.OtherClass(role.Name) };
 
     // Nothing runs without the disk, so its problem comes before those of the roles.
-    private string? Problem() => _whyStopped ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
+    private string? Problem() => _whyStopped?.Message ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
         ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
 
-    private string? DiskProblem() =>
-        _state == GroupState.Detached ? "it is replacing its disk with an empty one"
-        : WhyDiskMayGo() is not { } why ? (WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null)
-        : _settings.Recovers && !_node.DiskLost.Task.IsCompleted ? $"{why}; it is about to rejoin with an empty disk"
-        : $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to rejoin"
+    private string? DiskProblem()
+    {
+        if (_state == GroupState.Detached) return "it is replacing its disk with an empty one";
+        if (WhyDiskMayGo() is not { } why)
+            return BlockedRecovery() ?? (WhyDiskIsLost() is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null);
+        var manual = _node.WhyRecoveryIsManual;
+        if (_settings.Recovers && manual is null) return $"{why}; it is about to rejoin with an empty disk";
+        return $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to "
+            + "rejoin" + (manual is null ? "" : $" (it cannot do that itself: {manual})")
             + (Replica?.Cause is StateDivergedException ? "; if it runs another release or configuration, roll it back instead" : "");
+    }
+
+    // This group can do without the disk, but another cannot.
+    private string? BlockedRecovery() =>
+        _servedChecks >= ChecksUntilConfirmed && (_gate.Admissibility.Unfit ?? WhyDiskIsLost()) is { } why
+            && _node.ServingPeers.FirstUnserved is { } group
+            ? $"{why}; keep its data until a majority of the other nodes is also serving group {group}: check their status, or, if this "
+                + "node was removed from that group, delete the group from its akkapaxos.groups"
+            : null;
 
     private string? ReplicaProblem() => Replica switch
     {
@@ -542,10 +562,10 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private void Stop(NodeFailedException why)
     {
         if (_state == GroupState.Stopped) return;
-        (_state, _whyStopped) = (GroupState.Stopped, why.Message);
-        _node.ServingPeers.Report(_settings.Group, false);
+        (_state, _whyStopped) = (GroupState.Stopped, why);
+        ReportWhetherServed();
         if (why is { StartAgain: true, NeedsNewProcess: false })
-            _log.Warning("node {0} needs a restart: {1}", _settings.NodeId, why.Message);
+            _log.Warning("node {0} needs a new actor system: {1}", _settings.NodeId, why.Message);
         else if (why.IsRemoved) _log.Info("node {0} is stopping: {1}", _settings.NodeId, why.Message);
         else _log.Error("node {0} is stopping: {1}", _settings.NodeId, why.Message);
         StopRoles();

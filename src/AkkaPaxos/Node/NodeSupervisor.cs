@@ -104,7 +104,9 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         if (storage.WhyRecoveryIsManual is { } manual)
         {
             _abandoned = storage.Stores;
-            _log.Error("node {0} cannot replace its disk automatically: {1}", node.Settings.NodeId, manual);
+            node.WhyRecoveryIsManual = manual;
+            _log.Error("node {0} cannot replace its disk automatically: {1}; stop it, move its data away and start it again",
+                node.Settings.NodeId, manual);
             node.DiskLost.TrySetResult(reason);
             return;
         }
@@ -114,7 +116,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         storage.MarkLost(reason);
         if (!storage.CanReopen)
         {
-            TellGroups(new StartAgain($"only a new actor system can give it empty stores: {reason}"));
+            TellGroups(new StartAgain($"it is replacing its disk: {reason}"));
             return;
         }
         try

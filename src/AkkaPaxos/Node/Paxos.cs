@@ -272,7 +272,7 @@ public sealed class Paxos : IExtension
         }
         catch (Exception e) when (e is OperationCanceledException or NodeFailedException or ArgumentException)
         {
-            _system.Log.Warning("leadership transfer in group {0} did not finish; node {1} is stopping, so an election may follow",
+            _system.Log.Warning("in group {0}, node {1} did not transfer leadership in time, so an election may follow",
                 Settings.Group, Settings.NodeId);
         }
     }

@@ -46,7 +46,7 @@ internal sealed class PaxosNode : IExtension
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
-        ServingPeers = new ServingPeers(Settings.Groups.Count);
+        ServingPeers = new ServingPeers(Settings.Groups.Select(group => group.Group));
         Groups = [.. Settings.Groups.Select(group => new Paxos(system, group, this))];
         Entities = Groups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
@@ -77,6 +77,9 @@ internal sealed class PaxosNode : IExtension
 
     /// <summary>See <see cref="Paxos.DiskLost"/>.</summary>
     public TaskCompletionSource<string> DiskLost { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Why the node has not replaced its lost disk itself; null until it has found that it cannot.</summary>
+    public string? WhyRecoveryIsManual { get; set; }
 
     public IReadOnlyList<Paxos> Groups { get; } = [];
 

@@ -106,7 +106,7 @@ public sealed class PaxosSettings
         if (group is not null && !config.HasPath($"{_path}.members")) return;
         var count = Membership.Members.Count;
         var even = count % 2 == 0 && Membership.Latest.Quorums.Equals(QuorumSystem.Majority)
-            ? $"akkapaxos.members: {count} acceptors tolerate no more failures than {count - 1} would; an odd number is better"
+            ? $"akkapaxos.members: {count} voters tolerate no more failures than {count - 1} would; an odd number is better"
             : null;
         var literalPath = !IsInMemory && TextMistakes.OfPath(directory) is { } mistake
             ? $"akkapaxos.data-directory: the data is in {HoconText.Quote(Path.GetFullPath(directory))} ({mistake}); stop the node and "

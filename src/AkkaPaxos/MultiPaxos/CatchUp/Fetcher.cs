@@ -169,7 +169,7 @@ public class Fetcher : UntypedActor, IWithTimers
         _isGoingOn = goesOn;
         if (!goesOn)
         {
-            _log.Info("node {0} is at slot {1} and fetches a snapshot of slot {2} ({3} bytes)", _context.Self,
+            _log.Info("node {0} is at slot {1} and is fetching a snapshot of slot {2} ({3} bytes)", _context.Self,
                 _slotOut, offer.Slot, offer.Size);
             _transfer = new SnapshotTransfer(offer, Self);
             _isWriting = false;

@@ -252,6 +252,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             ? $"node id {hello.From} is not among the members that node {_settings.NodeId} "
                 + $"knows{(_disk.IsChanged ? $", which are those of configuration {_settings.Membership.Latest.Version}" : "")}; add it "
                 + $"with `akkapaxos member add{(_settings.IsNamedGroup ? $" --group {_settings.Group}" : "")}`"
+                + (_settings.IsNamedGroup ? ", or delete the group from its akkapaxos.groups" : "")
             : known.Address != hello.Address
                 ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
             : !IsFounded(hello) && !hello.Members.Select(m => (m.Id, m.Address))

@@ -42,11 +42,11 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public bool CanReopen => Durability.PluginOf(config, "journal") == LogJournal.PluginId
         && config.GetString($"{Durability.PluginOf(config, "snapshot-store")}.class") == SqliteSnapshotStore.Name;
 
-    /// <summary>Why an operator must replace the disk, and how; null if the node may do it.</summary>
+    /// <summary>Why an operator must replace the disk; null if the node may do it.</summary>
     public string? WhyRecoveryIsManual =>
         !_restartsEmpty && (_folder is null || !IsAllInDataDirectory)
-            ? "it does not manage its journal and snapshots in its data directory; stop it, move its data out of both stores, and start it"
-        : !settings.Recovers ? "another of its groups has recover = manual; stop it, move its data directory away, and start it"
+            ? "it does not manage its journal and snapshots in its data directory, so its data must be moved out of both stores"
+        : !settings.Recovers ? "another of its groups has recover = manual"
         : _folder?.WhyNotSetAside();
 
     /// <summary>The storage of the node in an actor system, opened. It also tells the roles which plugins to use.</summary>

@@ -52,7 +52,7 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
         catch (Exception e) when (MayRejoin && (e is LogCorruptException { IsNewer: false } or InvalidDataException || IsCorrupt(e)))
         {
             _unreadable ??= $"its {name} cannot be read: {e.OneLine()}";
-            return new Durability(DurabilityLevel.Unverified, $"{name} that cannot be read");
+            return new Durability(DurabilityLevel.Unverified, $"the {name} cannot be read");
         }
         catch (Exception e) when (e is LogCorruptException or InvalidDataException or LogInUseException or DbException or ArgumentException)
         {

@@ -186,14 +186,12 @@ internal sealed partial class DataFolder : IDisposable
         DiskSync.SyncDirectory(_folder);
     }
 
-    /// <summary>Why the node must not call <see cref="SetAside"/>, and what an operator can do; null if it may.</summary>
+    /// <summary>Why the node must not call <see cref="SetAside"/>; null if it may.</summary>
     public string? WhyNotSetAside() =>
         File.Exists(Path.Combine(_folder, SharedName))
-            ? "its journal also has events of your own persistent actors, which no other node has; stop it, save those, move its data "
-                + "directory away, and start it"
+            ? "its journal also has events of your own persistent actors, which no other node has, so save those first"
         : SetAsideCount >= MaxSetAside
-            ? $"its data directory already has {SetAsideCount} set-aside directories; check the hardware and the release that it runs, "
-                + "move the ones that you do not need away, and restart it"
+            ? $"its data directory already has {SetAsideCount} set-aside directories, so check the hardware and the release first"
         : null;
 
     /// <summary>

@@ -192,7 +192,7 @@ internal sealed record DiskMemory : INodeMessage
         var known = DiskOf(node);
         if (known != DiskId.None && known != start.Disk) return $"it has disk {start.Disk}, but is registered with disk {known}";
         return Peers.TryGetValue(node, out var latest) && latest.Disk == start.Disk && start.IsRefutedBy(latest)
-            ? $"it reports start {start.Number}, but start {latest.Number} was seen earlier: its data directory is an older copy"
+            ? $"its start counter is {start.Number}, but was {latest.Number} in an earlier run: its data directory is an older copy"
             : null;
     }
 

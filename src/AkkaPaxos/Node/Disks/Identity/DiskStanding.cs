@@ -455,7 +455,7 @@ internal sealed class KnownStarts(NodeId self, Membership membership)
             || claim.Known.FirstOrDefault(k => k.Node == self)?.Start is not { } known || !own.IsRefutedBy(known)) return;
         if (known.Disk == own.Disk)
         {
-            Refuted ??= $"its disk is at start {own.Number}, but node {from} has already seen start {known.Number}: its data directory "
+            Refuted ??= $"its start counter is {own.Number}, but node {from} saw {known.Number} in an earlier run: its data directory "
                 + "is an older copy that lacks its later promises";
         }
         else if (_memory.IsMember && !IsNew(own.Disk))
