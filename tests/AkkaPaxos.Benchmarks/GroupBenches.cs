@@ -6,7 +6,7 @@ namespace AkkaPaxos.Benchmarks;
 
 /// <summary>
 /// <c>scripts/bench groups</c>, <c>entities</c> and <c>state</c>: what a service gets from several groups, from replicated entities, and
-/// from state on disk. Each prints a table of docs/figures.md.
+/// from state on disk. Each prints a table.
 /// </summary>
 internal static class GroupBenches
 {

@@ -37,7 +37,7 @@ internal sealed class FrozenDisk : IDisposable
     public void Thaw()
     {
         if (_thaw is null) return;
-        Run("fsfreeze", "-u", _folder);
+        if (!_thaw.HasExited) Run("fsfreeze", "-u", _folder); // on a slow machine the watchdog has thawed it already
         _thaw.Kill(entireProcessTree: true);
         _thaw.Dispose();
         _thaw = null;

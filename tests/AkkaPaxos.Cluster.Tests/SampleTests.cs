@@ -18,6 +18,6 @@ public sealed class SampleTests : RealProcesses
         var (said, errors) = (run.StandardOutput.ReadToEndAsync(), run.StandardError.ReadToEndAsync());
         await run.WaitForExitAsync();
         Assert.True(run.ExitCode == 0, $"{await said}{await errors}");
-        Assert.EndsWith("0 lost, 0 twice", (await said).TrimEnd());
+        Assert.EndsWith("0 lost, 0 duplicated", (await said).TrimEnd());
     }
 }
