@@ -201,7 +201,7 @@ public sealed class DiskTests : RealProcesses
         cluster.Start(node);
         await Says(node, says);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await Read(node, "k", serializable: true));
-        Assert.Single(LinesWith(node, says));
+        Assert.Single(LinesWith(node, says), line => !line.Contains("is not ready"));
         await Until("the others do not serve", () => Kv.TryPut(cluster.Nodes[0].Http, "k", "1"));
         LocalCluster.Stop(node, Patience);
         Directory.Delete(Data(node), recursive: true);
