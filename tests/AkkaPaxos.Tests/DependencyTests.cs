@@ -37,6 +37,7 @@ public class DependencyTests
             "Client", "MultiPaxos", "Roles", "Transport/Links", "Transport/Tls", "Transport/Wire", "StateMachine", "Consensus", "Journal",
             "Storage", "Threads", "Hocon",
         ],
+        ["Typed"] = ["Node", "Client", "MultiPaxos", "Roles", "StateMachine", "Consensus", "Hocon"],
     };
 
     // Of the portable PDB: the source files of a type without methods.
@@ -83,7 +84,7 @@ public class DependencyTests
         {
             var type = types.GetTypeDefinition(handle);
             var space = types.GetString(type.Namespace);
-            if (type.IsNested || !space.StartsWith("AkkaPaxos.", StringComparison.Ordinal)) continue;
+            if (type.IsNested || !$"{space}.".StartsWith("AkkaPaxos.", StringComparison.Ordinal)) continue;
             // The compiler notes the file of each method, and that of a type without any.
             var file = type.GetMethods().Select(method => sources.GetMethodDebugInformation(method.ToDebugInformationHandle()).Document)
                 .Concat(sources.GetCustomDebugInformation(handle).Select(sources.GetCustomDebugInformation)
@@ -92,7 +93,7 @@ public class DependencyTests
                 .First(document => !document.IsNil);
             var path = "/" + sources.GetString(sources.GetDocument(file).Name).Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
             // What reads old data belongs to the folder whose data that is, which its namespace names.
-            path = path.Replace("/Upgrades/", $"/{space.Split('.')[1]}/");
+            path = path.Replace("/Upgrades/", $"/{space.Split('.').ElementAtOrDefault(1)}/");
             folders.Add($"{space}.{types.GetString(type.Name)}",
                 Arrows.Keys.FirstOrDefault(folder => path.Contains($"/{folder}/")) ?? path);
         }

@@ -45,28 +45,32 @@ public sealed record SessionSettings
 
 /// <summary>A command may or may not have been executed, for example because the session was evicted or closed.</summary>
 /// <param name="message">The cause.</param>
-public sealed class OutcomeUnknownException(string message) : Exception(message);
+public sealed class OutcomeUnknownException(string message) : PaxosException(message)
+{
+    /// <inheritdoc/>
+    public override bool IsOutcomeUnknown => true;
+}
 
 /// <summary>Too many calls are queued. This call was not sent and has no effect; retry after other calls complete.</summary>
 /// <param name="message">The queued amount and the limit.</param>
-public sealed class OverloadedException(string message) : Exception(message);
+public sealed class OverloadedException(string message) : PaxosException(message);
 
 /// <summary>A request exceeds <c>akkapaxos.max-request-bytes</c> and was not executed.</summary>
 /// <param name="message">Its size and the limit.</param>
-public sealed class RequestTooLargeException(string message) : Exception(message);
+public sealed class RequestTooLargeException(string message) : PaxosException(message);
 
 /// <summary>
 /// A command was not executed and never will be: the cluster repeatedly evicted the client's session before the command arrived, because
 /// more clients are active than <c>akkapaxos.sessions</c> allows.
 /// </summary>
 /// <param name="message">The cause.</param>
-public sealed class SessionsForgottenException(string message) : Exception(message);
+public sealed class SessionsForgottenException(string message) : PaxosException(message);
 
 /// <summary>An operation was not executed and never will be: its epoch has ended, because the leader has changed.</summary>
 /// <param name="epoch">The epoch that the caller required.</param>
 /// <param name="present">The epoch in which the operation was chosen.</param>
 public sealed class EpochOverException(long epoch, long present)
-    : Exception($"the operation was not executed: it requires epoch {epoch}, but the current epoch is {present}")
+    : PaxosException($"the operation was not executed: it requires epoch {epoch}, but the current epoch is {present}")
 {
     /// <summary>The epoch that the caller required.</summary>
     public long Epoch { get; } = epoch;
@@ -77,7 +81,7 @@ public sealed class EpochOverException(long epoch, long present)
 
 /// <summary>The state machine threw while it answered a query. The node's log has the stack trace.</summary>
 /// <param name="message">The node, and the exception's type and message.</param>
-public sealed class QueryFailedException(string message) : Exception(message);
+public sealed class QueryFailedException(string message) : PaxosException(message);
 
 /// <summary>The result of a read, with its epoch.</summary>
 /// <param name="Result">The state machine's result.</param>

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Node;
 
 /// <summary><see cref="Paxos.Reconfigure"/> did not change the members.</summary>
 /// <param name="message">The reason.</param>
-public sealed class ReconfigurationRefusedException(string message) : Exception(message);
+public sealed class ReconfigurationRefusedException(string message) : PaxosException(message);
 
 /// <summary>
 /// Changes of the members that a caller wants made in one step (PMMC 4.4). The node asks its own replica for them until it knows what has

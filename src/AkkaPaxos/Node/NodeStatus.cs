@@ -107,7 +107,7 @@ public sealed record PeerStatus(
 /// <param name="message">One line.</param>
 /// <param name="startAgain">Whether restarting the node in a new actor system resolves the failure.</param>
 /// <param name="isRemoved">Whether the node stopped only because it was removed from the cluster.</param>
-public sealed class NodeFailedException(string message, bool startAgain = false, bool isRemoved = false) : Exception(message)
+public sealed class NodeFailedException(string message, bool startAgain = false, bool isRemoved = false) : PaxosException(message)
 {
     /// <summary>Whether the node stopped only because it was removed from the cluster.</summary>
     public bool IsRemoved { get; } = isRemoved;

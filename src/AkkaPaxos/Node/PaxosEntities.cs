@@ -12,7 +12,7 @@ namespace AkkaPaxos.Node;
 
 /// <summary>The entities are spread over more groups than this node has. Nothing was executed.</summary>
 /// <param name="message">Both numbers, and what to do.</param>
-public sealed class EntitiesSpreadOtherwiseException(string message) : Exception(message);
+public sealed class EntitiesSpreadOtherwiseException(string message) : PaxosException(message);
 
 /// <summary>
 /// Many small replicated states, spread over several groups by id. Operations on an entity are linearizable and executed at most once, and
@@ -37,6 +37,17 @@ public sealed class PaxosEntities
     /// <exception cref="ConfigurationException">The groups do not exist or have no <c>count</c>.</exception>
     public static PaxosEntities Get(ActorSystem system, string name) => PaxosNode.Of(system).Entities.GetValueOrDefault(name)
         ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: specify the number of groups for the entities");
+
+    /// <summary>The configured groups, in order.</summary>
+    internal IReadOnlyList<Paxos> Groups => _groups;
+
+    /// <summary>The number of groups according to the logs, once <see cref="GroupOf"/> has returned.</summary>
+    internal int AgreedCount => _count;
+
+    /// <summary>Extracts the entity and its operation from an operation in a group's <see cref="Paxos.Log"/>.</summary>
+    /// <returns>Null if the operation addresses no entity, as the one that fixes the number of groups.</returns>
+    public static (string Id, ReadOnlyMemory<byte> Operation)? Decode(LoggedOperation logged) =>
+        Messages.EntityCall.Parser.ParseFrom(logged.Operation.Span) is { Id.Length: > 0 } call ? (call.Id, call.Content.Memory) : null;
 
     private static string CountKey(string name) => $"akkapaxos.groups.{HoconText.Key(name)}.count";
 
@@ -99,7 +110,8 @@ public sealed class PaxosEntities
         {
             await asking.CancelAsync().ConfigureAwait(false);
         }
-        throw _groups[0].Settings.Wrong("state-machine", " does not host entities: derive it from EntityStateMachine<T>");
+        throw _groups[0].Settings.Wrong("state-machine",
+            " does not host entities: derive it from ReplicatedEntity or EntityStateMachine<T>");
     }
 
     private static byte[] Call(string id, ReadOnlyMemory<byte> content, int groups) =>
@@ -111,6 +123,6 @@ public sealed class PaxosEntities
         return answer.Groups == 0 ? answer.Answer.Memory : throw new EntitiesSpreadOtherwiseException(Differs(answer.Groups));
     }
 
-    private string Differs(int count) =>
+    internal string Differs(int count) =>
         $"the entities of {_name} are spread over {count} groups, but this node has {_groups.Count}: set {CountKey(_name)} to {count}";
 }

@@ -16,7 +16,7 @@ public sealed record LoggedOperation(AppliedAt At, ReadOnlyMemory<byte> Operatio
 /// <summary>A log reader needs a slot that this node has truncated after a snapshot.</summary>
 /// <param name="slot">The slot that the reader needs.</param>
 /// <param name="firstKept">The lowest slot that the node keeps.</param>
-public sealed class LogTruncatedException(long slot, long firstKept) : Exception(
+public sealed class LogTruncatedException(long slot, long firstKept) : PaxosException(
     $"slot {slot} has been truncated: this node's log starts at slot {firstKept}; restart from the current state, and raise "
     + "akkapaxos.snapshot.keep-slots and snapshot.bytes if readers lag this far behind")
 {

@@ -26,7 +26,7 @@ internal sealed class PaxosNode : IExtension
         system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
         var config = system.Settings.Config;
         _defaultGroup = config.GetString("akkapaxos.group");
-        Settings = new NodeSettings(PaxosSettings.OfGroups(config));
+        Settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(null!)));
         PaxosSession.RequireSerializer(system);
         NodeTls.RequireRemoting(config);
         RequireAddress(system.Provider.DefaultAddress);

@@ -28,12 +28,13 @@ public sealed class PaxosSettings
     private readonly string _path = "akkapaxos";
     private readonly Config _config;
     private readonly Type _stateMachine;
+    private readonly StateMachineSetup? _factory;
     private readonly Configuration _configuredMembers;
 
     /// <summary>Reads the settings.</summary>
     /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
-    public PaxosSettings(Config config) : this(config.WithFallback(DefaultConfig()), null, 0, 0)
+    public PaxosSettings(Config config) : this(config.WithFallback(DefaultConfig()), null, 0, 0, null, null)
     {
     }
 
@@ -41,9 +42,11 @@ public sealed class PaxosSettings
     /// <param name="group">The name in <c>akkapaxos.groups</c>; null for the default group.</param>
     /// <param name="part">The number of the group if that name stands for several; otherwise 0.</param>
     /// <param name="place">The group's index in the node, which spreads the leaders.</param>
-    private PaxosSettings(Config config, string? group, int part, int place)
+    /// <param name="groups">The number of groups in the node; null to count them.</param>
+    /// <param name="factory">Creates the state machines; null to call their parameterless constructors.</param>
+    private PaxosSettings(Config config, string? group, int part, int place, int? groups, StateMachineSetup? factory)
     {
-        _config = config;
+        (_config, _factory) = (config, factory);
         var section = Section.Of(config, "akkapaxos");
         if (group is not null)
         {
@@ -66,7 +69,7 @@ public sealed class PaxosSettings
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
-        Protocol = new ProtocolSettings(section.Config) { MayIdle = Declared(config).Count > 1 };
+        Protocol = new ProtocolSettings(section.Config) { MayIdle = (groups ?? Declared(config).Count) > 1 };
         // Each group prefers another node, so that their leaders spread by themselves.
         if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)
@@ -80,8 +83,9 @@ public sealed class PaxosSettings
                 throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "
                     + "in simulations; remove this key, or name another class");
         _stateMachine = RoleRegistry.Load(section.Text("state-machine"), section.KeyOf("state-machine"), typeof(IStateMachine));
-        if (_stateMachine.GetConstructor(Type.EmptyTypes) is null)
+        if (factory is null && _stateMachine.GetConstructor(Type.EmptyTypes) is null)
             throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public parameterless constructor");
+        CallTimeout = section.DurationWithUnit("call-timeout");
         JoinCluster = section.Switch("join-cluster");
         Recovers = section.Text("recover") switch
         {
@@ -138,11 +142,16 @@ public sealed class PaxosSettings
     /// </summary>
     /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
-    public static IReadOnlyList<PaxosSettings> OfGroups(Config config)
+    public static IReadOnlyList<PaxosSettings> OfGroups(Config config) => OfGroups(config, null);
+
+    /// <summary>Reads the settings of each group of a node whose state machines come from a factory.</summary>
+    internal static IReadOnlyList<PaxosSettings> OfGroups(Config config, StateMachineSetup? factory)
     {
         MisplacedKeys.Refuse(config, Known.Value);
         var whole = config.WithFallback(DefaultConfig());
-        PaxosSettings[] all = [.. Declared(whole).Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place))];
+        var declared = Declared(whole);
+        PaxosSettings[] all =
+            [.. declared.Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place, declared.Count, factory))];
         return all.GroupBy(g => g.Group).FirstOrDefault(same => same.Count() > 1) is not { } twice ? all
             : throw new SettingException("akkapaxos.groups",
                 $"akkapaxos.groups: two groups are named {twice.Key}, because groups with a count are numbered; rename one of them");
@@ -189,7 +198,7 @@ public sealed class PaxosSettings
     internal string? PartOf { get; }
 
     /// <summary>The name of the state machine's class, which the members of a group compare.</summary>
-    internal string StateMachineName => _stateMachine.Name;
+    internal string StateMachineName => WireNameAttribute.Of(_stateMachine);
 
     /// <summary>The group's members. This is a new instance after the node has replaced a lost disk.</summary>
     public Membership Membership { get; private set; }
@@ -217,6 +226,9 @@ public sealed class PaxosSettings
         ? "keep its data until a majority of the other nodes is serving; it can then rejoin with an empty disk"
         : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy";
 
+    /// <summary>The default deadline of typed calls.</summary>
+    internal TimeSpan CallTimeout { get; }
+
     /// <summary>Whether the node forms an Akka cluster with the other members.</summary>
     public bool JoinCluster { get; }
 
@@ -242,7 +254,7 @@ public sealed class PaxosSettings
     public string? Warning { get; }
 
     /// <summary>Creates an empty state machine.</summary>
-    public IStateMachine NewStateMachine() => (IStateMachine)Activator.CreateInstance(_stateMachine,
+    public IStateMachine NewStateMachine() => _factory?.Create(_stateMachine) ?? (IStateMachine)Activator.CreateInstance(_stateMachine,
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.DoNotWrapExceptions, null, null, null)!;
 
     /// <summary>The seed of a role's random numbers: differs by node and role, and repeats if <see cref="RandomSeed"/> is set.</summary>

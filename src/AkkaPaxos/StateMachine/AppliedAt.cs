@@ -13,4 +13,8 @@ namespace AkkaPaxos.StateMachine;
 /// The leader's clock, in millisecond precision. It never decreases along the log, and pauses while a new leader's clock is behind. The
 /// Unix epoch if the log has no time yet.
 /// </param>
-public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Time);
+public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Time)
+{
+    /// <summary>The group's version of the state machine; 1 until an <see cref="IVersionedStateMachine"/> is upgraded.</summary>
+    public int Version { get => field + 1; init => field = value - 1; } // so that the default is 1
+}

@@ -7,7 +7,7 @@ namespace AkkaPaxos.StateMachine;
 
 /// <summary>The call names an unknown state machine. Nothing was executed.</summary>
 /// <param name="message">The unknown name and the known ones.</param>
-public sealed class CallRefusedException(string message) : Exception(message);
+public sealed class CallRefusedException(string message) : PaxosException(message);
 
 /// <summary>
 /// Several named state machines that share one log and one snapshot. An operation can change several of them atomically, and a read can

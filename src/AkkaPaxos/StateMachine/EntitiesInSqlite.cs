@@ -68,6 +68,9 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         return before;
     });
 
+    /// <summary>The first entity whose id is greater than this one, in UTF-8; null if there is none.</summary>
+    public EntityRow? After(byte[] id) => Guarded(() => _tables!.Seek(id).Next is { Length: > 0 } next ? _tables.SeekExactly(next) : null);
+
     /// <summary>Deletes all states.</summary>
     public void Clear() => Guarded(() =>
     {

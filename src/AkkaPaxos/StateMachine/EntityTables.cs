@@ -89,6 +89,9 @@ internal sealed class EntityTables(StateConnection database)
             : throw Missing();
     }
 
+    /// <summary>Returns the row of an entity that must exist.</summary>
+    public EntityRow SeekExactly(ReadOnlySpan<byte> id) => Seek(id) is var row && Compare(row.Id, id) == 0 ? row : throw Missing();
+
     /// <summary>Changes an entity's state; an empty state deletes the entity.</summary>
     /// <param name="found">What <see cref="Seek"/> returned for the id, with no write since.</param>
     /// <param name="id">The entity.</param>

@@ -24,11 +24,16 @@ public interface IStateMachine : IStateInOnePart
     /// <param name="query">The client's query.</param>
     ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query);
 
+    /// <summary>Answers a read. Replicas call this overload; implement it if you need the log's time or the group's version.</summary>
+    /// <param name="query">The client's query.</param>
+    /// <param name="at">The last executed slot, with the latest epoch, time and version.</param>
+    ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at) => Query(query);
+
     /// <summary>Prepares a slow read to run on another thread, where it does not block the log and can be canceled.</summary>
     /// <param name="query">The client's query.</param>
     /// <returns>
     /// A function that answers from the current state, unaffected by later operations. It is called at most once, on another thread, and
-    /// may throw <see cref="OperationCanceledException"/> if its token is canceled. Null to use <see cref="Query"/>.
+    /// may throw <see cref="OperationCanceledException"/> if its token is canceled. Null to use <c>Query</c>.
     /// </returns>
     Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => null;
 
@@ -36,7 +41,7 @@ public interface IStateMachine : IStateInOnePart
     /// <param name="query">The client's query.</param>
     /// <returns>
     /// A function that is called immediately, and again after operations are applied. It returns the result, or null to keep waiting. If
-    /// its argument is true, the poll has timed out and it must return a result. Null to use <see cref="Query"/>.
+    /// its argument is true, the poll has timed out and it must return a result. Null to use <c>Query</c>.
     /// </returns>
     /// <remarks>
     /// For the store's watches the node keeps calling the function after a result, and expects the changes since then. A state machine that
@@ -71,13 +76,13 @@ public interface IStateMachine : IStateInOnePart
 }
 
 /// <summary>What becomes of a read: it is answered, or it is work for another thread.</summary>
-/// <param name="Answer">The answer of <see cref="IStateMachine.Query"/>, where there is no work.</param>
+/// <param name="Answer">The answer of <c>Query</c>, where there is no work.</param>
 /// <param name="Work">What <see cref="IStateMachine.LongQuery"/> gives.</param>
 internal readonly record struct ReadOutcome(ReadOnlyMemory<byte> Answer, Func<CancellationToken, ReadOnlyMemory<byte>>? Work = null);
 
 /// <summary>A state machine that has to parse a read to know whether it takes long, and so answers a short one in the same step.</summary>
 internal interface IReadsInOneStep
 {
-    /// <summary>Does what <see cref="IStateMachine.LongQuery"/> and then <see cref="IStateMachine.Query"/> do.</summary>
+    /// <summary>Does what <see cref="IStateMachine.LongQuery"/> and then <c>Query</c> do.</summary>
     ReadOutcome Read(ReadOnlyMemory<byte> query);
 }

@@ -14,6 +14,7 @@ public class ReplicatedState
     internal const int Version = 4;
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
+    private readonly IRejectsOperations? _rejects;
     private readonly bool _keepsPart;
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
@@ -31,13 +32,14 @@ public class ReplicatedState
     public ReplicatedState(IStateMachine application, int sessions, ConfigurationHistory founding)
     {
         (_application, _files) = (application, application is IDurableStateMachine durable ? new StorageGuard(durable) : null);
+        _rejects = application as IRejectsOperations;
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         Change(founding);
         _sessions = new Sessions(sessions);
         _apply = operation =>
         {
             var answer = application.Apply(operation, _at);
-            _answers = Mix(_answers, XxHash3.HashToUInt64(answer.Span));
+            _answers = Mix(_answers, WasLastRejected ? 0 : XxHash3.HashToUInt64(answer.Span));
             return answer;
         };
     }
@@ -100,7 +102,7 @@ public class ReplicatedState
             {
                 var before = _sessions.Executed;
                 answered(commands[i], ExecuteOnce(commands[i]));
-                if (_sessions.Executed == before) (passedOver ??= []).Add(i);
+                if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
             }
         }
         LastSlot = new ExecutedSlot(_at with { Slot = SlotOut }, value, passedOver);
@@ -109,7 +111,7 @@ public class ReplicatedState
 
     // A leader may have found in a slot what an earlier one proposed there, behind slots with proposals of its own.
     private AppliedAt Next(Stamp? stamp) => stamp is not var (epoch, time) ? _at with { Slot = SlotOut }
-        : new AppliedAt(SlotOut, Math.Max(epoch, _at.Epoch), time > _at.Time ? time : _at.Time);
+        : _at with { Slot = SlotOut, Epoch = Math.Max(epoch, _at.Epoch), Time = time > _at.Time ? time : _at.Time };
 
     /// <summary>Returns the configurations, extended by the one decided in a slot (PMMC 4.4).</summary>
     protected virtual ConfigurationHistory Reconfigure(long slot, Configuration configuration) =>
@@ -137,6 +139,8 @@ public class ReplicatedState
                 _configurationsChecksum = Mix(_configurationsChecksum, b);
     }
 
+    private bool WasLastRejected => _rejects?.WasLastRejected == true;
+
     private bool IsOfConstantMembers => Configurations.Latest.Version == 0;
 
     /// <summary>Executes a decided command, unless it was executed before (invariant R5).</summary>
@@ -146,7 +150,7 @@ public class ReplicatedState
     public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer);
 
     /// <summary>Answers a read from the application's state.</summary>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query);
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query, _at with { Slot = SlotOut - 1 });
 
     /// <summary>Prepares a slow read for another thread; null if <see cref="Query"/> answers it.</summary>
     public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => _application.LongQuery(query);
@@ -332,7 +336,7 @@ public class ReplicatedState
 /// <summary>What a slot did to the application.</summary>
 /// <param name="At">What the application was told.</param>
 /// <param name="Value">The slot's decision.</param>
-/// <param name="PassedOver">The places of commands that were repeated, refused or asked for a session; null where there is none.</param>
+/// <param name="PassedOver">The positions of commands that were repeated, rejected or requested a session; null if there is none.</param>
 internal readonly record struct ExecutedSlot(AppliedAt At, Value Value, HashSet<int>? PassedOver)
 {
     /// <summary>Decodes the operations that the application executed, in their order.</summary>

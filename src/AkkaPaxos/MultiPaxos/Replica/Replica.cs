@@ -209,7 +209,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
                 _routing.ContinueFollowingRelay();
                 break;
             case ReplicaAction.ExecuteReplayed:
-                ExecutePage(step.Decisions);
+                ReplayPage(step.Decisions);
                 _recovery.ContinueReplay();
                 break;
             case ReplicaAction.Resume:
@@ -223,6 +223,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
                 break;
         }
     }
+
+    private void ReplayPage(IReadOnlyList<Decision> decisions) => Replay.Run(() => ExecutePage(decisions));
 
     // Executes after each decision, because the log ignores decisions that are too far ahead of slot_out.
     private void ExecutePage(IReadOnlyList<Decision> decisions)

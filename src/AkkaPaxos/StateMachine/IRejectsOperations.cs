@@ -1,0 +1,11 @@
+namespace AkkaPaxos.StateMachine;
+
+/// <summary>
+/// A state machine that can reject an operation, or roll it back. Log readers do not see such an operation, and replicas do not compare its
+/// answer, which may quote an exception message that differs between releases.
+/// </summary>
+internal interface IRejectsOperations
+{
+    /// <summary>Whether the latest operation was rejected.</summary>
+    bool WasLastRejected { get; }
+}

@@ -1,0 +1,32 @@
+namespace AkkaPaxos.StateMachine;
+
+/// <summary>
+/// A state machine whose behavior can change in a rolling deployment. A group starts at version 1, and stays at its version until every
+/// member supports a higher one. Then <see cref="Upgrade"/> runs in one slot on every node.
+/// </summary>
+/// <remarks>
+/// Until then, new code must produce the old results, checksums and snapshots: branch on <see cref="AppliedAt.Version"/>. A node that
+/// supports less than the group's version refuses to serve.
+/// </remarks>
+public interface IVersionedStateMachine : IStateMachine
+{
+    /// <summary>The highest version that this code supports, from 1. It must be the same for every instance in the process.</summary>
+    int Version { get; }
+
+    /// <summary>Converts the state to a higher version. Like <c>Apply</c>, it must be deterministic.</summary>
+    /// <param name="fromVersion">The version so far, which may be several below the new one.</param>
+    /// <param name="at">The slot of the upgrade, with the new version.</param>
+    void Upgrade(int fromVersion, AppliedAt at);
+}
+
+/// <summary>An upgrade failed on every node alike and left the state unchanged, so the group continues at its old version.</summary>
+/// <param name="message">The step, and what it threw.</param>
+/// <param name="cause">What it threw.</param>
+internal sealed class UpgradeRolledBackException(string message, Exception cause) : Exception(message, cause);
+
+/// <summary>A state machine that can describe its commands and stored types, so that members detect a change without a version.</summary>
+internal interface IHasContract : IVersionedStateMachine
+{
+    /// <summary>A hash of the commands, results and collections that exist at a version, up to the supported one.</summary>
+    ulong ContractAt(int version);
+}

@@ -1,0 +1,132 @@
+using System.Runtime.CompilerServices;
+using AkkaPaxos.Node;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Sends typed calls to a group through the node's session, each with a deadline.</summary>
+internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) : IReplicated<T> where T : ReplicatedStateMachine
+{
+    public async Task<TResult> SubmitAsync<TResult>(
+        ICommand<TResult> command, CommandOptions? options, CancellationToken cancellationToken) =>
+        codec.Result<TResult>(await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false));
+
+    public async Task SubmitAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
+        CallCodec.Succeeded(await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false));
+
+    public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
+        codec.Result<TResult>(await SendAsync(codec.Query(query), options?.Timeout, options?.Consistency ?? ReadConsistency.Linearizable,
+            epoch: null, cancellationToken).ConfigureAwait(false));
+
+    public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
+
+    /// <summary>Completes a call's address, and returns its group.</summary>
+    protected abstract ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken);
+
+    /// <summary>Throws if a reply says that the call went to the wrong group.</summary>
+    protected virtual void VerifyRoute(Proto.Reply reply)
+    {
+    }
+
+    private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
+        SendAsync(codec.Command(command, options), options?.Timeout, read: null, options?.Epoch, cancellationToken);
+
+    private async Task<Proto.Reply> SendAsync(
+        Proto.Call call, TimeSpan? timeout, ReadConsistency? read, long? epoch, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout ??= defaultTimeout);
+        var isCommandSent = false;
+        try
+        {
+            var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
+            isCommandSent = read is null;
+            var pending = !isCommandSent ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
+                : epoch is { } required ? group.Submit(call.ToByteArray(), required, deadline.Token)
+                : group.Submit(call.ToByteArray(), deadline.Token);
+            var reply = Proto.Reply.Parser.ParseFrom((await pending.ConfigureAwait(false)).Span);
+            VerifyRoute(reply);
+            return reply;
+        }
+        catch (OperationCanceledException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!deadline.IsCancellationRequested)
+                throw new NodeFailedException($"{call.Name} failed because the node has stopped: {e.Message}");
+            throw new DeadlineExceededException($"{call.Name} got no answer within {timeout.Value.TotalSeconds:0.###} s"
+                + (isCommandSent ? " and may still be executed" : "")
+                + "; check that a majority of the nodes is running and reachable", isCommandSent);
+        }
+    }
+}
+
+/// <summary>The state machine of one group.</summary>
+internal sealed class StateMachineReference<T>(CallCodec codec, Paxos group)
+    : Reference<T>(codec, group.Settings.CallTimeout) where T : ReplicatedStateMachine
+{
+    private readonly CallCodec _codec = codec;
+
+    public override IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
+        group.Log.ReadAsync(fromSlot, cancellationToken).Select(_codec.Logged);
+
+    protected override ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken) => new(group);
+}
+
+/// <summary>The entities of one name.</summary>
+internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entities) : IReplicatedEntities<T> where T : ReplicatedEntity
+{
+    public int GroupCount => entities.Groups.Count;
+
+    public IReplicated<T> this[string id]
+    {
+        get
+        {
+            ArgumentException.ThrowIfNullOrEmpty(id);
+            return new Entity(codec, entities, id);
+        }
+    }
+
+    public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(group);
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(group, GroupCount);
+        return entities.Groups[group].Log.ReadAsync(fromSlot, cancellationToken).Select(codec.Logged);
+    }
+
+    private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)
+        : Reference<T>(codec, entities.Groups[0].Settings.CallTimeout)
+    {
+        private readonly CallCodec _codec = codec;
+
+        public override async IAsyncEnumerable<LoggedCommand> ReadLogAsync(
+            long fromSlot, [EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
+            LoggedCommand? held = null; // until it is known whether it is this entity's last one in its slot
+            await foreach (var next in group.Log.ReadAsync(fromSlot, cancellationToken).Select(_codec.Logged).ConfigureAwait(false))
+            {
+                if (next.EntityId == id)
+                {
+                    if (held is not null) yield return held;
+                    held = next;
+                }
+                if (!next.EndsSlot || held is null) continue;
+                yield return held with { EndsSlot = true };
+                held = null;
+            }
+        }
+
+        protected override async ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken)
+        {
+            var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
+            (call.Entity, call.Groups) = (id, entities.AgreedCount);
+            return group;
+        }
+
+        protected override void VerifyRoute(Proto.Reply reply)
+        {
+            if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(entities.Differs(reply.Groups));
+        }
+    }
+}

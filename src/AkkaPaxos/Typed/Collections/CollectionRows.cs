@@ -1,0 +1,59 @@
+using System.Buffers.Binary;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>
+/// The rows of one collection, for the entity of the running handler. Items have non-empty keys. The row with the empty key is the header,
+/// and exists only while the collection has content.
+/// </summary>
+internal sealed class CollectionRows(Transaction transaction, IStateSerializer serializer, string name, int since)
+{
+    private readonly byte[] _name = Keys.Text(name);
+
+    public string Name => name;
+
+    /// <summary>The header of a map (0 and the count) or queue (the numbers of the first item, and of the next to be added).</summary>
+    public (long Start, long End) Extent
+    {
+        get => Find([]).Span is { IsEmpty: false } header
+            ? (BinaryPrimitives.ReadInt64LittleEndian(header), BinaryPrimitives.ReadInt64LittleEndian(header[sizeof(long)..])) : default;
+        set
+        {
+            var header = new byte[2 * sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(header, value.Start);
+            BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(sizeof(long)), value.End);
+            Replace([], value.Start == value.End ? [] : header);
+        }
+    }
+
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => transaction.Find(KeyOf(key));
+
+    /// <summary>Stores a value, or deletes the row if the value is empty. Returns the previous value.</summary>
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
+        transaction.At.Version >= since ? transaction.Replace(KeyOf(key), value)
+            : throw new InvalidOperationException($"collection \"{name}\" exists since version {since}, but the group is at version "
+                + $"{transaction.At.Version}; check context.Version before you change it");
+
+    /// <summary>The items after a key. Each step seeks anew, so the caller may change the collection meanwhile.</summary>
+    public IEnumerable<Row> After(byte[] key)
+    {
+        var prefix = KeyOf([]);
+        for (ReadOnlyMemory<byte> last = KeyOf(key); transaction.After(last.Span, prefix) is { } row; last = row.Key)
+            yield return row with { Key = row.Key[prefix.Length..] };
+    }
+
+    public void Clear()
+    {
+        Replace([], default);
+        foreach (var row in After([])) Replace(row.Key.Span, default);
+    }
+
+    // A row's value is never empty, so a leading 0 is added to an empty value, and to one that starts with 0.
+    public byte[] Encode<T>(T value) =>
+        serializer.Serialize(value, transaction.At.Version) is var bytes && bytes is [not 0, ..] ? bytes : [0, .. bytes];
+
+    public T Decode<T>(ReadOnlyMemory<byte> row) =>
+        serializer.Deserialize<T>(row.Span[0] == 0 ? row.Span[1..] : row.Span, transaction.At.Version);
+
+    private byte[] KeyOf(ReadOnlySpan<byte> key) => [.. Keys.Collections, .. transaction.EntityKey, .. _name, .. key];
+}

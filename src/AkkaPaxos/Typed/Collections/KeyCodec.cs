@@ -1,0 +1,53 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Converts the keys of a map to and from the order-preserving encoding of <see cref="Keys"/>.</summary>
+/// <param name="Shape">Names the encoding.</param>
+/// <param name="Write">Encodes a key.</param>
+/// <param name="Read">Decodes a key, and advances past it.</param>
+internal sealed record KeyCodec(string Shape, Func<object, byte[]> Write, KeyCodec.Reader Read)
+{
+    internal delegate object Reader(ref ReadOnlySpan<byte> key);
+
+    /// <exception cref="NotSupportedException">The type cannot be a key.</exception>
+    public static KeyCodec For(Type type)
+    {
+        var invariant = CultureInfo.InvariantCulture;
+        if (type == typeof(string)) return new("text", key => Keys.Text((string)key), (ref key) => Keys.ReadText(ref key));
+        if (type == typeof(Guid)) return new("guid", key => Keys.Text($"{key:N}"), (ref key) => Guid.Parse(Keys.ReadText(ref key)));
+        if (type == typeof(DateOnly)) return Numeric("date", key => ((DateOnly)key).DayNumber, day => DateOnly.FromDayNumber((int)day));
+        if (type == typeof(DateTimeOffset))
+            return Numeric("time", key => ((DateTimeOffset)key).UtcTicks, ticks => new DateTimeOffset(ticks, TimeSpan.Zero));
+        if (Type.GetTypeCode(type) == TypeCode.UInt64)
+            return Numeric("unsigned", key => (long)Convert.ToUInt64(key, invariant) ^ long.MinValue,
+                number => Cast((ulong)(number ^ long.MinValue)));
+        if (Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Int64)
+            return Numeric("number", key => Convert.ToInt64(key, invariant), number => Cast(number));
+        if (type.IsValueType && type.IsAssignableTo(typeof(ITuple)) && type.GenericTypeArguments.Length is > 1 and < 8) return Tuple(type);
+        throw new NotSupportedException($"{type} cannot be the key of a replicated map; use a string, integer, enum, Guid, DateTimeOffset "
+            + "or DateOnly, or a value tuple of these");
+
+        object Cast(object number) => type.IsEnum ? Enum.ToObject(type, number) : Convert.ChangeType(number, type, invariant);
+    }
+
+    private static KeyCodec Numeric(string shape, Func<object, long> toNumber, Func<long, object> fromNumber) =>
+        new(shape, key => Keys.Number(toNumber(key)), (ref key) => fromNumber(Keys.ReadNumber(ref key)));
+
+    private static KeyCodec Tuple(Type type)
+    {
+        KeyCodec[] items = [.. type.GenericTypeArguments.Select(For)];
+        return new($"({string.Join(", ", items.Select(item => item.Shape))})", WriteTuple, ReadTuple);
+
+        byte[] WriteTuple(object key) => [.. items.SelectMany((item, i) =>
+            item.Write(((ITuple)key)[i] ?? throw new ArgumentNullException(nameof(key), "a part of the key is null")))];
+
+        object ReadTuple(ref ReadOnlySpan<byte> key)
+        {
+            var values = new object[items.Length];
+            for (var i = 0; i < items.Length; i++) values[i] = items[i].Read(ref key);
+            return Activator.CreateInstance(type, values)!;
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using System.Collections;
+using System.Diagnostics.CodeAnalysis;
+using AkkaPaxos.Typed;
+
+namespace AkkaPaxos;
+
+/// <summary>
+/// An ordered map in a <see cref="ReplicatedStateMachine"/>. Only handlers may use it, and only commands may change it, also while they
+/// enumerate it. Reading a value returns a copy; assign it to save a change.
+/// </summary>
+/// <typeparam name="TKey">The keys. Strings are ordered by code point, and times are converted to UTC.</typeparam>
+/// <typeparam name="TValue">The values.</typeparam>
+public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TValue> where TKey : notnull
+{
+    private readonly CollectionRows _rows;
+    private readonly KeyCodec _keys;
+
+    internal ReplicatedMap(CollectionRows rows, KeyCodec keys) => (_rows, _keys) = (rows, keys);
+
+    /// <summary>The number of entries.</summary>
+    public int Count => checked((int)_rows.Extent.End);
+
+    /// <summary>The keys, in ascending order.</summary>
+    public IEnumerable<TKey> Keys => _rows.After([]).Select(KeyOf);
+
+    /// <summary>The values, in the order of their keys.</summary>
+    public IEnumerable<TValue> Values => _rows.After([]).Select(row => _rows.Decode<TValue>(row.Value));
+
+    /// <summary>Gets a key's value, or adds or replaces it.</summary>
+    /// <exception cref="KeyNotFoundException">The key to get is not in the map.</exception>
+    public TValue this[TKey key]
+    {
+        get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"map \"{_rows.Name}\" has no key \"{key}\"");
+        set
+        {
+            if (_rows.Replace(Encode(key), _rows.Encode(value)).IsEmpty) AddToCount(1);
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool ContainsKey(TKey key) => !_rows.Find(Encode(key)).IsEmpty;
+
+    /// <inheritdoc/>
+    public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TValue value)
+    {
+        var row = _rows.Find(Encode(key));
+        value = row.IsEmpty ? default : _rows.Decode<TValue>(row);
+        return !row.IsEmpty;
+    }
+
+    /// <summary>Adds an entry, unless the key is in the map.</summary>
+    /// <returns>Whether it was added.</returns>
+    public bool TryAdd(TKey key, TValue value)
+    {
+        if (ContainsKey(key)) return false;
+        this[key] = value;
+        return true;
+    }
+
+    /// <summary>Removes an entry.</summary>
+    /// <returns>False if the key was not in the map.</returns>
+    public bool Remove(TKey key)
+    {
+        if (_rows.Replace(Encode(key), default).IsEmpty) return false;
+        AddToCount(-1);
+        return true;
+    }
+
+    /// <summary>Removes all entries.</summary>
+    public void Clear() => _rows.Clear();
+
+    /// <summary>The entries from a key on, in ascending order. It reads only as many as you take.</summary>
+    /// <param name="start">The lowest key to include, which need not be in the map.</param>
+    public IEnumerable<KeyValuePair<TKey, TValue>> From(TKey start) => RowsFrom(Encode(start)).Select(EntryOf);
+
+    /// <summary>The entries in a range of keys, in ascending order.</summary>
+    /// <param name="start">The lowest key to include.</param>
+    /// <param name="end">The lowest key to exclude.</param>
+    public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey start, TKey end)
+    {
+        var bound = Encode(end);
+        return RowsFrom(Encode(start)).TakeWhile(row => row.Key.Span.SequenceCompareTo(bound) < 0).Select(EntryOf);
+    }
+
+    /// <summary>Enumerates the entries in ascending order of their keys.</summary>
+    public IEnumerator<KeyValuePair<TKey, TValue>> GetEnumerator() => _rows.After([]).Select(EntryOf).GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private IEnumerable<Row> RowsFrom(byte[] key)
+    {
+        if (_rows.Find(key) is { IsEmpty: false } value) yield return new Row(key, value);
+        foreach (var row in _rows.After(key)) yield return row;
+    }
+
+    private void AddToCount(int change) => _rows.Extent = (0, _rows.Extent.End + change);
+
+    private byte[] Encode(TKey key) => _keys.Write(key ?? throw new ArgumentNullException(nameof(key)));
+
+    private TKey KeyOf(Row row)
+    {
+        var key = row.Key.Span;
+        return (TKey)_keys.Read(ref key);
+    }
+
+    private KeyValuePair<TKey, TValue> EntryOf(Row row) => new(KeyOf(row), _rows.Decode<TValue>(row.Value));
+}

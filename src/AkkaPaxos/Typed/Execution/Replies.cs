@@ -1,0 +1,50 @@
+using System.Reflection;
+using System.Runtime.ExceptionServices;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Converts between exceptions and the replies that carry them from a handler to its caller.</summary>
+internal static class Replies
+{
+    private const int MaxTextLength = 4096; // sessions keep replies, so they are in snapshots
+
+    public static Proto.Reply Refusal(string why) => new() { Status = Proto.Status.Refused, Message = why };
+
+    public static Proto.Reply Failure(Exception thrown) => new()
+    {
+        Status = Proto.Status.Threw,
+        ExceptionType = $"{thrown.GetType()}, {thrown.GetType().Assembly.GetName().Name}",
+        Message = Shorten(thrown.Message),
+        StackTrace = Shorten(thrown.StackTrace),
+    };
+
+    /// <summary>The exception for a reply that is not a result: the handler's own type, if it can be created from a message.</summary>
+    public static Exception ExceptionOf(Proto.Reply reply)
+    {
+        if (reply.Status != Proto.Status.Threw) return new CommandRefusedException(reply.Message);
+        var exception = Recreate(reply) ?? new HandlerException(reply.ExceptionType[..reply.ExceptionType.LastIndexOf(',')], reply.Message);
+        return reply.StackTrace.Length == 0 ? exception : ExceptionDispatchInfo.SetRemoteStackTrace(exception, reply.StackTrace);
+    }
+
+    private static Exception? Recreate(Proto.Reply reply)
+    {
+        var type = Type.GetType(reply.ExceptionType, throwOnError: false);
+        // These would be mistaken for the outcome of the call itself.
+        if (type?.IsAssignableTo(typeof(Exception)) != true || type.IsAssignableTo(typeof(OperationCanceledException))
+            || type.IsAssignableTo(typeof(PaxosException))) return null;
+        try
+        {
+            // The first comes first because the only string of ArgumentNullException, for example, is not the message.
+            var created = type.GetConstructor([typeof(string), typeof(Exception)])?.Invoke([reply.Message, null])
+                ?? type.GetConstructor([typeof(string)])?.Invoke([reply.Message])
+                ?? type.GetConstructor(Type.EmptyTypes)?.Invoke([]);
+            return created is Exception exception && exception.Message == reply.Message ? exception : null;
+        }
+        catch (TargetInvocationException)
+        {
+            return null;
+        }
+    }
+
+    private static string Shorten(string? text) => text?.Length > MaxTextLength ? $"{text[..MaxTextLength]}..." : text ?? "";
+}

@@ -1,0 +1,95 @@
+using System.Buffers.Binary;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>
+/// The durable timers of a group. A timer is stored as the operation that fires it, which <see cref="TimerService"/> submits when due.
+/// </summary>
+/// <remarks>
+/// Invariant: such an operation runs only if it is still stored and the log's time has reached it, and running deletes it. So a timer fires
+/// once, however often it is submitted.
+/// </remarks>
+internal sealed class Timers(Contract contract, StateStore store, Transaction transaction)
+{
+    /// <summary>The due time that stands for "no timer".</summary>
+    public const long Never = long.MaxValue;
+
+    private const int MaxOperationBytes = 64 << 10;
+    private const int MaxListed = 256;
+    private const int MaxListedBytes = 1 << 20;
+
+    private long _changes;
+
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command)
+    {
+        var (handler, version) = (contract.HandlerOf(command), transaction.At.Version);
+        if (Contract.WhyUnavailable(handler, version) is { } why) throw new InvalidOperationException(why);
+        var call = new Proto.Call
+        {
+            Entity = transaction.Entity,
+            Groups = store.Groups,
+            Name = handler.Name,
+            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, version)),
+            Timer = name,
+            // Rounded up, so that it is never early.
+            DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1),
+        };
+        var operation = call.ToByteArray();
+        if (operation.Length > MaxOperationBytes)
+            throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
+                + "data in a collection");
+        var key = KeyByDueTime(call);
+        if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced.ToArray(), default);
+        transaction.Replace(key, operation);
+        _changes++;
+    }
+
+    public bool Cancel(string name)
+    {
+        var key = transaction.Replace(KeyByName(name), default);
+        if (key.IsEmpty) return false;
+        transaction.Replace(key.ToArray(), default);
+        _changes++;
+        return true;
+    }
+
+    /// <summary>Deletes the timer that an operation fires; false if it is not due, or has fired or been canceled or replaced.</summary>
+    public bool TryTake(Proto.Call call, ReadOnlySpan<byte> operation) => call.DueMs <= transaction.At.Time.ToUnixTimeMilliseconds()
+        && transaction.Find(KeyByDueTime(call)).Span.SequenceEqual(operation) && Cancel(call.Timer);
+
+    /// <summary>The operations of the earliest timers that are due by a time.</summary>
+    public IEnumerable<ByteString> DueBy(long timeMs)
+    {
+        var (row, bytes) = (First(), 0);
+        for (var count = 0; count < MaxListed && bytes < MaxListedBytes && row is { } timer && Keys.TimeOf(timer) <= timeMs; count++)
+        {
+            yield return UnsafeByteOperations.UnsafeWrap(timer.Value);
+            (row, bytes) = (store.After(timer.Key.Span, Keys.TimersByDueTime), bytes + timer.Value.Length);
+        }
+    }
+
+    /// <summary>A long poll that returns the earliest due time at first, and then whenever it has changed.</summary>
+    public Func<bool, ReadOnlyMemory<byte>?> WatchNextDue()
+    {
+        var (seenChanges, reported) = (-1L, (long?)null);
+        return hasTimedOut =>
+        {
+            if (seenChanges == _changes && !hasTimedOut) return null;
+            seenChanges = _changes;
+            var due = First() is { } timer ? Keys.TimeOf(timer) : Never;
+            if (due == reported && !hasTimedOut) return null;
+            reported = due;
+            var answer = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(answer, due);
+            return answer;
+        };
+    }
+
+    private Row? First() => store.After(Keys.TimersByDueTime, Keys.TimersByDueTime);
+
+    private byte[] KeyByName(string name) => [.. Keys.TimersByName, .. transaction.EntityKey, .. Keys.Text(name)];
+
+    private byte[] KeyByDueTime(Proto.Call call) =>
+        [.. Keys.TimersByDueTime, .. Keys.Number(call.DueMs), .. transaction.EntityKey, .. Keys.Text(call.Timer)];
+}

@@ -1,0 +1,75 @@
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>The running handler's access to the store. Writes take effect at once, and are undone if the handler throws.</summary>
+internal sealed class Transaction(StateStore store)
+{
+    private const int NoThread = -1;
+    private const int RetainedUndoCapacity = 1024;
+
+    private readonly List<(byte[] Key, ReadOnlyMemory<byte> Previous)> _undo = [];
+    private int _thread = NoThread;
+    private bool _isReadOnly;
+
+    public AppliedAt At
+    {
+        get => _thread == Environment.CurrentManagedThreadId ? field : throw OutsideHandler();
+        set;
+    }
+
+    /// <summary>The id of the addressed entity; empty if the state machine has no entities.</summary>
+    public string Entity
+    {
+        get;
+        set
+        {
+            if (value != field) (EntityKey, field) = (Keys.Text(value), value);
+        }
+    } = "";
+
+    /// <summary><see cref="Entity"/> as a part of a key.</summary>
+    public byte[] EntityKey { get; private set; } = Keys.Text("");
+
+    public void Begin(AppliedAt at, string entity, bool isReadOnly) =>
+        (At, Entity, _isReadOnly, _thread) = (at, entity, isReadOnly, Environment.CurrentManagedThreadId);
+
+    /// <summary>Keeps the writes so far, even if there is a rollback later.</summary>
+    public void Commit()
+    {
+        _undo.Clear();
+        if (_undo.Capacity > RetainedUndoCapacity) _undo.Capacity = RetainedUndoCapacity;
+    }
+
+    public void Rollback()
+    {
+        for (var i = _undo.Count - 1; i >= 0; i--) store.Replace(_undo[i].Key, _undo[i].Previous);
+        Commit();
+    }
+
+    public void End()
+    {
+        Commit();
+        _thread = NoThread;
+    }
+
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Store.Find(key);
+
+    /// <inheritdoc cref="StateStore.After"/>
+    public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) => Store.After(key, prefix);
+
+    /// <inheritdoc cref="IRows.Replace"/>
+    public ReadOnlyMemory<byte> Replace(byte[] key, ReadOnlyMemory<byte> value)
+    {
+        var rows = Store;
+        if (_isReadOnly) throw new InvalidOperationException("a query must not change the state; use a command");
+        var previous = rows.Replace(key, value);
+        _undo.Add((key, previous));
+        return previous;
+    }
+
+    private StateStore Store => _thread == Environment.CurrentManagedThreadId ? store : throw OutsideHandler();
+
+    private static InvalidOperationException OutsideHandler() =>
+        new("replicated collections and contexts can be used only inside a handler, on its thread; from outside, send a command or query");
+}

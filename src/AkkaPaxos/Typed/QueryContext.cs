@@ -1,0 +1,29 @@
+using AkkaPaxos.Typed;
+
+namespace AkkaPaxos;
+
+/// <summary>The position in the log at which a handler runs. It is valid only until the handler returns.</summary>
+public class QueryContext
+{
+    internal QueryContext(Transaction transaction) => Transaction = transaction;
+
+    /// <summary>
+    /// The log's time: the leader's clock when it proposed the latest command, in milliseconds. It never decreases. It advances only with
+    /// commands and timers, so a query sees no time that a later command could precede.
+    /// </summary>
+    public DateTimeOffset Time => Transaction.At.Time;
+
+    /// <summary>The slot of the command; in a query, the last slot that the state includes. Several commands may share a slot.</summary>
+    public long Slot => Transaction.At.Slot;
+
+    /// <summary>A number that increases with each new leader, for fencing.</summary>
+    public long Epoch => Transaction.At.Epoch;
+
+    /// <summary>The group's version. During a rolling deployment it is lower than the version that your class declares.</summary>
+    public int Version => Transaction.At.Version;
+
+    /// <summary>The id of the <see cref="ReplicatedEntity"/>; empty in any other state machine.</summary>
+    public string EntityId => Transaction.Entity;
+
+    private protected Transaction Transaction { get; }
+}

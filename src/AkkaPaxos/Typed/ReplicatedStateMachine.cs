@@ -1,0 +1,129 @@
+using Akka.Configuration;
+using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+
+namespace AkkaPaxos;
+
+/// <summary>
+/// Replicated state with typed commands and queries. Declare collections and register handlers in the constructor, and call them through
+/// <see cref="IReplicated{TStateMachine}"/>. Serialization, snapshots and checksums are automatic.
+/// </summary>
+/// <remarks>
+/// Every node executes every command, one at a time, so handlers must be deterministic: keep all state in the collections, and take time
+/// and randomness from the <see cref="CommandContext"/>. A command that throws is rolled back. Handlers run with the invariant culture.
+/// </remarks>
+public abstract class ReplicatedStateMachine
+    : IVersionedStateMachine, IHasContract, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots
+{
+    /// <summary>Starts with an empty state.</summary>
+    /// <param name="version">
+    /// The highest version that this code supports. Raise it when you add or remove a command or property, or change what a command does.
+    /// </param>
+    /// <param name="serializer">Serializes messages and stored values; null for System.Text.Json. It must never change.</param>
+    protected ReplicatedStateMachine(int version = 1, IStateSerializer? serializer = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(version);
+        Contract = new Contract(GetType(), version, serializer ?? JsonStateSerializer.Default);
+        Store = new StateStore(this is IStoredOnDisk ? new DiskRows() : new MemoryRows());
+        Executor = new Executor(Contract, Store);
+    }
+
+    internal Contract Contract { get; }
+
+    internal StateStore Store { get; }
+
+    internal Executor Executor { get; }
+
+    /// <summary>Declares a single value, which is the default of its type until it is set.</summary>
+    /// <param name="name">The name under which it is stored, which must never change.</param>
+    /// <param name="since">The version that added it.</param>
+    protected ReplicatedValue<T> Value<T>(string name, int since = 1) => new(Declare(name, since, "value", typeof(T)));
+
+    /// <summary>Declares a map that is ordered by key.</summary>
+    /// <typeparam name="TKey">A string, integer, enum, Guid, DateTimeOffset or DateOnly, or a value tuple of these.</typeparam>
+    /// <typeparam name="TValue">The values.</typeparam>
+    /// <param name="name">The name under which it is stored, which must never change.</param>
+    /// <param name="since">The version that added it.</param>
+    protected ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1) where TKey : notnull
+    {
+        var keys = KeyCodec.For(typeof(TKey));
+        return new(Declare(name, since, $"map by {keys.Shape}", typeof(TValue)), keys);
+    }
+
+    /// <summary>Declares a first-in, first-out queue.</summary>
+    /// <param name="name">The name under which it is stored, which must never change.</param>
+    /// <param name="since">The version that added it.</param>
+    protected ReplicatedQueue<T> Queue<T>(string name, int since = 1) => new(Declare(name, since, "queue", typeof(T)));
+
+    private CollectionRows Declare(string name, int since, string kind, Type values)
+    {
+        Contract.AddCollection(name, since, kind, values);
+        return new CollectionRows(Executor.Transaction, Contract.Serializer, name, since);
+    }
+
+    /// <summary>Registers the handler of a command with a result.</summary>
+    protected void Command<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler) where TCommand : ICommand<TResult> =>
+        Contract.Add(Handler.OfCommand(handler, Contract.Serializer));
+
+    /// <summary>Registers the handler of a command without a result.</summary>
+    protected void Command<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand =>
+        Contract.Add(Handler.OfCommand(handler, Contract.Serializer));
+
+    /// <summary>Registers the handler of a query.</summary>
+    protected void Query<TQuery, TResult>(Func<TQuery, TResult> handler) where TQuery : IQuery<TResult>
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        Query<TQuery, TResult>((query, _) => handler(query));
+    }
+
+    /// <summary>Registers the handler of a query that needs the log's time or slot.</summary>
+    protected void Query<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler) where TQuery : IQuery<TResult> =>
+        Contract.Add(Handler.OfQuery(handler, Contract.Serializer));
+
+    /// <summary>
+    /// Registers a step that converts the state to a version. It runs once, when every member supports that version; in a
+    /// <see cref="ReplicatedEntity"/>, once for each entity that has state. If it throws, the group stays at its old version.
+    /// </summary>
+    /// <param name="version">The version, from 2.</param>
+    /// <param name="step">The conversion.</param>
+    protected void OnUpgrade(int version, Action<CommandContext> step) => Contract.AddUpgrade(version, step);
+
+    int IVersionedStateMachine.Version => Contract.Version;
+
+    ulong IStateMachine.Checksum => Store.Checksum;
+
+    bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
+
+    ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
+
+    void IVersionedStateMachine.Upgrade(int fromVersion, AppliedAt at) => Executor.Upgrade(fromVersion, at);
+
+    ReadOnlyMemory<byte> IStateMachine.Apply(ReadOnlyMemory<byte> operation) => Executor.Apply(operation, default);
+
+    ReadOnlyMemory<byte> IStateMachine.Apply(ReadOnlyMemory<byte> operation, AppliedAt at) => Executor.Apply(operation, at);
+
+    ReadOnlyMemory<byte> IStateMachine.Query(ReadOnlyMemory<byte> query) => Executor.Query(query, default);
+
+    ReadOnlyMemory<byte> IStateMachine.Query(ReadOnlyMemory<byte> query, AppliedAt at) => Executor.Query(query, at);
+
+    Func<bool, ReadOnlyMemory<byte>?>? IStateMachine.HeldQuery(ReadOnlyMemory<byte> query) =>
+        query.IsEmpty ? Executor.Timers.WatchNextDue() : null;
+
+    Func<IEnumerable<ReadOnlyMemory<byte>>> IStateMachine.Snapshot() => Store.Snapshot();
+
+    void IStateMachine.Restore(ReadOnlyMemory<byte> part) => Store.Restore(part);
+
+    void IScrubbable.ScrubStep() => Store.ScrubStep();
+
+    IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) => new TimerService(paxos, failed);
+}
+
+/// <summary>
+/// One of many small replicated states, such as an account or a cart, each with an id. Write it like a
+/// <see cref="ReplicatedStateMachine"/>: its collections, timers and idempotency keys belong to the entity that a call addresses. Call it
+/// through <see cref="IReplicatedEntities{TEntity}"/>.
+/// </summary>
+/// <remarks>One instance serves all entities of a group. An entity needs no creation, and takes no space while it is empty.</remarks>
+/// <inheritdoc cref="ReplicatedStateMachine(int, IStateSerializer?)" path="/param"/>
+public abstract class ReplicatedEntity(int version = 1, IStateSerializer? serializer = null) : ReplicatedStateMachine(version, serializer);

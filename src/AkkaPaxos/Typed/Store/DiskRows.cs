@@ -1,0 +1,21 @@
+using System.Text;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Rows in the checksummed SQLite store of entities. Keys are valid UTF-8, so each row is stored as one entity.</summary>
+internal sealed class DiskRows : IRows
+{
+    public EntitiesInSqlite Files { get; } = new();
+
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Files.Find(Encoding.UTF8.GetString(key));
+
+    public Row? After(ReadOnlySpan<byte> key) => Files.After(key.ToArray()) is { } row ? new Row(row.Id, row.State) : null;
+
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
+        Files.Replace(Encoding.UTF8.GetString(key), value);
+
+    public IEnumerable<Row> Freeze() => Files.Freeze().Select(entity => new Row(Encoding.UTF8.GetBytes(entity.Key), entity.Value));
+
+    public void ThrowIfFailed() => Files.ThrowIfFailed();
+}

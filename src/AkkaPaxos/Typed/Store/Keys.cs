@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Text;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Encodes the parts of a row's key, so that byte order equals the order of the parts.</summary>
+/// <remarks>
+/// A number is 16 hexadecimal digits. A text is its UTF-8, with bytes 0 to 2 escaped as 2 and the byte plus 1, and ends with byte 1. So
+/// every key is valid UTF-8 without NUL, as SQLite requires of text. The first byte names the table:
+/// <code>
+/// c entity collection [key]   a collection's header, or one of its items
+/// t entity name               the key of a timer's row in d
+/// d due entity name           the operation that fires a timer
+/// i entity key                the reply to an idempotency key
+/// x expiry entity key         the key of a row in i
+/// </code>
+/// </remarks>
+internal static class Keys
+{
+    private const byte EndOfText = 1;
+    private const byte Escape = 2;
+    private const int NumberLength = 16;
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static ReadOnlySpan<byte> Collections => "c"u8;
+
+    public static ReadOnlySpan<byte> TimersByName => "t"u8;
+
+    public static ReadOnlySpan<byte> TimersByDueTime => "d"u8;
+
+    public static ReadOnlySpan<byte> Replies => "i"u8;
+
+    public static ReadOnlySpan<byte> RepliesByExpiry => "x"u8;
+
+    /// <exception cref="ArgumentException">The text has an unpaired surrogate.</exception>
+    public static byte[] Text(string text)
+    {
+        var bytes = new byte[StrictUtf8.GetByteCount(text) + 1];
+        var utf8 = bytes.AsSpan(0, StrictUtf8.GetBytes(text, bytes));
+        bytes[^1] = EndOfText;
+        return utf8.ContainsAnyInRange((byte)0, Escape) ? Escaped(utf8) : bytes;
+    }
+
+    private static byte[] Escaped(ReadOnlySpan<byte> utf8)
+    {
+        List<byte> bytes = [];
+        foreach (var b in utf8) bytes.AddRange(b <= Escape ? [Escape, (byte)(b + 1)] : [b]);
+        return [.. bytes, EndOfText];
+    }
+
+    public static string ReadText(ref ReadOnlySpan<byte> key)
+    {
+        var (bytes, length, i) = (new byte[key.Length], 0, 0);
+        for (; key[i] != EndOfText; i++) bytes[length++] = key[i] == Escape ? (byte)(key[++i] - 1) : key[i];
+        key = key[(i + 1)..];
+        return Encoding.UTF8.GetString(bytes, 0, length);
+    }
+
+    /// <summary>A bound above every key that starts with a prefix ending in a text, and below every key with a later text.</summary>
+    public static byte[] Beyond(ReadOnlySpan<byte> prefix) => [.. prefix[..^1], Escape];
+
+    public static byte[] Number(long number)
+    {
+        var bytes = new byte[NumberLength];
+        (number ^ long.MinValue).TryFormat(bytes, out _, "x16", CultureInfo.InvariantCulture);
+        return bytes;
+    }
+
+    public static long ReadNumber(ref ReadOnlySpan<byte> key)
+    {
+        var number = long.Parse(key[..NumberLength], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture) ^ long.MinValue;
+        key = key[NumberLength..];
+        return number;
+    }
+
+    /// <summary>The time in the key of a row that is ordered by time, in Unix milliseconds.</summary>
+    public static long TimeOf(Row row)
+    {
+        var key = row.Key.Span[1..];
+        return ReadNumber(ref key);
+    }
+}

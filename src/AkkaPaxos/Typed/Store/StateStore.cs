@@ -1,0 +1,130 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.StateMachine.Proto;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>
+/// The whole state of a <see cref="ReplicatedStateMachine"/> as ordered rows of bytes, with an incremental checksum. Snapshots copy the
+/// bytes and run no user code, so a release with other types restores the same state and the same checksum.
+/// </summary>
+/// <remarks>
+/// A snapshot part is <c>APT1</c>, the number of groups, and then key length, key, value length and value for each row. Numbers are 32-bit
+/// little-endian. The format is the same in memory and on disk.
+/// </remarks>
+internal sealed class StateStore(IRows rows)
+{
+    private const int PartBytes = 64 << 10;
+
+    private EntitySum _sum;
+
+    /// <summary>The number of groups that entities are spread over, which their first command fixes; 0 until then.</summary>
+    public int Groups { get; set; }
+
+    public ulong Checksum => unchecked(_sum.Digest + (ulong)Groups);
+
+    private static ReadOnlySpan<byte> Magic => "APT1"u8;
+
+    /// <inheritdoc cref="IRows.Find"/>
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => rows.Find(key);
+
+    /// <summary>The first row after a key whose own key starts with a prefix; null if there is none.</summary>
+    public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
+        rows.After(key) is { } row && row.Key.Span.StartsWith(prefix) ? row : null;
+
+    /// <inheritdoc cref="IRows.Replace"/>
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
+    {
+        var previous = rows.Replace(key, value);
+        _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
+        return previous;
+    }
+
+    /// <inheritdoc cref="IRows.ThrowIfFailed"/>
+    public void ThrowIfFailed() => rows.ThrowIfFailed();
+
+    // ---- snapshots ----
+
+    /// <inheritdoc cref="IStateMachine.Snapshot"/>
+    public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
+    {
+        var (frozen, groups) = (rows.Freeze(), Groups);
+        return () => Parts(frozen, groups);
+    }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> Parts(IEnumerable<Row> frozen, int groups)
+    {
+        var part = new ArrayBufferWriter<byte>();
+        BeginPart();
+        foreach (var (key, value) in frozen)
+        {
+            if (part.WrittenCount + key.Length + value.Length > PartBytes)
+            {
+                yield return part.WrittenMemory;
+                BeginPart();
+            }
+            Write(key.Length, key.Span);
+            Write(value.Length, value.Span);
+        }
+        yield return part.WrittenMemory;
+
+        void BeginPart()
+        {
+            part.ResetWrittenCount();
+            part.Write(Magic);
+            Write(groups, []);
+        }
+
+        void Write(int number, ReadOnlySpan<byte> bytes)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(part.GetSpan(sizeof(int)), number);
+            part.Advance(sizeof(int));
+            part.Write(bytes);
+        }
+    }
+
+    /// <inheritdoc cref="IStateMachine.Restore"/>
+    public void Restore(ReadOnlyMemory<byte> part)
+    {
+        if (!Take(Magic.Length).Span.SequenceEqual(Magic)) throw Invalid();
+        Groups = Number();
+        while (!part.IsEmpty) Replace(Take(Number()).Span, Take(Number()));
+
+        int Number() => BinaryPrimitives.ReadInt32LittleEndian(Take(sizeof(int)).Span);
+
+        ReadOnlyMemory<byte> Take(int length)
+        {
+            if (length <= 0 || length > part.Length) throw Invalid();
+            (var taken, part) = (part[..length], part[length..]);
+            return taken;
+        }
+
+        static FormatException Invalid() => new("the snapshot was not written by a ReplicatedStateMachine; run the class that wrote it");
+    }
+
+    // ---- IDurableStateMachine, if the rows are on disk ----
+
+    private EntitiesInSqlite Files => ((DiskRows)rows).Files;
+
+    private EntityTotals Totals => new() { Groups = Groups, Digest = _sum.Digest, Count = _sum.Count };
+
+    public ReadOnlyMemory<byte>? Open(string folder)
+    {
+        if (Files.Open(folder) is not var (replica, totals)) return null;
+        (Groups, _sum) = (totals.Groups, new EntitySum(totals.Count, totals.Digest));
+        return replica;
+    }
+
+    public void Clear()
+    {
+        Files.Clear();
+        (Groups, _sum) = (0, default);
+    }
+
+    public Action Checkpoint(ReadOnlyMemory<byte> replica) => Files.Checkpoint(replica, Totals);
+
+    public void ScrubStep() => Files.ScrubStep(Totals);
+
+    public void Close() => Files.Dispose();
+}

@@ -1,0 +1,107 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+using Google.Protobuf;
+using Calls = AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Tests.Typed;
+
+/// <summary>Calls a typed state machine as a replica would, one command per slot.</summary>
+internal sealed class Driver<T>(T machine) where T : ReplicatedStateMachine
+{
+    private readonly CallCodec _codec = new(machine.Contract);
+
+    public T Machine => machine;
+
+    public IStateMachine Raw => machine;
+
+    public AppliedAt At { get; set; } = new(0, 1, new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public string Entity { get; set; } = "";
+
+    public bool WasRejected => ((IRejectsOperations)machine).WasLastRejected;
+
+    public byte[] Encode(ICommand command, CommandOptions? options = null) => Addressed(_codec.Command(command, options));
+
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Raw.Apply(operation, At = At with { Slot = At.Slot + 1 });
+
+    public TResult Submit<TResult>(ICommand<TResult> command, CommandOptions? options = null) =>
+        _codec.Result<TResult>(Parse(Apply(Encode(command, options))));
+
+    public void Submit(ICommand command, CommandOptions? options = null) => CallCodec.Succeeded(Parse(Apply(Encode(command, options))));
+
+    public TResult Query<TResult>(IQuery<TResult> query) => _codec.Result<TResult>(Parse(Raw.Query(Addressed(_codec.Query(query)), At)));
+
+    public void Upgrade(int version) => ((IVersionedStateMachine)machine).Upgrade(At.Version, At = At with { Version = version });
+
+    public void Wait(TimeSpan time) => At = At with { Time = At.Time + time };
+
+    public byte[][] TimersDueIn(TimeSpan time) =>
+        [.. Parse(Raw.Query(new Calls.Call { DueMs = (At.Time + time).ToUnixTimeMilliseconds() }.ToByteArray())).Timers
+            .Select(timer => timer.ToByteArray())];
+
+    public byte[][] Snapshot() => [.. Raw.Snapshot()().Select(part => part.ToArray())];
+
+    public Driver<TOther> RestoredInto<TOther>(TOther other) where TOther : ReplicatedStateMachine
+    {
+        foreach (var part in Snapshot()) ((IStateMachine)other).Restore(part);
+        return new Driver<TOther>(other) { At = At, Entity = Entity };
+    }
+
+    private byte[] Addressed(Calls.Call call)
+    {
+        (call.Entity, call.Groups) = (Entity, Entity.Length > 0 ? 1 : 0);
+        return call.ToByteArray();
+    }
+
+    private static Calls.Reply Parse(ReadOnlyMemory<byte> reply) => Calls.Reply.Parser.ParseFrom(reply.Span);
+}
+
+/// <summary>A state machine that a test declares inline, and whose handlers run the test's own code.</summary>
+internal class Open : ReplicatedStateMachine
+{
+    public sealed record Run : ICommand;
+
+    public sealed record Look : IQuery<bool>;
+
+    public Open(int version = 1, IStateSerializer? serializer = null) : base(version, serializer)
+    {
+        Command<Run>((_, context) => OnRun(context));
+        Query<Look, bool>((_, context) =>
+        {
+            OnLook(context);
+            return true;
+        });
+    }
+
+    public Action<CommandContext> OnRun { get; set; } = _ => { };
+
+    public Action<QueryContext> OnLook { get; set; } = _ => { };
+
+    public new ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1) where TKey : notnull =>
+        base.Map<TKey, TValue>(name, since);
+
+    public new ReplicatedValue<T> Value<T>(string name, int since = 1) => base.Value<T>(name, since);
+
+    public new ReplicatedQueue<T> Queue<T>(string name, int since = 1) => base.Queue<T>(name, since);
+
+    public void Handle<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand => Command(handler);
+
+    public new void OnUpgrade(int version, Action<CommandContext> step) => base.OnUpgrade(version, step);
+}
+
+internal sealed class OpenOnDisk : Open, IStoredOnDisk;
+
+internal static class OpenDriving
+{
+    public static void Run<T>(this Driver<T> driver, Action<CommandContext> handler, CommandOptions? options = null) where T : Open
+    {
+        driver.Machine.OnRun = handler;
+        driver.Submit(new Open.Run(), options);
+    }
+
+    public static void Look<T>(this Driver<T> driver, Action<QueryContext> handler) where T : Open
+    {
+        driver.Machine.OnLook = handler;
+        driver.Query(new Open.Look());
+    }
+}
