@@ -14,7 +14,7 @@ internal sealed class PaxosHealthCheck : IAkkaHealthCheck
     {
         var all = Paxos.GetAll(context.ActorSystem);
         // A node that was removed from some groups still serves the others.
-        var groups = all.All(IsRemoved) ? all : [.. all.Where(paxos => !IsRemoved(paxos))];
+        var groups = all.All(paxos => paxos.IsRemoved) ? all : [.. all.Where(paxos => !paxos.IsRemoved)];
         var results = await Task.WhenAll(groups.Select(paxos => Examine(paxos, cancellationToken))).ConfigureAwait(false);
         string? First(Func<(string? Problem, string? Warning), string?> text) => groups.Zip(results.Select(text))
             .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
@@ -23,8 +23,6 @@ internal sealed class PaxosHealthCheck : IAkkaHealthCheck
             : First(r => r.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
             : HealthCheckResult.Healthy();
     }
-
-    private static bool IsRemoved(Paxos paxos) => paxos.Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
 
     private static async Task<(string? Problem, string? Warning)> Examine(Paxos paxos, CancellationToken cancellation)
     {

@@ -15,7 +15,7 @@ public class ClusterVersionTests
         Assert.Equal((false, false), (_version.HasStamps, _version.HasIdleMode));
         _version.SetSupported(Two, ProtocolVersion.Stamps);
         Assert.Equal((true, true), (_version.HasStamps, _version.HasIdleMode));
-        _version.SetSupported(Two, ProtocolVersion.SnapshotParts);
+        _version.SetSupported(Two, ProtocolVersion.Initial);
         Assert.Equal((false, false), (_version.HasStamps, _version.HasIdleMode));
     }
 

@@ -130,7 +130,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     // A node that was removed from one group keeps serving its other groups.
     private IEnumerable<Paxos> Groups =>
-        _paxos.Groups.Where(g => g.Failed is not { IsCompletedSuccessfully: true, Result.IsRemoved: true });
+        _paxos.Groups.Where(g => !g.IsRemoved);
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 

@@ -5,11 +5,8 @@ namespace AkkaPaxos.Consensus;
 /// <summary>The protocol levels that have been released. Each includes those before it. The numbers are sent in hellos.</summary>
 internal enum ProtocolVersion
 {
-    /// <summary>Release b0876f8, and any node that has not reported a version.</summary>
+    /// <summary>Releases b0876f8 and a534204, and any node that has not reported a version.</summary>
     Initial = 1,
-
-    /// <summary>Release a534204: snapshots in parts.</summary>
-    SnapshotParts = 2,
 
     /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
     Stamps = 3,

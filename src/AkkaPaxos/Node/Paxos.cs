@@ -163,8 +163,10 @@ public sealed class Paxos : IExtension
 
     /// <summary>Why this node is of no use until it is restarted; null if it works, or if a restart would not help.</summary>
     internal string? WhyRestartIsNeeded => RestartNeeded.IsCompletedSuccessfully ? RestartNeeded.Result.Message
-        : _system.WhenTerminated.IsCompleted && !(Failed.IsCompletedSuccessfully && Failed.Result.IsRemoved)
-        ? "the node's actor system has terminated" : null;
+        : _system.WhenTerminated.IsCompleted && !IsRemoved ? "the node's actor system has terminated" : null;
+
+    /// <summary>Whether the node has been removed from this group.</summary>
+    internal bool IsRemoved => Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
 
     /// <summary>The node's log.</summary>
     internal ILoggingAdapter Logger => Logging.GetLogger(_system, typeof(Paxos));
