@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Node;
 
@@ -25,7 +26,13 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
     public async Task<StateSnapshot> Capture(CancellationToken cancellation)
     {
         var captured = await Ask<CapturedState>(() => Replica, GetSnapshot.Instance, cancellation).ConfigureAwait(false);
-        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(captured.Encode(), StateSnapshot.ChunkBytes));
+        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(Labeled(captured), StateSnapshot.ChunkBytes));
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> Labeled(CapturedState captured)
+    {
+        var label = new StateMachine.Proto.SnapshotLabel { Group = settings.Group }.ToByteArray();
+        foreach (var (index, part) in captured.Encode().Index()) yield return index == 0 ? (byte[])[.. part.Span, .. label] : part;
     }
 
     /// <summary>See <see cref="Paxos.SaveSnapshotAsync"/>.</summary>

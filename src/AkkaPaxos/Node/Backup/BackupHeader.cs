@@ -1,0 +1,60 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// The first line of a backup file, in JSON, which <c>head -1</c> shows. In the current format it is followed by one state stream
+/// (StateStream.cs) per group, and then by the XXH128 of everything before.
+/// </summary>
+/// <param name="Format">The file's format.</param>
+internal sealed record BackupHeader(int Format)
+{
+    /// <summary>The format that holds any number of groups.</summary>
+    public const int CurrentFormat = 3;
+
+    /// <summary>The format of the gateway's <c>/snapshot</c>: one state stream, and optionally the trailer that etcdctl expects.</summary>
+    public const int SingleGroupFormat = 2;
+
+    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    {
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(), // a host may have turned off the default one
+    };
+
+    public DateTimeOffset? Created { get; init; }
+
+    /// <summary>Whether the state was saved without a majority.</summary>
+    public bool PossiblyStale { get; init; }
+
+    public IReadOnlyList<Entry>? Groups { get; init; }
+
+    /// <summary>The only group, in <see cref="SingleGroupFormat"/>.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>The slot of the only group, in <see cref="SingleGroupFormat"/>.</summary>
+    public long? Slot { get; init; }
+
+    /// <summary>A group in the file.</summary>
+    /// <param name="Name">Its name.</param>
+    /// <param name="StateMachine">The name of its state machine.</param>
+    /// <param name="PartOf">The name in <c>akkapaxos.groups</c> that it shares with others.</param>
+    /// <param name="Count">The number of groups that share that name.</param>
+    public sealed record Entry(string Name, string? StateMachine = null, string? PartOf = null, int? Count = null);
+
+    public byte[] ToLine() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json), (byte)'\n'];
+
+    /// <summary>Parses a line; null if it is not a header.</summary>
+    public static BackupHeader? Parse(ReadOnlySpan<byte> line)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<BackupHeader>(line, Json) is { Format: > 0 } header ? header : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using Akka.Actor;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests.Backup;
+
+public sealed class SaveTests : GroupsTestBase
+{
+    private const string Groups = $"a {{ {Machine} }}\nb {{ {Machine} }}";
+
+    private string File1 => $"{FolderOf(1)}.backup";
+
+    private async Task<ActorSystem> StartWithWords()
+    {
+        var node = Start(1, 1, Groups, "durability = memory, call-timeout = 60s");
+        await Add(Paxos.Get(node, "a"), "apple");
+        await Add(Paxos.Get(node, "b"), "banana");
+        return node;
+    }
+
+    [Fact]
+    public async Task A_backup_has_all_groups_or_the_named_ones_and_any_damage_is_detected()
+    {
+        var node = await StartWithWords();
+        using var stream = new MemoryStream();
+        var saved = await PaxosBackup.SaveAsync(node, stream, null, Soon);
+        var bytes = stream.ToArray();
+        await File.WriteAllBytesAsync(File1, bytes);
+        var read = await PaxosBackup.InspectAsync(File1);
+        Assert.Equal(["a", "b"], read.Groups.Select(group => group.Name));
+        Assert.Equal(saved.Groups, read.Groups);
+        Assert.Equal((BackupConsistency.Linearizable, saved.Created), (read.Consistency, read.Created));
+        Assert.Equal("b", Assert.Single((await PaxosBackup.SaveAsync(node, Stream.Null, ["b"], Soon)).Groups).Name);
+        Assert.Equal("this node has no group \"c\": it has a, b",
+            (await Assert.ThrowsAsync<ArgumentException>(() => PaxosBackup.SaveAsync(node, Stream.Null, ["c"], Soon))).Message);
+
+        for (var at = 0; at < bytes.Length; at++)
+        {
+            var flipped = bytes.ToArray();
+            flipped[at] ^= 0x10;
+            await AssertRefused(flipped);
+            await AssertRefused(bytes[..at]);
+        }
+        await AssertRefused([.. bytes, 0]);
+
+        async Task AssertRefused(byte[] damaged)
+        {
+            File.Delete(File1);
+            await File.WriteAllBytesAsync(File1, damaged);
+            Assert.StartsWith(File1, (await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.InspectAsync(File1))).Message);
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_save_keeps_the_previous_file()
+    {
+        var node = await StartWithWords();
+        var saved = await PaxosBackup.SaveToFileAsync(node, File1, cancellationToken: Soon);
+        var full = await Assert.ThrowsAsync<BackupException>(() => BackupFile.CreateAsync(File1, async file =>
+        {
+            await PaxosBackup.SaveAsync(node, file, ["a"], Soon);
+            throw new IOException("No space left on device");
+        }, Soon));
+        Assert.Equal($"{File1} cannot be written: No space left on device", full.Message);
+        Assert.Equal(saved.Groups, (await PaxosBackup.InspectAsync(File1)).Groups);
+        Assert.False(File.Exists($"{File1}.part"));
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Without_a_majority_only_a_possibly_stale_backup_succeeds()
+    {
+        ActorSystem[] nodes = [.. Enumerable.Range(1, 2).Select(n => Start(n, 2, Groups, "durability = memory, call-timeout = 4s"))];
+        foreach (var node in nodes) Paxos.GetAll(node);
+        await Add(Paxos.Get(nodes[0], "a"), "apple");
+        await Add(Paxos.Get(nodes[0], "b"), "banana");
+        await nodes[1].Terminate();
+        using var stream = new MemoryStream();
+        var failure = await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.SaveAsync(nodes[0], stream, null, Soon));
+        Assert.StartsWith("node 1 cannot back up group a: no answer within 4 s (akkapaxos.call-timeout): ", failure.Message);
+        Assert.Equal(0, stream.Length);
+        var stale = await PaxosBackup.SaveToFileAsync(nodes[0], File1, null, BackupConsistency.PossiblyStale, Soon);
+        Assert.Equal(BackupConsistency.PossiblyStale, stale.Consistency);
+        Assert.All(stale.Groups, group => Assert.True(group.SlotOut > 2));
+    }
+}
