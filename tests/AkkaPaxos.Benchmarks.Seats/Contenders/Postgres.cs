@@ -1,0 +1,97 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using Npgsql;
+
+namespace AkkaPaxos.Benchmarks;
+
+/// <summary>A private PostgreSQL server with Orleans' tables. It listens only on a Unix socket in its own data directory.</summary>
+internal sealed class Postgres : IDisposable
+{
+    private const string Installations = "/usr/lib/postgresql";
+
+    private readonly string _programs;
+    private readonly string _data;
+
+    private Postgres(string programs, string data) => (_programs, _data) = (programs, data);
+
+    public string Version => Path.GetFileName(Path.GetDirectoryName(_programs))!;
+
+    /// <summary>Has Npgsql's two documented settings for throughput, which are off by default.</summary>
+    public string ConnectionString => new NpgsqlConnectionStringBuilder
+    {
+        Host = _data,
+        Port = 5432,
+        Username = "postgres",
+        MaxAutoPrepare = 20,
+        NoResetOnClose = true,
+    }.ConnectionString;
+
+    // PostgreSQL refuses to run as root.
+    private static string? User => Environment.IsPrivilegedProcess ? "postgres" : null;
+
+    /// <summary>Starts the server, or reports why it cannot and returns null.</summary>
+    public static Postgres? TryStart(string directory)
+    {
+        var programs = (Directory.Exists(Installations) ? Directory.GetDirectories(Installations) : [])
+            .OrderBy(path => double.TryParse(Path.GetFileName(path), out var version) ? version : 0)
+            .Select(path => Path.Combine(path, "bin"))
+            .LastOrDefault(path => File.Exists(Path.Combine(path, "pg_ctl")));
+        if (programs is null)
+        {
+            Program.Report($"skipping Orleans: there is no PostgreSQL server in {Installations} (Debian: apt-get install postgresql)");
+            return null;
+        }
+        var server = new Postgres(programs, Path.Combine(directory, "postgres"));
+        try
+        {
+            server.Start();
+            return server;
+        }
+        catch (Exception e) when (e is IOException or Win32Exception or NpgsqlException)
+        {
+            server.Dispose();
+            Program.Report($"skipping Orleans: PostgreSQL did not start in {directory}: {e.Message}");
+            return null;
+        }
+    }
+
+    public void Dispose()
+    {
+        if (File.Exists(Path.Combine(_data, "postmaster.pid"))) Run(Path.Combine(_programs, "pg_ctl"), User, "-m", "immediate", "stop");
+    }
+
+    private void Start()
+    {
+        Directory.CreateDirectory(_data);
+        if (User is not null) Run("chown", null, User, _data);
+        Run(Path.Combine(_programs, "initdb"), User, "--auth=trust", "--username=postgres", "--no-locale", "--encoding=UTF8", "--no-sync");
+        // Each of the three silos has a pool of up to 100 connections.
+        File.AppendAllText(Path.Combine(_data, "postgresql.conf"), $"""
+            listen_addresses = ''
+            port = 5432
+            unix_socket_directories = '{_data.Replace("'", "''")}'
+            max_connections = 310
+            fsync = on
+            synchronous_commit = on
+            """);
+        Run(Path.Combine(_programs, "pg_ctl"), User, "--wait", "--log", Path.Combine(_data, "server.log"), "start");
+        using var database = NpgsqlDataSource.Create(ConnectionString);
+        using var schema = database.CreateCommand(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Contenders", "orleans.sql")));
+        schema.ExecuteNonQuery();
+    }
+
+    private void Run(string program, string? user, params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments)
+        {
+            UserName = user,
+            WorkingDirectory = "/",
+            Environment = { ["PGDATA"] = _data },
+            RedirectStandardOutput = true, // a few lines, which fit in the pipe
+            RedirectStandardError = true,
+        })!;
+        var errors = process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0) throw new IOException($"{Path.GetFileName(program)} exited with code {process.ExitCode}: {errors}");
+    }
+}
