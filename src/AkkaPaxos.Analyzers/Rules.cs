@@ -1,0 +1,37 @@
+using Microsoft.CodeAnalysis;
+
+namespace AkkaPaxos.Analyzers;
+
+/// <summary>The warnings. In each message, {0} is the offending code and {1} is the state machine.</summary>
+internal static class Rules
+{
+    public static readonly DiagnosticDescriptor Clock = Rule("PAXOS001", "Command depends on the local clock or time zone",
+        "A command of {1} uses {0}, which depends on the node's clock or time zone. Use context.Time, in UTC or a fixed time zone.");
+
+    public static readonly DiagnosticDescriptor Guid = Rule("PAXOS002", "Command generates a random GUID",
+        "A command of {1} uses {0}, which differs on every node. Use context.NewGuid(), or pass the id in the command.");
+
+    public static readonly DiagnosticDescriptor Random = Rule("PAXOS003", "Command uses local randomness",
+        "A command of {1} uses {0}, whose results differ between nodes. Use context.Random, or pass the value in the command.");
+
+    public static readonly DiagnosticDescriptor InputOutput = Rule("PAXOS004", "Command does I/O or reads the environment",
+        "A command of {1} uses {0}, which accesses the outside world on every node and on every replay. "
+        + "Do that in the caller, and pass the result in the command.");
+
+    public static readonly DiagnosticDescriptor Threads = Rule("PAXOS005", "Command uses threads, tasks or timers",
+        "A command of {1} uses {0}, whose timing differs between nodes. Do the work synchronously, or use context.Schedule.");
+
+    public static readonly DiagnosticDescriptor Configuration = Rule("PAXOS006", "Command depends on configuration",
+        "A command of {1} uses {0}, which is configuration and can differ between nodes and restarts. "
+        + "Pass the value in the command, or store it in a replicated collection.");
+
+    public static readonly DiagnosticDescriptor Hash = Rule("PAXOS007", "Command uses a hash code that differs between processes",
+        "A command of {1} uses {0}, which differs in every process. Use a stable hash, such as XxHash3 or SHA256.");
+
+    public static readonly DiagnosticDescriptor State = Rule("PAXOS008", "Handler keeps state outside replicated collections",
+        "A handler of {1} changes {0}, which is not replicated, saved or rolled back. "
+        + "Use a replicated collection (Value, Map or Queue), or a variable inside the handler.");
+
+    private static DiagnosticDescriptor Rule(string id, string title, string message) =>
+        new(id, title, message, "Determinism", DiagnosticSeverity.Warning, isEnabledByDefault: true);
+}
