@@ -1,6 +1,8 @@
 using System.CommandLine;
+using System.Diagnostics;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
+using AkkaPaxos.Node;
 using Spectre.Console;
 
 namespace AkkaPaxos.Cli;
@@ -14,10 +16,11 @@ internal static class MemberCommand
         Lists, adds, promotes, replaces, moves and removes members.
 
         The cluster keeps serving clients during a membership change. Each group
-        has its own members; select one with --group.
+        has its own members. Without --group or --all-groups, a command applies to
+        a gateway's key-value store, or to all groups of a web service.
         """)
     {
-        List(terminal), Add(terminal), Promote(terminal), Remove(terminal), Update(terminal), MemberReplacement.Create(terminal),
+        List(terminal), Add(terminal), Promote(terminal), Remove(terminal), Update(terminal), MemberReplaceCommand.Create(terminal),
     };
 
     /// <summary>The argument for a node's number.</summary>
@@ -36,10 +39,15 @@ internal static class MemberCommand
     /// The report of the node that knows the latest configuration; where several do, of their leader or of the one that has executed most.
     /// </summary>
     /// <exception cref="CliException">No endpoint answers.</exception>
-    public static async Task<NodeReport> Members(Endpoints endpoints, CancellationToken cancel)
+    public static async Task<NodeReport> Members(Endpoints endpoints, CancellationToken cancel) =>
+        Latest(endpoints, await endpoints.GetAll<NodeReport>("/status", cancel));
+
+    /// <summary>Like <see cref="Members"/>, from answers to <c>/status</c> that the caller already has.</summary>
+    /// <exception cref="CliException">No answer has the group.</exception>
+    public static NodeReport Latest(Endpoints endpoints, IReadOnlyList<(string Endpoint, NodeReport? Answer, string? Failure)> nodes)
     {
-        var answers = await endpoints.Status(cancel);
-        var problem = endpoints.Group is null ? "no endpoint answers" : $"no endpoint serves group \"{endpoints.Group}\"";
+        var answers = endpoints.InGroup(nodes);
+        var problem = nodes.All(node => node.Answer is null) ? "no endpoint answers" : $"no endpoint serves group \"{endpoints.Group}\"";
         return answers.Select(a => a.Answer).OfType<NodeReport>().OrderByDescending(a => a.Configuration)
             .ThenByDescending(a => a.Leader == a.Node).ThenByDescending(a => a.SlotOut)
                 .FirstOrDefault()
@@ -47,19 +55,24 @@ internal static class MemberCommand
                 $"{problem}: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure ?? "no answer"}"))}");
     }
 
+    /// <summary>A member in a report; null if the node is none.</summary>
+    public static PeerReport? Find(NodeReport report, uint node) => report.Peers.FirstOrDefault(p => p.Node == node);
+
     private static Command List(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions(withGroup: true);
+        var options = new GroupOptions();
         var command = new Command("list", """
             Lists the members with their roles, disks and progress.
 
             The list comes from the endpoint with the latest configuration.
             """);
-        endpointOptions.AddTo(command);
+        options.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
-            Print(terminal, await Members(endpoints, cancel), InGroup(endpoints));
+            using var endpoints = options.Open(parsed);
+            var groups = await GroupOptions.Select(endpoints, options.IsAll(parsed), cancel);
+            var answers = await endpoints.GetAll<NodeReport>("/status", cancel);
+            foreach (var group in groups) Print(terminal, Latest(group, answers), InGroup(group));
         });
         return command;
     }
@@ -89,58 +102,56 @@ internal static class MemberCommand
 
     private static Command Add(Terminal terminal)
     {
-        var (endpointOptions, node, address) =
-            (new EndpointOptions(withGroup: true), Node("node", "The new node's ID, which must be unique in the cluster."), Address());
+        var (options, node, address) =
+            (new GroupOptions(), Node("node", "The new node's ID, which must be unique in the cluster."), Address());
         var command = new Command("add", """
             Adds a node as a learner, which does not vote.
 
             A learner receives and applies the log. Start the node after this command,
             and list it in its own akkapaxos.members setting.
             """) { node, address };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        options.AddTo(command);
+        command.SetAction((parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
-            await Add(endpoints, terminal.Text, parsed.GetRequiredValue(node), parsed.GetRequiredValue(address), cancel);
+            var (number, at) = (Positive(parsed.GetRequiredValue(node)), parsed.GetRequiredValue(address));
+            return options.Change(parsed, terminal, now => IsAt(now, number, at) ? $"node {number} is already a member" : null,
+                async group => Say(terminal.Text, $"node {number} is a learner{InGroup(group)}",
+                    (await Add(group, number, at, cancel)).Members), cancel);
         });
         return command;
     }
 
+    private static bool IsAt(NodeReport report, uint node, string address) =>
+        Find(report, node) is { } member && NodeReplacement.IsSameAddress(member.Address, address);
+
     /// <summary>Adds a learner.</summary>
-    public static async Task Add(Endpoints endpoints, TextWriter output, uint node, string address, CancellationToken cancel)
-    {
-        var response = await endpoints.Write<MemberAddResponse>("/v3/cluster/member/add", new MemberAddRequest
-        {
-            ID = Positive(node),
-            PeerURLs = { address },
-            IsLearner = true
-        }, cancel);
-        Say(output, $"node {node} is a learner{InGroup(endpoints)}", response.Members);
-    }
+    public static Task<MemberAddResponse> Add(Endpoints endpoints, uint node, string address, CancellationToken cancel) =>
+        endpoints.Write<MemberAddResponse>("/v3/cluster/member/add",
+            new MemberAddRequest { ID = node, PeerURLs = { address }, IsLearner = true }, cancel);
 
     private static Command Promote(Terminal terminal)
     {
-        var (endpointOptions, node, timeout) =
-            (new EndpointOptions(withGroup: true), Node("node", "The learner's ID."), MemberPromotion.Timeout());
+        var (options, node, timeout) =
+            (new GroupOptions(), Node("node", "The learner's ID."), MemberPromotion.Timeout());
         var command = new Command("promote", "Promotes a learner to a voter once it has caught up.") { node, timeout };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        options.AddTo(command);
+        command.SetAction((parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
-            var number = parsed.GetRequiredValue(node);
-            await Members(endpoints, cancel); // fails at once where no endpoint answers
-            var promotion = new MemberPromotion(terminal, endpoints, new MemberPromoteRequest
-            {
-                ID = number
-            }, $"node {number} is a voter{InGroup(endpoints)}", now => now.Peers.Any(p => p.Node == number && p.Votes));
-            await promotion.Run(parsed.GetValue(timeout), cancel);
+            var (number, clock) = (parsed.GetRequiredValue(node), Stopwatch.StartNew());
+            var limit = parsed.GetValue(timeout) ?? NodeReplacement.DefaultTimeout;
+            return options.Change(parsed, terminal, now => Find(now, number)!.Votes ? $"node {number} is already a voter" : null,
+                async group =>
+                {
+                    await Members(group, cancel); // fails at once if no endpoint answers
+                    await new MemberPromotion(terminal, group, number).Run(limit, clock.Elapsed, cancel);
+                }, cancel, member: number);
         });
         return command;
     }
 
     private static Command Remove(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions(withGroup: true);
+        var options = new GroupOptions();
         var node = Node("node", "The member's ID. The node does not need to be running, or ever to have started.");
         var force = new Option<bool>("--force")
         {
@@ -152,33 +163,32 @@ internal static class MemberCommand
 
             If the member is the leader, leadership is transferred first.
             """) { node, force };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        options.AddTo(command);
+        command.SetAction((parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             var number = parsed.GetRequiredValue(node);
             var request = new MemberRemoveRequest { ID = number, Force = parsed.GetValue(force) };
-            Say(terminal.Text, $"node {number} was removed{(endpoints.Group is null ? "" : $" from group {endpoints.Group}")}",
-                (await endpoints.Write<MemberRemoveResponse>("/v3/cluster/member/remove", request, cancel)).Members);
+            return options.Change(parsed, terminal, _ => null,
+                async group => Say(terminal.Text, $"node {number} was removed{(group.Group is null ? "" : $" from group {group.Group}")}",
+                    (await group.Write<MemberRemoveResponse>("/v3/cluster/member/remove", request, cancel)).Members),
+                cancel, member: number);
         });
         return command;
     }
 
     private static Command Update(Terminal terminal)
     {
-        var (endpointOptions, node, address) = (new EndpointOptions(withGroup: true), Node("node", "The member's ID."), Address());
+        var (options, node, address) = (new GroupOptions(), Node("node", "The member's ID."), Address());
         var command = new Command("update", "Changes a member's address.") { node, address };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        options.AddTo(command);
+        command.SetAction((parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
-            var (number, where) = (parsed.GetRequiredValue(node), parsed.GetRequiredValue(address));
-            var response = await endpoints.Write<MemberUpdateResponse>("/v3/cluster/member/update", new MemberUpdateRequest
-            {
-                ID = number,
-                PeerURLs = { where }
-            }, cancel);
-            Say(terminal.Text, $"node {number} is now at {where}{InGroup(endpoints)}", response.Members);
+            var (number, at) = (parsed.GetRequiredValue(node), parsed.GetRequiredValue(address));
+            var request = new MemberUpdateRequest { ID = number, PeerURLs = { at } };
+            return options.Change(parsed, terminal, now => IsAt(now, number, at) ? $"node {number} is already at {at}" : null,
+                async group => Say(terminal.Text, $"node {number} is now at {at}{InGroup(group)}",
+                    (await group.Write<MemberUpdateResponse>("/v3/cluster/member/update", request, cancel)).Members),
+                cancel, member: number);
         });
         return command;
     }
@@ -186,23 +196,25 @@ internal static class MemberCommand
     /// <summary><c>akkapaxos move-leader</c>.</summary>
     public static Command MoveLeader(Terminal terminal)
     {
-        var (endpointOptions, node) = (new EndpointOptions(withGroup: true), Node("node", "The ID of the new leader."));
+        var (options, node) = (new GroupOptions(), Node("node", "The ID of the new leader."));
         var command = new Command("move-leader", """
             Transfers leadership to another node.
 
             The command returns once that node is the leader. Client requests pause for
             tens of milliseconds during the transfer.
             """) { node };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        options.AddTo(command);
+        command.SetAction((parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             var target = parsed.GetRequiredValue(node);
             var (path, request) = ("/v3/maintenance/transfer-leadership", new MoveLeaderRequest { TargetID = target });
-            // A transfer is safe to repeat, like a read, but only a write selects a group.
-            await (endpoints.Group is null
-                ? endpoints.Read<MoveLeaderResponse>(path, request, cancel) : endpoints.Write<MoveLeaderResponse>(path, request, cancel));
-            terminal.Text.WriteLine($"node {target} is the leader{InGroup(endpoints)}");
+            return options.Change(parsed, terminal, _ => null, async group =>
+            {
+                // A transfer is safe to repeat, like a read, but only a write selects a group.
+                await (group.Group is null
+                    ? group.Read<MoveLeaderResponse>(path, request, cancel) : group.Write<MoveLeaderResponse>(path, request, cancel));
+                terminal.Text.WriteLine($"node {target} is the leader{InGroup(group)}");
+            }, cancel, member: target);
         });
         return command;
     }
@@ -219,145 +231,4 @@ internal static class MemberCommand
 
     // With 0 the gateway would choose a number, as etcd does.
     private static uint Positive(uint node) => node > 0 ? node : throw new CliException("the node ID must be positive, not 0", 2);
-}
-
-/// <summary>Asks for a learner's promotion until it votes, maybe in the place of another node.</summary>
-/// <param name="terminal">Gets the reasons for waiting, and the result.</param>
-/// <param name="endpoints">The gateways to ask.</param>
-/// <param name="request">The promotion.</param>
-/// <param name="done">The result in words: <c>node 4 votes</c>.</param>
-/// <param name="isDone">Tells from a node's report whether the promotion has happened, as its answer may have been lost.</param>
-internal sealed class MemberPromotion(
-    Terminal terminal, Endpoints endpoints, MemberPromoteRequest request, string done, Func<NodeReport, bool> isDone)
-{
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
-
-    // Parts of the refusals that end by themselves: the leader's, while the node starts and catches up, and those of a cluster without a
-    // leader.
-    private static readonly string[] GoesByItself =
-        ["nothing is heard of", "slots behind", "is not known yet", "no endpoint answers", "may have happened", "may still"];
-
-    private string _said = "";
-
-    /// <summary>The option for how long to wait for the node.</summary>
-    public static Option<TimeSpan?> Timeout() => new("--timeout")
-    {
-        Description = "How long to wait for the node to catch up. Default: 10m.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
-
-    /// <summary>Waits until the learner votes.</summary>
-    /// <exception cref="CliException">The promotion is refused for good, or the time is over.</exception>
-    public async Task Run(TimeSpan? timeout, CancellationToken cancel)
-    {
-        var limit = timeout ?? TimeSpan.FromMinutes(10);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        patience.CancelAfter(limit);
-        try
-        {
-            while (true)
-            {
-                try
-                {
-                    var response = await endpoints.Write<MemberPromoteResponse>("/v3/cluster/member/promote", request, patience.Token);
-                    MemberCommand.Say(terminal.Text, done, response.Members);
-                    return;
-                }
-                catch (CliException e) when (GoesByItself.Any(e.Message.Contains))
-                {
-                    Say(e.Message);
-                }
-                await Task.Delay(Look, patience.Token);
-                if (!await IsDone(patience.Token)) continue;
-                terminal.Text.WriteLine(done);
-                return;
-            }
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            throw new CliException(
-                $"timed out after {limit.TotalSeconds:0.###} s (--timeout) waiting until {done}: node {request.ID} may still be promoted, "
-                + $"so check `akkapaxos member list{endpoints.GroupOption}`; last response: {_said}");
-        }
-    }
-
-    private async Task<bool> IsDone(CancellationToken cancel)
-    {
-        try
-        {
-            return isDone(await MemberCommand.Members(endpoints, cancel));
-        }
-        catch (CliException e)
-        {
-            Say(e.Message);
-            return false;
-        }
-    }
-
-    private void Say(string what)
-    {
-        if (what != _said) terminal.Error.WriteLine($"waiting: {Program.OneLine(what)}");
-        _said = what;
-    }
-}
-
-/// <summary>
-/// <c>akkapaxos member replace</c>: a new node takes the place of another one, and at no moment are there fewer voters. Each step is
-/// skipped where it is done already, so a replacement that was interrupted is continued by the same command.
-/// </summary>
-internal sealed class MemberReplacement(Terminal terminal, Endpoints endpoints, uint old, uint fresh, string address)
-{
-    public static Command Create(Terminal terminal)
-    {
-        var endpointOptions = new EndpointOptions(withGroup: true);
-        var (old, fresh, address) = (MemberCommand.Node("old", "The ID of the voter to replace. It may be permanently down."),
-            MemberCommand.Node("new", "The new node's ID."), MemberCommand.Address());
-        var timeout = MemberPromotion.Timeout();
-        var command = new Command("replace", """
-            Replaces a voter with a new node.
-
-            The new node is added as a learner and catches up. Then, in a single step,
-            it is promoted and the old node is removed. If the command is interrupted,
-            run it again.
-            """)
-        {
-            old, fresh, address, timeout,
-        };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
-        {
-            using var endpoints = endpointOptions.Open(parsed);
-            var replacement = new MemberReplacement(terminal, endpoints, parsed.GetRequiredValue(old),
-                parsed.GetRequiredValue(fresh), parsed.GetRequiredValue(address));
-            await replacement.Run(parsed.GetValue(timeout), cancel);
-        });
-        return command;
-    }
-
-    private async Task Run(TimeSpan? timeout, CancellationToken cancel)
-    {
-        if (old == fresh)
-            throw new CliException($"node {old} cannot replace itself: a node with a new disk is admitted automatically; to change "
-                + $"its address, use `akkapaxos member update{endpoints.GroupOption}`", 2);
-        var done = $"node {fresh} has replaced node {old} as a voter{MemberCommand.InGroup(endpoints)}";
-        var members = await MemberCommand.Members(endpoints, cancel);
-        if (IsDone(members))
-        {
-            terminal.Text.WriteLine(done);
-            return;
-        }
-        if (Find(members, old) is not { } replaced)
-            throw new CliException($"node {old} is not a member; the members are {string.Join(", ", members.Peers.Select(p => p.Node))}");
-        if (!replaced.Votes) throw new CliException($"node {old} is a learner, and only voters can be replaced: remove it instead");
-        if (Find(members, fresh) is not { Votes: false } learner || learner.Address != address)
-            await MemberCommand.Add(endpoints, terminal.Error, fresh, address, cancel);
-        await new MemberPromotion(terminal, endpoints, new MemberPromoteRequest { ID = fresh, Replaces = old }, done, IsDone)
-            .Run(timeout, cancel);
-    }
-
-    private bool IsDone(NodeReport members) =>
-        Find(members, fresh) is { Votes: true } now && now.Address == address && Find(members, old) is null;
-
-    private static PeerReport? Find(NodeReport members, uint node) => members.Peers.FirstOrDefault(p => p.Node == node);
 }

@@ -11,7 +11,7 @@ internal static class StatusCommand
 {
     public static Command Create(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions(withGroup: true);
+        var options = new GroupOptions();
         var json = new Option<bool>("--json") { Description = "Print each node's status as a line of JSON." };
         var command = new Command("status", """
             Shows the leader and each node's progress and problems.
@@ -19,22 +19,33 @@ internal static class StatusCommand
             Exits with 0 if every endpoint responds, every node is ready and no alarm is
             active; with three or more voters one node can then stop. Otherwise exits
             with 1 and prints the reasons. Warnings, such as a certificate that is about
-            to expire, do not change the exit code.
+            to expire, do not change the exit code. A node is ready only if it is ready
+            in all of its groups.
             """)
         {
             json,
         };
-        endpointOptions.AddTo(command);
+        options.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
-            var answers = await endpoints.Status(cancel);
-            if (parsed.GetValue(json))
-                foreach (var (endpoint, status, failure) in answers)
-                    terminal.Text.WriteLine(JsonSerializer.Serialize(new { endpoint, status, failure }, JsonSerializerOptions.Web));
-            else
-                Print(terminal, answers);
-            var wrong = Wrong(answers).ToList();
+            using var endpoints = options.Open(parsed);
+            var (isAll, isJson) = (options.IsAll(parsed), parsed.GetValue(json));
+            var groups = isAll || endpoints.Group is not null ? await GroupOptions.Select(endpoints, isAll, cancel) : [endpoints];
+            var nodes = await endpoints.GetAll<Gateway.NodeReport>("/status", cancel);
+            List<string> wrong = [];
+            foreach (var group in groups)
+            {
+                // A table of silent nodes would hide that the name is wrong.
+                if (!isJson && nodes.Any(node => node.Answer is not null)) MemberCommand.Latest(group, nodes);
+                // Groups may have different members.
+                var answers = group.InGroup(nodes).Where((a, i) => !isAll || a.Answer is not null || nodes[i].Answer is null).ToList();
+                if (isJson)
+                    foreach (var (endpoint, status, failure) in answers)
+                        terminal.Text.WriteLine(JsonSerializer.Serialize(new { endpoint, status, failure }, JsonSerializerOptions.Web));
+                else
+                    Print(terminal, answers, groups.Count > 1 ? group.Group : null);
+                wrong.AddRange(Wrong(answers).Select(what => groups.Count > 1 ? $"group {group.Group}: {what}" : what));
+            }
             foreach (var what in wrong) terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(what)}");
             return wrong.Count == 0 ? 0 : 1;
         });
@@ -73,8 +84,10 @@ internal static class StatusCommand
                 + $"({voters.Count} voters)";
     }
 
-    private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers)
+    private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers,
+        string? oneOfSeveral)
     {
+        if (oneOfSeveral is not null) terminal.Text.WriteLine($"group {oneOfSeveral}:");
         var table = new Table { Border = TableBorder.Ascii }
             .AddColumns("endpoint", "id", "role", "leader", "ballot", "slotIn", "slotOut", "checksum", "reaches");
         table.Columns[1].Alignment = table.Columns[5].Alignment = table.Columns[6].Alignment = Justify.Right;
@@ -104,7 +117,8 @@ internal static class StatusCommand
             }.Select(cell => new Text(cell)));
         }
         terminal.Write(table);
-        if (answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
+        if (oneOfSeveral is null
+            && answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
             terminal.Text.WriteLine($"other groups (use --group to show one): {string.Join(", ", others)}");
         foreach (var (_, status, _) in answers)
         {

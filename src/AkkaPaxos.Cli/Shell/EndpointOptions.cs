@@ -9,16 +9,16 @@ internal sealed class EndpointOptions(bool withGroup = false)
 {
     private readonly Option<string?> _group = new("--group")
     {
-        Description = "The group that the command applies to. Default: the key-value store's group.",
+        Description = "The group that the command applies to.",
         HelpName = "NAME",
     };
 
     private readonly Option<string> _endpoints = new("--endpoints")
     {
         Description =
-            "Comma-separated node endpoints; if one does not respond, the next is tried. For TLS, prefix them with https://, or pass "
-            + "--cacert or --cert. Environment: AKKAPAXOS_ENDPOINTS; if that is unset, the node configured by "
-            + "AKKAPAXOS__GATEWAY__*.",
+            "Comma-separated node endpoints; if one does not respond, the next is tried. For a web service, append the prefix of MapPaxos: "
+            + "host:8080/paxos. For TLS, prefix them with https://, or pass --cacert or --cert. Environment: AKKAPAXOS_ENDPOINTS; if that "
+            + "is unset, the node configured by AKKAPAXOS__GATEWAY__*.",
         HelpName = "host:port,...",
         DefaultValueFactory = _ => EndpointsVariable ?? Endpoints.Default,
     };
@@ -56,6 +56,8 @@ internal sealed class EndpointOptions(bool withGroup = false)
     private readonly Option<string?> _key = File("--key", "AKKAPAXOS_KEY",
         "The private key of the client certificate (PEM). Default: read from the --cert file.");
 
+    private readonly CredentialOptions _credentials = new();
+
     private static Option<string?> File(string name, string variable, string description) => new(name)
     {
         Description = $"{description} Environment: {variable}.",
@@ -71,6 +73,7 @@ internal sealed class EndpointOptions(bool withGroup = false)
         command.Add(_certificate);
         command.Add(_key);
         command.Add(_user);
+        _credentials.AddTo(command);
         command.Add(_timeout);
         command.Add(_dialTimeout);
     }
@@ -96,14 +99,20 @@ internal sealed class EndpointOptions(bool withGroup = false)
     {
         var endpoints = AreGiven(parsed.CommandResult) || EndpointsVariable is not null
             ? Open(parsed, parsed.GetRequiredValue(_endpoints))
-            : LocalGateway.Of(Environment.GetEnvironmentVariables())
-                .Open(Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed));
+            : WithCredentials(parsed, LocalGateway.Of(Environment.GetEnvironmentVariables())
+                .Open(Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed)));
         if (withGroup) endpoints.Group = parsed.GetValue(_group);
         return endpoints;
     }
 
     /// <summary>Other gateways, reached with the same user, certificates and time-outs.</summary>
     /// <inheritdoc cref="Open(ParseResult)"/>
-    public Endpoints Open(ParseResult parsed, string endpoints) =>
-        Endpoints.Parse(endpoints, parsed.GetValue(_timeout), parsed.GetValue(_user), Certificates(parsed), parsed.GetValue(_dialTimeout));
+    public Endpoints Open(ParseResult parsed, string endpoints) => WithCredentials(parsed,
+        Endpoints.Parse(endpoints, Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed)));
+
+    private Endpoints WithCredentials(ParseResult parsed, Endpoints endpoints)
+    {
+        endpoints.AddHeaders(_credentials.Headers(parsed));
+        return endpoints;
+    }
 }

@@ -25,6 +25,7 @@ internal sealed class Endpoints : IDisposable
     private const string NoGateway = "the server is not an AkkaPaxos gateway";
 
     private readonly HttpClient _http;
+    private readonly SocketsHttpHandler _handler;
     // Longer than a gateway's own request-timeout, as the gateway's error says more than a time-out here.
     private readonly TimeSpan _timeout;
     private readonly TimeSpan _timeoutOfAll;
@@ -32,9 +33,13 @@ internal sealed class Endpoints : IDisposable
 
     private Endpoints(IReadOnlyList<string> all, TimeSpan? timeout, AuthenticateRequest? user, SocketsHttpHandler handler)
     {
+        _handler = handler;
         (All, _timeout, _timeoutOfAll, _timeoutOfBulk) =
             (all, timeout ?? TimeSpan.FromSeconds(10), timeout ?? TimeSpan.FromSeconds(3), timeout ?? TimeSpan.FromSeconds(60));
-        _http = new HttpClient(new UserHandler(user, handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        _http = new HttpClient(new UserHandler(user, [.. all.Select(e => new Uri($"{Url(e)}/"))], handler))
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
     }
 
     /// <summary>The default of <c>--dial-timeout</c>.</summary>
@@ -43,7 +48,7 @@ internal sealed class Endpoints : IDisposable
     /// <summary>The default address of a gateway, which is etcd's.</summary>
     public const string Default = "127.0.0.1:2379";
 
-    /// <summary>The gateways, each as <c>host:port</c>, with <c>https://</c> in front where it uses TLS.</summary>
+    /// <summary>The gateways, each as <c>host:port</c> or <c>host:port/path</c>, with <c>https://</c> in front if it uses TLS.</summary>
     public IReadOnlyList<string> All { get; }
 
     /// <summary>The group that <see cref="Status"/> and <see cref="Write"/> apply to; null: the key-value store's.</summary>
@@ -52,8 +57,27 @@ internal sealed class Endpoints : IDisposable
     /// <summary>The option that selects <see cref="Group"/>, to append to a suggested command; empty if there is none.</summary>
     public string GroupOption => Group is null ? "" : $" --group {Group}";
 
+    /// <summary>The same endpoints for another <see cref="Group"/>. They share the connections, so dispose only the original.</summary>
+    public Endpoints In(string? group)
+    {
+        var view = (Endpoints)MemberwiseClone();
+        view.Group = group;
+        return view;
+    }
+
+    /// <summary>Sends headers with every request. Call it before the first one.</summary>
+    public void AddHeaders(IEnumerable<(string Name, string Value)> headers)
+    {
+        foreach (var (name, value) in headers)
+        {
+            _handler.AllowAutoRedirect = false; // a redirect would take the credentials to another server
+            if (!_http.DefaultRequestHeaders.TryAddWithoutValidation(name, value))
+                throw new CliException("a header from --header-file or AKKAPAXOS_HEADER does not have a valid request header name", 2);
+        }
+    }
+
     /// <summary>
-    /// Reads a list of gateways with commas between, each with or without <c>http://</c> or <c>https://</c> in front and a slash behind.
+    /// Reads a list of gateways with commas between, each with or without <c>http://</c> or <c>https://</c> in front and a path behind.
     /// Where certificates are given, a gateway without <c>http://</c> uses TLS.
     /// </summary>
     /// <param name="text">The list.</param>
@@ -70,7 +94,8 @@ internal sealed class Endpoints : IDisposable
         ClientCertificates? certificates = null, TimeSpan? dialTimeout = null, string? pinned = null, bool isLocal = false)
     {
         certificates ??= new ClientCertificates();
-        var (credentials, all, tls) = (ParseUser(user, "--user"), ParseList(text, certificates, "--endpoints"), certificates.Options());
+        var (credentials, all, tls) =
+            (ParseUser(user, "--user"), ParseList(text, certificates, "--endpoints", allowsPath: true), certificates.Options());
         if (pinned is not null) tls.RemoteCertificateValidationCallback = LocalGateway.Pin(pinned);
         return new Endpoints(all, timeout, credentials, new SocketsHttpHandler
         {
@@ -90,16 +115,18 @@ internal sealed class Endpoints : IDisposable
     };
 
     /// <summary>Parses the endpoints of an option into the form of <see cref="All"/>.</summary>
-    public static IReadOnlyList<string> ParseList(string text, ClientCertificates certificates, string option)
+    public static IReadOnlyList<string> ParseList(string text, ClientCertificates certificates, string option, bool allowsPath = false)
     {
         var all = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             .Select(e => (e.StartsWith("http://", StringComparison.OrdinalIgnoreCase) ? e["http://".Length..]
                 : e.StartsWith(Secure, StringComparison.OrdinalIgnoreCase)
                 ? $"{Secure}{e[Secure.Length..]}" : certificates.AreGiven ? $"{Secure}{e}" : e).TrimEnd('/')).ToList();
         foreach (var endpoint in all)
-            if (!Uri.TryCreate(Url(endpoint), UriKind.Absolute, out var uri)
-                || uri.PathAndQuery != "/" || !Url(endpoint)["https:".Length..].Contains(':'))
-                throw new CliException($"{option}: \"{endpoint}\" must have the form {Default} or http://{Default}", 2);
+            // A bare host may lack its port by mistake. A URL with a path means the scheme's port.
+            if (!Uri.TryCreate(Url(endpoint), UriKind.Absolute, out var uri) || uri.Query.Length + uri.Fragment.Length > 0
+                || !(uri.AbsolutePath == "/" ? Url(endpoint)["https:".Length..].Contains(':') : allowsPath))
+                throw new CliException($"{option}: \"{endpoint}\" must have the form {Default} or http://{Default}"
+                    + (allowsPath ? ", or http://127.0.0.1:8080/paxos for a web service" : ""), 2);
         return all.Count > 0 ? all : throw new CliException($"{option}: no endpoint specified", 2);
     }
 
@@ -188,8 +215,11 @@ internal sealed class Endpoints : IDisposable
         throw new CliException($"{problem}, nothing was written: {string.Join("; ", failures)}");
     }
 
-    /// <summary>The part of <c>/version</c> with the groups that a request can select; earlier releases have none.</summary>
-    private sealed record VersionPage(IReadOnlyList<string>? Groups);
+    /// <summary>Parts of <c>/version</c>.</summary>
+    /// <param name="Groups">The groups that a request can select; earlier releases list none.</param>
+    /// <param name="Entities">The groups of each type of entities.</param>
+    /// <param name="Etcdserver">etcd's version; null for a web service with <c>MapPaxos</c>.</param>
+    public sealed record VersionPage(IReadOnlyList<string>? Groups, Dictionary<string, string[]>? Entities, string? Etcdserver);
 
     private string NoSuchGroup(string node, IEnumerable<string> groups) =>
         $"{node} has no group \"{Group}\": it has {string.Join(", ", groups)}";
@@ -214,11 +244,11 @@ internal sealed class Endpoints : IDisposable
             return ErrorIn(text) is { } error
                 ? new Attempt<T>(endpoint, null, error,
                     GoOn: isRead && response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
-                : NotAGateway();
+                : new Attempt<T>(endpoint, null, Why(response), GoOn: !IsDenied(response), WasSent: !IsDenied(response));
         }
         catch (FormatException)
         {
-            return NotAGateway();
+            return new Attempt<T>(endpoint, null, NoGateway, GoOn: true);
         }
         catch (HttpRequestException e)
         {
@@ -233,8 +263,6 @@ internal sealed class Endpoints : IDisposable
                 ? new Attempt<T>(endpoint, null, $"no answer in {_timeout.TotalSeconds:0.###} s (--command-timeout)", GoOn: true)
                 : new Attempt<T>(endpoint, null, "connection timed out", GoOn: true, WasSent: false);
         }
-
-        Attempt<T> NotAGateway() => new(endpoint, null, NoGateway, GoOn: true);
     }
 
     /// <summary>Posts a request to one gateway, which answers it with a stream.</summary>
@@ -330,7 +358,7 @@ internal sealed class Endpoints : IDisposable
             var text = await response.Content.ReadAsStringAsync(patience.Token);
             return response.IsSuccessStatusCode
                 ? (endpoint, JsonSerializer.Deserialize<T>(text, Json), null)
-                : (endpoint, default, ErrorIn(text) ?? NoGateway);
+                : (endpoint, default, ErrorIn(text) ?? Why(response));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -367,7 +395,7 @@ internal sealed class Endpoints : IDisposable
                     patience.Token);
                 if (!response.IsSuccessStatusCode)
                 {
-                    failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(patience.Token)) ?? NoGateway}");
+                    failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(patience.Token)) ?? Why(response)}");
                     continue;
                 }
                 await using var from = await response.Content.ReadAsStreamAsync(patience.Token);
@@ -397,7 +425,11 @@ internal sealed class Endpoints : IDisposable
 
     /// <summary>The status of the node at every endpoint, in <see cref="Group"/>.</summary>
     public async Task<IReadOnlyList<(string Endpoint, NodeReport? Answer, string? Failure)>> Status(CancellationToken cancel) =>
-        [.. (await GetAll<NodeReport>("/status", cancel)).Select(InGroup)];
+        InGroup(await GetAll<NodeReport>("/status", cancel));
+
+    /// <summary>Selects <see cref="Group"/> from the answers to <c>/status</c>.</summary>
+    public IReadOnlyList<(string Endpoint, NodeReport? Answer, string? Failure)> InGroup(
+        IEnumerable<(string Endpoint, NodeReport? Answer, string? Failure)> answers) => [.. answers.Select(InGroup)];
 
     private (string, NodeReport?, string?) InGroup((string Endpoint, NodeReport? Answer, string?) asked)
     {
@@ -427,6 +459,20 @@ internal sealed class Endpoints : IDisposable
         : e.HttpRequestError is HttpRequestError.ResponseEnded
         ? "the server closed the connection without a response: check that this is the client port, and whether it needs https://"
         : e.Message;
+
+    private static bool IsDenied(HttpResponseMessage response) =>
+        response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
+
+    /// <summary>Explains a failure without a gateway's error in its body, which comes from a web service or a proxy.</summary>
+    private static string Why(HttpResponseMessage response) =>
+        IsDenied(response)
+            ? $"access denied (HTTP {(int)response.StatusCode}): pass credentials that the service's policy accepts in AKKAPAXOS_TOKEN, "
+                + "--token-file or --header-file"
+        : response.Headers.Location is { } location
+            ? $"redirected to {location.OriginalString.Split('?')[0]}: use that URL, or check the credentials if it is a login page"
+        : response.StatusCode == HttpStatusCode.NotFound && response.RequestMessage?.RequestUri?.Segments.Length == 2
+            ? $"{NoGateway}; for a web service, append the prefix of MapPaxos, such as /paxos"
+        : NoGateway;
 
     /// <summary>The message of a gateway's error; null where the answer is not a gateway's.</summary>
     private static string? ErrorIn(string body)

@@ -5,8 +5,10 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>Adds a user's token to requests. It authenticates before the first request, and again when the token is refused.</summary>
 /// <param name="user">The user's name and password; null: requests carry no user.</param>
+/// <param name="endpoints">The endpoints' URLs, each ending in a slash.</param>
 /// <param name="inner">Sends the requests.</param>
-internal sealed class UserHandler(AuthenticateRequest? user, HttpMessageHandler inner) : DelegatingHandler(inner)
+internal sealed class UserHandler(AuthenticateRequest? user, IReadOnlyList<Uri> endpoints, HttpMessageHandler inner)
+    : DelegatingHandler(inner)
 {
     /// <summary>How often one request is sent with a new token. Users may change again between authentication and use.</summary>
     public const int MaxNewTokens = 5;
@@ -22,14 +24,15 @@ internal sealed class UserHandler(AuthenticateRequest? user, HttpMessageHandler 
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        if (user is null) return await base.SendAsync(request, cancellationToken);
+        var endpoint = endpoints.Where(e => e.IsBaseOf(request.RequestUri!)).MaxBy(e => e.AbsolutePath.Length)!;
+        var path = request.RequestUri!.AbsolutePath[(endpoint.AbsolutePath.Length - 1)..];
         // These pages are public, and must work on a node that cannot check a user because it has no quorum.
-        var path = request.RequestUri!.AbsolutePath;
-        if (user is null || path is "/version" or "/status" or "/health" or "/trace")
-            return await base.SendAsync(request, cancellationToken);
+        if (path is "/version" or "/status" or "/health" or "/trace") return await base.SendAsync(request, cancellationToken);
         // A watch refuses a stale token inside its stream, which is too late to retry here.
         for (var newTokens = _token is null || path == "/v3/watch" ? 1 : 0; ; newTokens++)
         {
-            if (newTokens > 0 && await Authenticate(request, cancellationToken) is { } refusal) return refusal;
+            if (newTokens > 0 && await Authenticate(endpoint, cancellationToken) is { } refusal) return refusal;
             request.Headers.Remove("Authorization");
             if (_token is { Length: > 0 } token) request.Headers.TryAddWithoutValidation("Authorization", token);
             var answer = await base.SendAsync(request, cancellationToken);
@@ -40,9 +43,9 @@ internal sealed class UserHandler(AuthenticateRequest? user, HttpMessageHandler 
     }
 
     /// <summary>Gets a token for the user; returns a refusal, which is also the answer to the request itself.</summary>
-    private async Task<HttpResponseMessage?> Authenticate(HttpRequestMessage request, CancellationToken cancel)
+    private async Task<HttpResponseMessage?> Authenticate(Uri endpoint, CancellationToken cancel)
     {
-        using var question = new HttpRequestMessage(HttpMethod.Post, new Uri(request.RequestUri!, "/v3/auth/authenticate"))
+        using var question = new HttpRequestMessage(HttpMethod.Post, new Uri(endpoint, "v3/auth/authenticate"))
         {
             Content = new StringContent(KvJson.Format(user!))
         };

@@ -78,7 +78,10 @@ public sealed record NodeReport(
         status.SnapshotSlot,
         [.. status.Peers.Select(p => new PeerReport(
             p.NodeId.Value, p.Address, p.IsReachable, p.IsInCluster, p.SlotOut, p.Problem, p.IsLinked, p.Votes,
-            Text(p.Disk), p.ClientUrl))],
+            Text(p.Disk), p.ClientUrl)
+        {
+            Returns = settings.Membership.Latest.Find(p.NodeId)?.Returns == true,
+        })],
         status.Problem,
         new DurabilityReport(status.Durability.Word, status.Durability.Detail),
         settings.Links.Word,
@@ -127,4 +130,9 @@ public sealed record RoleReport(string Name, bool Running, string? Problem)
 /// <param name="ClientUrl">The member's last advertised client URL; null if none.</param>
 public sealed record PeerReport(
     int Node, string Address, bool Reachable, bool InCluster, long SlotOut, string? Problem = null, bool Linked = false,
-    bool Votes = true, string? Disk = null, string? ClientUrl = null);
+    bool Votes = true, string? Disk = null, string? ClientUrl = null)
+{
+    /// <summary>Whether the member is a voter with a new disk, which is a learner only until it has caught up.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Returns { get; init; }
+}

@@ -1,8 +1,5 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using AkkaPaxos.Node;
-using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway.Monitoring;
@@ -14,13 +11,14 @@ namespace AkkaPaxos.Gateway.Monitoring;
 internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnswers answers, GatewaySettings settings) : IDisposable
 {
     private readonly Lazy<PrometheusPage> _metrics = new(() => new PrometheusPage(node.Backend.Node));
+    private readonly CommonPages _common = new(node, answers);
 
     /// <summary>Serves a request; null where there is no such page.</summary>
     public Task? Serve(HttpContext context, string path) => path switch
     {
         // HAProxy by default asks this way whether a server is there.
         "/" when HttpMethods.IsOptions(context.Request.Method) => Task.CompletedTask,
-        "/" => Get(context, Dashboard),
+        "/" => Get(context, CommonPages.Dashboard),
         "/health" => Get(context, Health),
         _ when path == "/livez" || path.StartsWith("/livez/", StringComparison.Ordinal) => Get(context, Livez),
         _ when path == "/readyz" || path.StartsWith("/readyz/", StringComparison.Ordinal) => Get(context, Readyz),
@@ -42,21 +40,8 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     private async Task Readyz(HttpContext context) =>
         await Checked(context, "/readyz", (await checks.Ready(context.RequestAborted)).Checks);
 
-    /// <summary>Answers with the checks that failed; with all of them if <c>verbose</c> or a single check's path was asked for.</summary>
-    private Task Checked(HttpContext context, string path, IReadOnlyList<Check> all)
-    {
-        var (asked, query) = (context.Request.Path.Value!, context.Request.Query);
-        var chosen = all.Where(c => asked == path ? !query["exclude"].Contains(c.Name) : asked == $"{path}/{c.Name}").ToList();
-        if (asked != path && chosen.Count == 0) return answers.Refuse(context, Refusal.Of(StatusCode.NotFound, "Not Found"));
-        var text = new StringBuilder();
-        var isWell = chosen.All(c => c.Failure is null);
-        if (!isWell || query.ContainsKey("verbose"))
-            foreach (var (name, failure) in chosen) text.Append(failure is null ? $"[+]{name} ok\n" : $"[-]{name} failed: {failure}\n");
-        if (isWell) text.Append("ok\n");
-        context.Response.StatusCode = isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
-        context.Response.ContentType = "text/plain; charset=utf-8";
-        return context.Response.WriteAsync(text.ToString(), context.RequestAborted);
-    }
+    private Task Checked(HttpContext context, string path, IReadOnlyList<Check> all) =>
+        _common.Checks(context, context.Request.Path.Value == path ? null : context.Request.Path.Value![(path.Length + 1)..], all);
 
     private async Task Health(HttpContext context)
     {
@@ -72,20 +57,12 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 
     // What the node does -------------------------------------------------------------------------------------------------
 
-    // "groups" shows a client that this node honours akkapaxos-group. An earlier release would apply the call to the store's group.
-    private Task Version(HttpContext context)
+    private Task Version(HttpContext context) => _common.Version(context, new JsonObject
     {
-        var page = new JsonObject
-        {
-            ["etcdserver"] = settings.EtcdVersion,
-            ["etcdcluster"] = settings.EtcdVersion,
-            ["storage"] = settings.StorageVersion,
-            ["akkapaxos"] = Paxos.Version,
-        };
-        if (node.Backend.Groups is { Count: > 0 } groups)
-            page["groups"] = new JsonArray([.. groups.Select(g => JsonValue.Create(g.Settings.Group))]);
-        return answers.Answer(context, StatusCodes.Status200OK, page.ToJsonString(GatewayJson.Plain.Options));
-    }
+        ["etcdserver"] = settings.EtcdVersion,
+        ["etcdcluster"] = settings.EtcdVersion,
+        ["storage"] = settings.StorageVersion,
+    });
 
     private async Task Status(HttpContext context)
     {
@@ -97,16 +74,6 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 
     // The page of a node that has stopped, or is cut off, goes on with what the other nodes say.
     private static void LetOtherNodesPagesRead(HttpContext context) => context.Response.Headers.AccessControlAllowOrigin = "*";
-
-    /// <summary>
-    /// Answers with a page for browsers, which says how the cluster is and what to do, from what <c>/status</c> and <c>/metrics</c> say.
-    /// </summary>
-    private static async Task Dashboard(HttpContext context)
-    {
-        context.Response.ContentType = "text/html; charset=utf-8";
-        await using var page = typeof(HttpGateway).Assembly.GetManifestResourceStream("dashboard.html")!;
-        await page.CopyToAsync(context.Response.Body, context.RequestAborted);
-    }
 
     private Task Metrics(HttpContext context)
     {

@@ -11,7 +11,7 @@ namespace AkkaPaxos.Gateway.Services;
 /// etcd's Cluster service: the members. A member's ID is its node's number, and its peer URL is the address of its actor system. Every node
 /// accepts changes, for the <see cref="SelectedGroup"/>.
 /// </summary>
-internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
+internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.ClusterBase
 {
     // The list is this node's own, so that it is there without a majority, too; only a linearizable request waits for one.
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
@@ -21,7 +21,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         return new MemberListResponse
         {
             Header = node.Header(),
-            Members = { await Members(group.Members, context.CancellationToken) }
+            Members = { await Members(group, group.Members, context.CancellationToken) }
         };
     }
 
@@ -60,9 +60,9 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
         return new MemberPromoteResponse { Header = node.Header(), Members = { await Change(changes, request.Force, context) } };
     }
 
-    private async Task<List<Member>> Members(Configuration of, CancellationToken cancel)
+    private static async Task<List<Member>> Members(SelectedGroup group, Configuration of, CancellationToken cancel)
     {
-        var urls = (await node.Backend.Status(cancel)).Peers.ToDictionary(p => p.Node, p => p.ClientUrl);
+        var urls = await group.ClientUrls(cancel);
         return
         [
             .. of.Members.Select(m => new Member
@@ -94,7 +94,7 @@ internal sealed class ClusterService(ServedNode node) : Rpc.Cluster.ClusterBase
             {
                 throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid", e.Message);
             }
-            return await Members(changed, cancel);
+            return await Members(group, changed, cancel);
         },
         "the membership may still change",
         context.CancellationToken);

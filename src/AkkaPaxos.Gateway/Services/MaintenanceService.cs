@@ -103,14 +103,7 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
         async cancel =>
         {
             await node.Authorize(new AuthorizationRequest { Administer = true }, context);
-            try
-            {
-                await new SelectedGroup(node, context).MoveLeader((int)Math.Min(request.TargetID, int.MaxValue), cancel);
-            }
-            catch (ArgumentException e)
-            {
-                throw Refusal.Of(StatusCode.FailedPrecondition, "etcdserver: bad leader transferee", e.Message);
-            }
+            await new SelectedGroup(node, context).MoveLeader(request.TargetID, cancel);
             return new MoveLeaderResponse { Header = node.Header() };
         },
         "the leader may still change",

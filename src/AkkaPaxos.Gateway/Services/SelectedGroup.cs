@@ -5,26 +5,27 @@ using Grpc.Core;
 namespace AkkaPaxos.Gateway.Services;
 
 /// <summary>
-/// The group that a member call or a leadership transfer applies to: the one in the call's <c>akkapaxos-group</c> metadata, or else the
-/// store's. Access control always uses the store's users.
+/// The group that an administrative call applies to: the one in the call's <c>akkapaxos-group</c> metadata, or else the store's. On a node
+/// without a store, the metadata is required if there are several groups.
 /// </summary>
 internal sealed class SelectedGroup
 {
     private const string Key = "akkapaxos-group";
 
-    private readonly ServedNode _node;
-    private readonly Paxos? _named; // null if the call names no group
+    private readonly AdministeredNode _node;
+    private readonly Paxos? _named; // null selects the store, whose backend may be a custom one
 
-    /// <exception cref="RpcException">The node has no such group.</exception>
-    public SelectedGroup(ServedNode node, ServerCallContext call)
+    /// <exception cref="RpcException">The node has no such group, or the call must name one.</exception>
+    public SelectedGroup(AdministeredNode node, ServerCallContext call)
     {
         _node = node;
-        if (NameIn(call) is not { } name) return;
-        var groups = node.Backend.Groups;
-        _named = groups.FirstOrDefault(g => g.Settings.Group == name) ?? throw Refusal.Of(StatusCode.NotFound, "akkapaxos: group not found",
-            groups.Count == 0 ? $"this gateway does not support {Key}"
-                : $"node {node.Backend.Node} has no group \"{name}\": it has {string.Join(", ", groups.Select(g => g.Settings.Group))}");
+        _named = NameIn(call) is { } name ? node.Group(name)
+            : node is ServedNode ? null
+            : node.Groups is [{ Groups.Count: 1 } only] ? only
+            : throw Refusal.Invalid($"akkapaxos: node {node.Id} has several groups: name one in the header {Key}");
     }
+
+    private ServedNode Store => (ServedNode)_node;
 
     // Both spellings count in both protocols: ignoring one would change the wrong group. Calls over Akka.Remote have no headers.
     private static string? NameIn(ServerCallContext call) =>
@@ -32,20 +33,36 @@ internal sealed class SelectedGroup
             ? (string?)headers[Key] ?? headers[$"Grpc-Metadata-{Key}"] : null;
 
     /// <inheritdoc cref="IKvBackend.Members"/>
-    public Configuration Members => _named?.Settings.Membership.Latest ?? _node.Backend.Members;
+    public Configuration Members => _named?.Settings.Membership.Latest ?? Store.Backend.Members;
+
+    /// <summary>The URLs that the members advertise, by node.</summary>
+    public async Task<Dictionary<int, string?>> ClientUrls(CancellationToken cancel) =>
+        (_node is ServedNode store ? await store.Backend.Status(cancel) : NodeReport.Of(await _named!.Status(cancel), _named.Settings))
+            .Peers.ToDictionary(p => p.Node, p => p.ClientUrl);
 
     /// <inheritdoc cref="IKvBackend.Reconfigure"/>
     public Task<Configuration> Reconfigure(IReadOnlyList<MemberChange> changes, bool force, CancellationToken cancel) =>
-        _named?.Reconfigure(changes, force, cancel) ?? _node.Backend.Reconfigure(changes, force, cancel);
+        _named?.Reconfigure(changes, force, cancel) ?? Store.Backend.Reconfigure(changes, force, cancel);
 
-    /// <inheritdoc cref="IKvBackend.MoveLeader"/>
-    public Task MoveLeader(int node, CancellationToken cancel) =>
-        _named?.MoveLeader(new NodeId(node), cancel) ?? _node.Backend.MoveLeader(node, cancel);
+    /// <summary>Transfers leadership to a node; returns once this node sees it as leader.</summary>
+    /// <exception cref="RpcException">The node cannot lead.</exception>
+    public async Task MoveLeader(ulong target, CancellationToken cancel)
+    {
+        var node = (int)Math.Min(target, int.MaxValue);
+        try
+        {
+            await (_named?.MoveLeader(new NodeId(node), cancel) ?? Store.Backend.MoveLeader(node, cancel));
+        }
+        catch (ArgumentException e)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, "etcdserver: bad leader transferee", e.Message);
+        }
+    }
 
     /// <inheritdoc cref="ServedNode.CatchUp"/>
     public async Task CatchUp(CancellationToken aborted)
     {
-        if (_named is null) await _node.CatchUp(aborted);
+        if (_named is null) await Store.CatchUp(aborted);
         else if (await _node.Within(_named.ProbeRead, null, aborted) is { } problem)
             throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {problem}");
     }

@@ -10,15 +10,15 @@ namespace AkkaPaxos.Gateway;
 /// The step from etcd's services to the node. It adds who asks to a request, sends a write through the log and a read to the replica, and
 /// returns the response with etcd's header, or etcd's error.
 /// </summary>
-internal sealed class ServedNode
+internal sealed class ServedNode : AdministeredNode
 {
     // Any read would do that has to ask the leader.
     private static readonly ReadOnlyMemory<byte> Probe =
         KvOperations.Encode(new RangeRequest { Key = ByteString.CopyFromUtf8("health"), CountOnly = true });
 
-    public ServedNode(IKvBackend backend, GatewaySettings settings)
+    public ServedNode(IKvBackend backend, GatewaySettings settings) : base(settings.RequestTimeout)
     {
-        (Backend, RequestTimeout) = (backend, settings.RequestTimeout);
+        Backend = backend;
         Leader = new LeaderRequirement(backend);
         Authenticator = new Authenticator(settings,
             (name, cancel) => Ask<CredentialsResponse>(new Operation { Credentials = new() { Name = name } }, cancel), backend.Node);
@@ -27,8 +27,9 @@ internal sealed class ServedNode
     /// <summary>The node.</summary>
     public IKvBackend Backend { get; }
 
-    /// <summary>How long a request may take.</summary>
-    public TimeSpan RequestTimeout { get; }
+    public override int Id => Backend.Node;
+
+    public override IReadOnlyList<Paxos> Groups => Backend.Groups;
 
     /// <summary>Finds out who asks.</summary>
     public Authenticator Authenticator { get; }
@@ -36,9 +37,9 @@ internal sealed class ServedNode
     /// <summary>Fails the calls that require a leader while the node has none.</summary>
     public LeaderRequirement Leader { get; }
 
-    /// <summary>Fills in what this node knows of a response's header.</summary>
-    /// <param name="header">The header, with the revision from the store; null makes a new one.</param>
-    public ResponseHeader Header(ResponseHeader? header = null)
+    protected override Task<string?> Problems() => Backend.Problems();
+
+    public override ResponseHeader Header(ResponseHeader? header = null)
     {
         header ??= new ResponseHeader();
         header.ClusterId = Backend.ClusterId;
@@ -78,7 +79,7 @@ internal sealed class ServedNode
     /// Checks by a linearizable read that the client has the role root. This node has then executed all writes acknowledged before.
     /// </summary>
     /// <exception cref="RpcException">The client lacks the role, or the read was not answered in time.</exception>
-    public Task RequireRoot(ServerCallContext context, CancellationToken cancel) =>
+    public override Task RequireRoot(ServerCallContext context, CancellationToken cancel) =>
         Ask<AuthorizationResponse>(new Operation { Authorization = new() { Administer = true } }, context, cancel);
 
     /// <summary>Identifies the client once for a stream, which may outlive its token.</summary>
@@ -164,31 +165,6 @@ internal sealed class ServedNode
     /// <summary>Waits until this node has executed all writes that were acknowledged before: a linearizable read tells.</summary>
     /// <exception cref="RpcException">The read was not answered in time.</exception>
     public Task CatchUp(CancellationToken aborted) => Within(cancel => Backend.Query(Probe, serializable: false, cancel), null, aborted);
-
-    /// <summary>Works on a request until its time-out.</summary>
-    /// <param name="work">The work; its token is cancelled at the time-out.</param>
-    /// <param name="open">What may still happen after a time-out, for the error's details.</param>
-    /// <param name="aborted">Cancelled when the client has left.</param>
-    /// <exception cref="RpcException">The request was refused, or not answered in time.</exception>
-    public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted)
-    {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        patience.CancelAfter(RequestTimeout);
-        try
-        {
-            return await work(patience.Token);
-        }
-        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
-        {
-            var detail = string.Join("; ", ((string?[])[open, await Backend.Problems()]).Where(why => why is not null));
-            throw Refusal.Of(StatusCode.Unavailable, patience.IsCancellationRequested
-                ? "etcdserver: request timed out" : "etcdserver: server stopped", detail);
-        }
-        catch (Exception e) when (e is not RpcException && Refusal.Of(e) is { } refusal)
-        {
-            throw refusal;
-        }
-    }
 
     /// <summary>Whether the store can be read through the node. The node refuses reads until its disk is admitted.</summary>
     public async Task<bool> CanBeRead(CancellationToken cancel)

@@ -114,7 +114,9 @@ internal sealed class MemberChanges
         (_, var member) => member.Address == change.Address,
     };
 
-    private static MemberChange WithPlainAddress(MemberChange change, string like)
+    /// <summary>The change with its address in canonical form.</summary>
+    /// <exception cref="ArgumentException">The address is not one of the cluster that <paramref name="like"/> belongs to.</exception>
+    public static MemberChange WithPlainAddress(MemberChange change, string like)
     {
         if (change.Kind is not (MemberChangeKind.Add or MemberChangeKind.Update)) return change;
         var own = Address.Parse(like);

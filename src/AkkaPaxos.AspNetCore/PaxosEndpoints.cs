@@ -1,0 +1,37 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>Adds the admin endpoints of the host's Paxos node to a web service.</summary>
+public static class PaxosEndpoints
+{
+    /// <summary>
+    /// Serves the dashboard, status, readiness, metrics, members, leadership transfer and backups of all groups. The <c>akkapaxos</c>
+    /// program uses them with <c>--endpoints http://host:port/paxos</c>.
+    /// </summary>
+    /// <remarks>
+    /// Callers can read all data and change the members. Without an authorization policy, only direct requests to <c>localhost</c> are
+    /// accepted. The application's fallback policy does not count, because it usually admits every user.
+    /// </remarks>
+    /// <param name="endpoints">The application.</param>
+    /// <param name="prefix">The path of the dashboard. The other endpoints are below it.</param>
+    /// <param name="authorizationPolicy">
+    /// The name of the policy that all callers must satisfy. Alternatively, call <c>RequireAuthorization</c> on the result.
+    /// </param>
+    /// <exception cref="InvalidOperationException">The host has no Paxos node.</exception>
+    public static IEndpointConventionBuilder MapPaxos(this IEndpointRouteBuilder endpoints,
+        [StringSyntax("Route")] string prefix = "/paxos", string? authorizationPolicy = null)
+    {
+        // ASP.NET would take an empty name, as from a missing setting, for the default policy, which admits every user.
+        if (authorizationPolicy is not null) ArgumentException.ThrowIfNullOrWhiteSpace(authorizationPolicy);
+        if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(ActorSystem)) == false)
+            throw new InvalidOperationException("MapPaxos needs a Paxos node: call builder.AddPaxos() before builder.Build()");
+        var routes = endpoints.MapGroup(prefix);
+        new AdminRoutes(endpoints.ServiceProvider).MapTo(routes);
+        return authorizationPolicy is null ? routes : routes.RequireAuthorization(authorizationPolicy);
+    }
+}

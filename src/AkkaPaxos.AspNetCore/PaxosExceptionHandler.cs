@@ -1,0 +1,51 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>Turns failed calls to replicated state into HTTP responses.</summary>
+public static class PaxosExceptionHandler
+{
+    /// <summary>
+    /// Answers a request whose handler throws a <see cref="PaxosException"/> with status 503 and problem details (RFC 9457). Their member
+    /// <c>outcomeUnknown</c> is <see cref="PaxosException.IsOutcomeUnknown"/>. Other exceptions pass through.
+    /// </summary>
+    /// <remarks>
+    /// Call it after <c>UseExceptionHandler</c>, if you use that. The exception is logged. Its message may name nodes and data, so the
+    /// response has it only in the Development environment, as <c>reason</c>.
+    /// </remarks>
+    /// <param name="app">The application.</param>
+    public static IApplicationBuilder UsePaxosExceptionHandler(this IApplicationBuilder app)
+    {
+        var log = app.ApplicationServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(PaxosExceptionHandler));
+        var showsReason = app.ApplicationServices.GetService<IHostEnvironment>()?.IsDevelopment() == true;
+        return app.Use(async (context, next) =>
+        {
+            try
+            {
+                await next(context);
+            }
+            catch (PaxosException e) when (!context.Response.HasStarted)
+            {
+                log.LogWarning("{Method} {Path} failed with {Exception}: {Reason}", context.Request.Method, context.Request.Path,
+                    e.GetType().Name, e.Message);
+                context.Response.Clear();
+                context.Response.Headers.CacheControl = "no-store";
+                await Problem(e, showsReason).ExecuteAsync(context);
+            }
+        });
+    }
+
+    private static IResult Problem(PaxosException failure, bool showsReason)
+    {
+        Dictionary<string, object?> members = new() { ["outcomeUnknown"] = failure.IsOutcomeUnknown };
+        if (showsReason) members["reason"] = failure.Message;
+        // The handler may have made other calls before, so the text speaks only of the one that failed.
+        return Results.Problem(statusCode: StatusCodes.Status503ServiceUnavailable, extensions: members, detail: failure.IsOutcomeUnknown
+            ? "The operation may or may not have been executed. Retry it only if it is idempotent."
+            : "The operation was not executed.");
+    }
+}

@@ -1,0 +1,52 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using AkkaPaxos.Node;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace AkkaPaxos.Gateway.Monitoring;
+
+/// <summary>The operator pages that need no key-value store. The gateway and <c>MapPaxos</c> both serve them.</summary>
+internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
+{
+    /// <summary>A page for browsers that shows the cluster's health with advice, from <c>/status</c> and <c>/metrics</c>.</summary>
+    public static async Task Dashboard(HttpContext context)
+    {
+        context.Response.ContentType = "text/html; charset=utf-8";
+        await using var page = typeof(CommonPages).Assembly.GetManifestResourceStream("dashboard.html")!;
+        await page.CopyToAsync(context.Response.Body, context.RequestAborted);
+    }
+
+    /// <summary>Answers with the checks that failed, or with all of them if the query has <c>verbose</c>.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="only">The name of the only check to report; null for all that the query does not exclude.</param>
+    /// <param name="all">The checks.</param>
+    public Task Checks(HttpContext context, string? only, IReadOnlyList<Check> all)
+    {
+        var query = context.Request.Query;
+        var chosen = all.Where(c => only is null ? !query["exclude"].Contains(c.Name) : only == c.Name).ToList();
+        if (only is not null && chosen.Count == 0) return answers.Refuse(context, Refusal.Of(StatusCode.NotFound, "Not Found"));
+        var text = new StringBuilder();
+        var passed = chosen.All(c => c.Failure is null);
+        if (!passed || query.ContainsKey("verbose"))
+            foreach (var (name, failure) in chosen) text.Append(failure is null ? $"[+]{name} ok\n" : $"[-]{name} failed: {failure}\n");
+        if (passed) text.Append("ok\n");
+        context.Response.StatusCode = passed ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        return context.Response.WriteAsync(text.ToString(), context.RequestAborted);
+    }
+
+    /// <summary>Answers with <paramref name="page"/>, plus the library's version and the node's groups.</summary>
+    public Task Version(HttpContext context, JsonObject page)
+    {
+        page["akkapaxos"] = Paxos.Version;
+        // "groups" shows a client that this node honours akkapaxos-group. An earlier release would apply the call to the store's group.
+        var groups = node.Groups;
+        if (groups.Count > 0) page["groups"] = Names(groups);
+        var entities = groups.Where(g => g.Settings.PartOf is not null).GroupBy(g => g.Settings.PartOf!).ToList();
+        if (entities.Count > 0) page["entities"] = new JsonObject(entities.Select(e => KeyValuePair.Create(e.Key, (JsonNode?)Names(e))));
+        return answers.Answer(context, StatusCodes.Status200OK, page.ToJsonString(GatewayJson.Plain.Options));
+
+        static JsonArray Names(IEnumerable<Paxos> groups) => new([.. groups.Select(g => JsonValue.Create(g.Settings.Group))]);
+    }
+}

@@ -1,0 +1,65 @@
+using AkkaPaxos.Kv;
+using AkkaPaxos.Node;
+using Grpc.Core;
+
+namespace AkkaPaxos.Gateway;
+
+/// <summary>
+/// A node as the administrative calls see it: members, leadership, backups and skipping. The gateway's node has a key-value store, which
+/// checks access. A node in a web service need not have one.
+/// </summary>
+/// <param name="requestTimeout">How long a request may take.</param>
+internal abstract class AdministeredNode(TimeSpan requestTimeout)
+{
+    /// <summary>How long a request may take.</summary>
+    public TimeSpan RequestTimeout { get; } = requestTimeout;
+
+    /// <summary>The node's ID.</summary>
+    public abstract int Id { get; }
+
+    /// <summary>The groups that a call can select; empty if the node does not support that.</summary>
+    public abstract IReadOnlyList<Paxos> Groups { get; }
+
+    /// <summary>Fills in what this node knows of a response's header.</summary>
+    /// <param name="header">The header, with the revision from the store; null makes a new one.</param>
+    public abstract ResponseHeader Header(ResponseHeader? header = null);
+
+    /// <summary>Checks that the client may administer the cluster.</summary>
+    /// <exception cref="RpcException">The client may not, or the check was not answered in time.</exception>
+    public abstract Task RequireRoot(ServerCallContext context, CancellationToken cancel);
+
+    /// <summary>The known problems in one line, to explain a timeout; null if there are none.</summary>
+    protected abstract Task<string?> Problems();
+
+    /// <summary>Finds a group by name.</summary>
+    /// <exception cref="RpcException">The node has no such group.</exception>
+    public Paxos Group(string name) => Groups.FirstOrDefault(g => g.Settings.Group == name)
+        ?? throw Refusal.Of(StatusCode.NotFound, "akkapaxos: group not found", Groups.Count == 0
+            ? "this gateway does not support akkapaxos-group"
+            : $"node {Id} has no group \"{name}\": it has {string.Join(", ", Groups.Select(g => g.Settings.Group))}");
+
+    /// <summary>Works on a request until its timeout.</summary>
+    /// <param name="work">The work; its token is cancelled at the timeout.</param>
+    /// <param name="open">What may still happen after a timeout, for the error's details.</param>
+    /// <param name="aborted">Cancelled when the client has left.</param>
+    /// <exception cref="RpcException">The request was refused, or not answered in time.</exception>
+    public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+        timeout.CancelAfter(RequestTimeout);
+        try
+        {
+            return await work(timeout.Token);
+        }
+        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        {
+            var detail = string.Join("; ", ((string?[])[open, await Problems()]).Where(why => why is not null));
+            throw Refusal.Of(StatusCode.Unavailable, timeout.IsCancellationRequested
+                ? "etcdserver: request timed out" : "etcdserver: server stopped", detail);
+        }
+        catch (Exception e) when (e is not RpcException && Refusal.Of(e) is { } refusal)
+        {
+            throw refusal;
+        }
+    }
+}

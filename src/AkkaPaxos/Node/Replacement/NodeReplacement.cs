@@ -1,0 +1,158 @@
+using System.Collections.Concurrent;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Replaces a node in every group that has it. The new node joins as a learner, and one change then swaps the two.</summary>
+/// <remarks>
+/// No group ever has fewer voters, or a new voter that has not caught up. The groups proceed independently, so a stalled one leaves no
+/// other with a dead voter. The only state is the members themselves, so running it again resumes it.
+/// </remarks>
+/// <param name="old">The node to replace.</param>
+/// <param name="fresh">The new node.</param>
+/// <param name="address">The new node's address.</param>
+/// <param name="report">Receives the progress, one call at a time.</param>
+internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, Action<ReplacementProgress> report)
+{
+    /// <summary>How long a new node may take to start and catch up, unless the caller specifies it.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<string, string> _pending = []; // the last reason, by group
+    private readonly ConcurrentDictionary<string, bool> _replaced = [];
+    private readonly Lock _reporting = new();
+
+    /// <summary>Whether a refusal by <see cref="MultiPaxos.Reconfigurations"/> ends once the nodes run and have caught up.</summary>
+    public static bool IsTemporary(string refusal) =>
+        ((string[])["nothing is heard of", "slots behind", "is not known yet"]).Any(refusal.Contains);
+
+    /// <summary>Whether two addresses have the same host and port. Gateways also accept an address as an HTTP URL.</summary>
+    public static bool IsSameAddress(string first, string second) =>
+        Uri.TryCreate(first, UriKind.Absolute, out var a) && Uri.TryCreate(second, UriKind.Absolute, out var b)
+            && a.Port == b.Port && a.Host.Equals(b.Host, StringComparison.OrdinalIgnoreCase);
+
+    /// <returns>The groups in which the new node has the old one's place.</returns>
+    /// <exception cref="ReconfigurationRefusedException">The replacement is not possible, and nothing was changed.</exception>
+    /// <exception cref="ReplacementIncompleteException">Some groups refused a step, or did not finish in time.</exception>
+    public async Task<IReadOnlyList<string>> Run(IReadOnlyList<IGroupMembers> groups, TimeSpan timeout, CancellationToken cancel)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        deadline.CancelAfter(timeout);
+        var views = await Task.WhenAll(groups.Select(group => group.Read(cancel))).ConfigureAwait(false);
+        var all = groups.Zip(views, (group, view) => (Group: group, View: view)).ToList();
+        foreach (var (group, view) in all)
+            if (Objection(view) is { } objection)
+                throw new ReconfigurationRefusedException(groups.Count == 1 ? objection : $"in group {group.Name}, {objection}");
+
+        foreach (var group in groups) _pending[group.Name] = "no answer";
+        var others = Task.WhenAll(all.Where(g => !g.Group.IsDefault).Select(g => Run(g.Group, g.View, null, deadline.Token)));
+        await Task.WhenAll(all.Where(g => g.Group.IsDefault).Select(g => Run(g.Group, g.View, others, deadline.Token)).Append(others))
+            .ConfigureAwait(false);
+
+        if (!_pending.IsEmpty)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw Incomplete(deadline.IsCancellationRequested ? timeout : null);
+        }
+        return !_replaced.IsEmpty ? [.. groups.Select(group => group.Name).Where(_replaced.ContainsKey)]
+            : throw new ReconfigurationRefusedException($"node {old} is not a member; the members are "
+                + string.Join(", ", views.SelectMany(view => view.Members).Select(member => member.Id).Distinct().Order()));
+    }
+
+    private string? Objection(MembersView view) => (view.Find(old), view.Find(fresh)) switch
+    {
+        (null, _) => null,
+        ({ } replaced, _) when IsSameAddress(replaced.Address, address) =>
+            $"{address} is the address of node {old}: start the new machine as node {old} with an empty data directory, and it is "
+                + "admitted automatically",
+        (_, { } known) when !IsSameAddress(known.Address, address) => $"node {fresh} is already a member, at {known.Address}",
+        (_, { Votes: true }) => $"node {fresh} is already a voter: choose a new ID, or remove node {old} if you want one member less",
+        _ => null,
+    };
+
+    private ReplacementIncompleteException Incomplete(TimeSpan? timeout)
+    {
+        SortedDictionary<string, string> pending = new(_pending, StringComparer.Ordinal);
+        var reasons = pending.GroupBy(group => group.Value, group => group.Key).Select(same => $"{string.Join(", ", same)}: {same.Key}");
+        return new($"node {fresh} has not replaced node {old} in every group{(timeout is { } t ? $" after {t.TotalSeconds:0.###} s" : "")}"
+            + $"; run the replacement again to continue; {string.Join("; ", reasons)}", pending) { IsTimeout = timeout is not null };
+    }
+
+    // Leaves the group in _pending unless it finishes.
+    private async Task Run(IGroupMembers group, MembersView view, Task? otherGroups, CancellationToken cancel)
+    {
+        try
+        {
+            // A stale view must not count as proof that nothing is left to do.
+            while (view.Find(old) is null && view.Problem is { } problem) view = await Wait(group, problem, cancel).ConfigureAwait(false);
+            if (Objection(view) is { } objection) throw new ReconfigurationRefusedException(objection);
+            if (view.Find(old) is not null) await Replace(group, view, otherGroups, cancel).ConfigureAwait(false);
+            else if (HasFresh(view)) ReportReplaced(group, view.Find(fresh)!.Votes);
+            _pending.TryRemove(group.Name, out _);
+        }
+        catch (PaxosException e)
+        {
+            _pending[group.Name] = e.Message;
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+            // The caller reports the last reason for waiting.
+        }
+    }
+
+    private async Task Replace(IGroupMembers group, MembersView view, Task? otherGroups, CancellationToken cancel)
+    {
+        if (!HasFresh(view))
+        {
+            await Retry(group, () => group.TryAdd(fresh, address, cancel), HasFresh, cancel).ConfigureAwait(false);
+            Report(group, ReplacementStage.Added, $"node {fresh} is a learner");
+        }
+        // A live node may exit when it leaves the default group, and its other groups would lose a voter.
+        var heldBack = $"node {old} is running, so it leaves this group after the others";
+        while (otherGroups is { IsCompleted: var haveEnded } && view.Reachable.Contains(old) && _pending.Count > 1)
+            view = haveEnded ? throw new ReconfigurationRefusedException(heldBack)
+                : await Wait(group, heldBack, cancel).ConfigureAwait(false);
+        // A voter that has lost its disk is a learner for the moment, but its successor must vote.
+        var votes = view.Find(old) is not { Votes: false, Returns: false };
+        await Retry(group, () => group.TryRemove(old, votes ? fresh : null, cancel),
+            now => now.Find(old) is null && HasFresh(now) && (!votes || now.Find(fresh)!.Votes), cancel).ConfigureAwait(false);
+        ReportReplaced(group, votes);
+    }
+
+    private bool HasFresh(MembersView view) => view.Find(fresh) is { } member && IsSameAddress(member.Address, address);
+
+    private async Task Retry(IGroupMembers group, Func<Task<string?>> attempt, Func<MembersView, bool> isDone, CancellationToken cancel)
+    {
+        try
+        {
+            while (await attempt().ConfigureAwait(false) is { } reason)
+                if (isDone(await Wait(group, reason, cancel).ConfigureAwait(false))) return;
+        }
+        catch (PaxosException e)
+        {
+            // The refusal may mean that an earlier attempt succeeded, and its answer was lost.
+            _pending[group.Name] = e.Message;
+            await Task.Delay(RetryInterval, cancel).ConfigureAwait(false);
+            if (!isDone(await group.Read(cancel).ConfigureAwait(false))) throw;
+        }
+    }
+
+    private async Task<MembersView> Wait(IGroupMembers group, string reason, CancellationToken cancel)
+    {
+        if (_pending[group.Name] != reason) Report(group, ReplacementStage.Waiting, _pending[group.Name] = reason);
+        await Task.Delay(RetryInterval, cancel).ConfigureAwait(false);
+        return await group.Read(cancel).ConfigureAwait(false);
+    }
+
+    private void ReportReplaced(IGroupMembers group, bool votes)
+    {
+        _replaced[group.Name] = true;
+        Report(group, ReplacementStage.Replaced, $"node {fresh} has replaced node {old} as a {(votes ? "voter" : "learner")}");
+    }
+
+    private void Report(IGroupMembers group, ReplacementStage stage, string message)
+    {
+        lock (_reporting) report(new ReplacementProgress(group.Name, stage, message));
+    }
+}

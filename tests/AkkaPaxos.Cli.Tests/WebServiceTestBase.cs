@@ -1,0 +1,111 @@
+using Akka.Actor;
+using Akka.Hosting;
+using AkkaPaxos.Hosting;
+using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using static AkkaPaxos.Cli.Tests.CommandLine;
+
+namespace AkkaPaxos.Cli.Tests;
+
+/// <summary>Runs web services on loopback. They have no key-value store and no default group: only orders and two entity groups.</summary>
+public abstract class WebServiceTestBase : IAsyncLifetime
+{
+    protected static readonly string[] AllGroups = ["carts-1", "carts-2", "orders"];
+
+    private readonly int[] _ports = Ports.Free(4);
+    private readonly Dictionary<int, WebApplication> _apps = [];
+
+    /// <summary>Counts its operations, and throws on one that is not empty.</summary>
+    public sealed class Orders : IStateMachine
+    {
+        private long _count;
+
+        public ulong Checksum => (ulong)_count;
+
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) =>
+            operation.IsEmpty ? BitConverter.GetBytes(++_count) : throw new FormatException("poison");
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_count);
+
+        public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
+        {
+            var count = _count;
+            return () => [BitConverter.GetBytes(count)];
+        }
+
+        public void Restore(ReadOnlyMemory<byte> part) => _count = BitConverter.ToInt64(part.Span);
+    }
+
+    public sealed class Carts : EntityStateMachine<GroupsTests.Echo>;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(_apps.Values.Select(async app =>
+    {
+        await app.StopAsync();
+        await app.DisposeAsync();
+    }));
+
+    protected string Address(int node) => $"akka.tcp://shop@127.0.0.1:{_ports[node - 1]}";
+
+    protected string Url(int node = 1) => _apps[node].Urls.Single();
+
+    protected ActorSystem SystemOf(int node) => _apps[node].Services.GetRequiredService<ActorSystem>();
+
+    protected string Members(string group, int node = 1) => string.Join(", ",
+        Paxos.Get(SystemOf(node), group).Settings.Membership.Latest.Members.Select(m => m.Votes ? $"{m.Id}" : $"learner {m.Id}"));
+
+    /// <summary>Starts a node that lists the nodes from 1 to <paramref name="members"/>.</summary>
+    protected async Task Start(int node = 1, int members = 1, Action<WebApplication>? map = null, Action<IServiceCollection>? add = null)
+    {
+        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = "Production" });
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var list = string.Join(", ", Enumerable.Range(1, members).Select(n => $$"""{ id = {{n}}, address = "{{Address(n)}}" }"""));
+        builder.Services.AddAkka("shop", akka => akka.AddHocon($$"""
+            akka {
+              loglevel = OFF
+              persistence.journal.plugin = "akka.persistence.journal.inmem"
+              persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
+            }
+            akkapaxos {
+              node-id = {{node}}
+              members = [{{list}}]
+              groups.orders.state-machine = "{{typeof(Orders).FullName}}, AkkaPaxos.Cli.Tests"
+              groups.carts { state-machine = "{{typeof(Carts).FullName}}, AkkaPaxos.Cli.Tests", count = 2 }
+              links-port = 0
+              gateway.request-timeout = 30s
+            }
+            """, HoconAddMode.Prepend).WithPaxos());
+        add?.Invoke(builder.Services);
+        var app = _apps[node] = builder.Build();
+        if (map is null) app.MapPaxos();
+        else map(app);
+        await app.StartAsync();
+    }
+
+    protected Task Ready(params int[] nodes) => Eventually.Holds(async () =>
+        (await Task.WhenAll(nodes.SelectMany(node => Paxos.GetAll(SystemOf(node))).Select(async group =>
+            (await group.Status()).NotReady ?? await group.ProbeRead(default)))).All(problem => problem is null));
+
+    private protected Task<CommandLine.Outcome> Cli(string command, string prefix = "/paxos") =>
+        Run([.. command.Split(' '), "--endpoints", $"{Url()}{prefix}", "--command-timeout", "60s"]);
+
+    protected async Task<string> Succeeds(string command, string prefix = "/paxos")
+    {
+        var outcome = await Cli(command, prefix);
+        Assert.True(outcome.Code == 0, outcome.Error);
+        return outcome.Output;
+    }
+
+    protected async Task<string> Fails(string command, string prefix = "/paxos")
+    {
+        var outcome = await Cli(command, prefix);
+        Assert.Equal(1, outcome.Code);
+        return outcome.ErrorLines[^1];
+    }
+}
