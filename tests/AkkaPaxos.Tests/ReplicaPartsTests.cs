@@ -45,8 +45,9 @@ public class ReplicaPartsTests
     [Fact]
     public void Group_becomes_idle_only_with_a_leader_and_without_work_or_recovery()
     {
-        var monitor = new ReplicaMonitor(
-            _context, NewLog(), _leadership, new Requests(_context.Settings), new Proposals(_context, null!, _leadership));
+        var (log, requests) = (NewLog(), new Requests(_context.Settings));
+        var monitor = new ReplicaMonitor(_context, log, _leadership, requests, new Proposals(_context, null!, _leadership),
+            new VersionUpgrade(_context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
         var clock = new Clock();
         _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         Assert.False(IsIdleAfter(Tick.Instance, 100));

@@ -316,6 +316,15 @@ public sealed record ReplicaStatus(
 
     /// <summary>Whether its snapshots are restored as a check before they count.</summary>
     internal bool NeedsSnapshotCheck { get; init; }
+
+    /// <summary>The group's version of the state machine.</summary>
+    internal int Version { get; init; }
+
+    /// <summary>Why the last upgrade was rolled back; null if it was not.</summary>
+    internal string? Warning { get; init; }
+
+    /// <summary>A snapshot is due if the latest one is below this slot.</summary>
+    internal long SnapshotDueAt { get; init; }
 }
 
 /// <summary>

@@ -25,7 +25,14 @@ internal sealed record GetRoles : INodeMessage;
 /// <param name="Warning">See <see cref="NodeStatus.Warning"/>.</param>
 internal sealed record RolesStatus(
     IReadOnlyList<RoleStatus> Roles, string? Problem, DiskId Disk, int StoreCalls, IReadOnlyList<(DroppedVote Why, long Count)> Dropped,
-    bool IsReading, string? Warning) : INodeMessage;
+    bool IsReading, string? Warning) : INodeMessage
+{
+    /// <summary>The versions that the other members support.</summary>
+    public MemberVersions? Versions { get; init; }
+
+    /// <summary>See <see cref="NodeStatus.FailedSlot"/>.</summary>
+    public long? FailedSlot { get; init; }
+}
 
 /// <summary>Makes a group stop every actor that uses or describes the disk. The reply is <see cref="Akka.Done"/>, once all have.</summary>
 internal sealed record DetachDisk : INodeMessage;
@@ -90,6 +97,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private StoresSetup _stores;
     private DiskGate _gate;
     private ReplicaHealth _health;
+    private MemberVersions _versions;
     private int _servedChecks; // consecutive checks since a role last stopped at which a majority of the other nodes was serving
     private int _fetchableChecks; // likewise, at which at least one of them was
 
@@ -187,16 +195,17 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     // ---- changing disks ----
 
-    [MemberNotNull(nameof(_stores), nameof(_gate), nameof(_health))]
+    [MemberNotNull(nameof(_stores), nameof(_gate), nameof(_health), nameof(_versions))]
     private void UseDisk(StoresSetup stores)
     {
-        (_stores, _health, _servedChecks, _fetchableChecks) = (stores, new ReplicaHealth(), 0, 0);
+        (_stores, _health, _versions, _servedChecks, _fetchableChecks) = (stores, new ReplicaHealth(), new MemberVersions(), 0, 0);
         _gate = new DiskGate(_settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
     }
 
     private void StartOnDisk()
     {
-        Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks));
+        Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks,
+            new ReleaseCheck(_settings, _paxos.Release, _versions)));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -262,6 +271,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             return;
         }
         if (!role.HasStarted) role.Problem = null;
+        if (role == Replica) _versions.OwnStage = ReleaseStage.Loading;
         Run(role, DispatchedBy(_settings.Registry.Props(role.Name, ContextFor(role))));
     }
 
@@ -302,6 +312,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Disk = Disk,
             StateFolder = StateFolder.Path,
             Health = _health,
+            Versions = _versions,
         };
     }
 
@@ -392,6 +403,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         // The only node that can lead has to, or its replica would never get the slots that it lost.
         _health.IsFailing = _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
         _ticks.Wake(); // so that an idle leader steps down now
+        _versions.OwnStage = replica.IsOver ? ReleaseStage.Stopped : ReleaseStage.Loading;
         if (!replica.IsOver) return;
         var failure = new NodeFailedException($"group {_settings.Group} has stopped on this node: {replica.Problem}")
         {
@@ -436,7 +448,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     // A restart would only repeat the failure. The journal's replay filter reports entries from two writers as an illegal state.
     private bool IsFinal(Exception cause) =>
-        IsOfDisk(cause) || cause is InvariantViolationException or StateMachineException or SerializationException;
+        IsOfDisk(cause) || cause is InvariantViolationException or StateMachineException or SerializationException
+            or UnsupportedVersionException;
 
     // Data from a newer release is not a disk fault.
     private bool IsOfDisk(Exception cause) =>
@@ -504,7 +517,14 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private RolesStatus Status() =>
         new([.. _roles.Select(StatusOf)], Problem(), Disk, AllRoles.Sum(r => r.Journal.Calls), _dropped.All,
-            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading), _health.SnapshotProblem);
+            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading), _health.SnapshotProblem)
+        {
+            Versions = _versions,
+            FailedSlot = ApplyFailure?.Slot,
+        };
+
+    private StateMachineException? ApplyFailure =>
+        Replica is { Actor: null, IsOver: true, Cause: StateMachineException failure } ? failure : null;
 
     private RoleStatus StatusOf(NodeRole role) =>
         new(role.Name, role.Actor is not null, role.ProblemAt(Now) ?? role.Problem) { Class = _settings.Registry.OtherClass(role.Name) };
@@ -563,6 +583,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     {
         if (_state == GroupState.Stopped) return;
         (_state, _whyStopped) = (GroupState.Stopped, why);
+        _versions.OwnStage = ReleaseStage.Stopped;
         ReportWhetherServed();
         if (why is { StartAgain: true, NeedsNewProcess: false })
             _log.Warning("node {0} needs a new actor system: {1}", _settings.NodeId, why.Message);

@@ -1,4 +1,5 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Wire;
 using Proto = AkkaPaxos.Wire.Proto;
@@ -23,6 +24,7 @@ internal sealed class NodeCodecs : ICodecs
                 Problem = m.Problem, Disk = m.Disk is { } disk ? ToProto(disk) : null, ClientUrl = m.ClientUrl,
                 ReadsStamps = m.ReadsStamps, LeaderPriority = m.LeaderPriority, StateMachine = m.StateMachine,
                 AbsentClientUrls = { m.AbsentClientUrls.Select(ToProto) }, ProtocolVersion = (int?)m.Version ?? 0,
+                Release = m.Release is { } release ? ToProto(release) : null,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
@@ -30,6 +32,7 @@ internal sealed class NodeCodecs : ICodecs
                 ReadsStamps = p.ReadsStamps, LeaderPriority = p.HasLeaderPriority ? Math.Max(0, p.LeaderPriority) : 1,
                 StateMachine = p.StateMachine, AbsentClientUrls = p.AbsentClientUrls.Select(ToClientUrl).ToArray(),
                 Version = p.ProtocolVersion > 0 ? (ProtocolVersion)p.ProtocolVersion : null,
+                Release = p.Release is { } release ? ToRelease(release) : null,
             }),
         Codec.Of<Welcome, Proto.Welcome>("Welcome/1", m => new() { From = m.From.Value }, p => new(new(p.From))),
         Codec.Of<Refused, Proto.Refused>("Refused/1",
@@ -63,6 +66,12 @@ internal sealed class NodeCodecs : ICodecs
             p => new(new NodeId(p.Node), ToDiskStart(p.Start))),
         Codec.Of<PeerClientUrl, Proto.PeerClientUrl>("PeerClientUrl/1", ToProto, ToClientUrl),
     ];
+
+    private static Proto.Release ToProto(Release release) =>
+        new() { Version = release.Version, Contracts = { release.Contracts }, Stage = (Proto.Release.Types.Stage)release.Stage };
+
+    private static Release ToRelease(Proto.Release release) =>
+        new(Math.Max(1, release.Version), [.. release.Contracts], (ReleaseStage)release.Stage);
 
     private static Proto.PeerClientUrl ToProto(PeerClientUrl peer) => new() { Node = peer.Node.Value, Url = peer.Url };
 

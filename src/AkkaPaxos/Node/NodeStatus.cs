@@ -48,10 +48,19 @@ public sealed record NodeStatus(
     internal bool IsStarting { get; init; }
 
     /// <summary>
-    /// What needs attention although the node is serving, such as a snapshot that does not restore or a certificate that is about to
-    /// expire; or null.
+    /// What needs attention although the node is serving, such as a snapshot that does not restore, an upgrade that was rolled back or a
+    /// certificate that is about to expire; or null.
     /// </summary>
     public string? Warning { get; init; }
+
+    /// <summary>The group's version of the state machine, as far as this node has executed; 0 if its replica does not answer.</summary>
+    public int Version { get; init; }
+
+    /// <summary>The highest version of the state machine that this node's release supports.</summary>
+    public int SupportedVersion { get; init; }
+
+    /// <summary>The slot in which the state machine threw, if that has stopped this node's replica; otherwise null.</summary>
+    public long? FailedSlot { get; init; }
 
     /// <summary>Whether slots of an earlier configuration remain to be executed. They still need a quorum of the earlier voters.</summary>
     internal bool IsReconfiguring { get; init; }
@@ -101,7 +110,11 @@ public sealed record RoleStatus(string Name, bool IsRunning, string? Problem)
 public sealed record PeerStatus(
     NodeId NodeId, string Address, bool IsReachable, bool IsInCluster, long SlotOut, string? Problem = null,
     bool IsLinked = false, bool Votes = true,
-    DiskId Disk = default, string? ClientUrl = null);
+    DiskId Disk = default, string? ClientUrl = null)
+{
+    /// <summary>The highest version of the state machine that it last reported; 0 if it has not since this node started.</summary>
+    public int SupportedVersion { get; init; }
+}
 
 /// <summary>The node can no longer participate.</summary>
 /// <param name="message">One line.</param>

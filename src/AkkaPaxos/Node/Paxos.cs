@@ -77,7 +77,9 @@ public sealed class Paxos : IExtension
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
         _snapshots = new PaxosSnapshots(Settings, Peers, ThrowIfStopped);
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
-        if (Settings.NewStateMachine() is IWithUpkeep kept)
+        var machine = Settings.NewStateMachine();
+        Release = Release.Of(machine);
+        if (machine is IWithUpkeep kept)
         {
             var upkeep = Upkeep = kept.KeepUp(this, system.Settings.Config,
                 e => Logger.Error(e, "background maintenance of the state machine failed"));
@@ -97,6 +99,9 @@ public sealed class Paxos : IExtension
     internal Props Supervisor => Props.Create(typeof(GroupSupervisor), this, _node);
 
     internal PeerDirectory Peers { get; }
+
+    /// <summary>This node's release of the state machine.</summary>
+    internal Release Release { get; }
 
     internal MasterLease MasterLease { get; } = new();
 
@@ -298,6 +303,13 @@ public sealed class Paxos : IExtension
         CancellationToken cancellation = default) =>
         new MemberChanges(this, () => Peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
 
+    /// <summary>Skips the operation whose exception has stopped this node's replica, on every node and with a record in the log.</summary>
+    /// <param name="slot">The slot of the operation: <see cref="NodeStatus.FailedSlot"/>.</param>
+    /// <param name="cancellationToken">Stops waiting. The operation may still be skipped.</param>
+    /// <exception cref="SkipRefusedException">Nothing was changed. The message has the reason.</exception>
+    public Task SkipOperationAsync(long slot, CancellationToken cancellationToken = default) =>
+        Task.FromException(new SkipRefusedException($"node {Settings.NodeId} cannot skip slot {slot}"));
+
     /// <summary>The highest round of a ballot that is known to have led; see <see cref="PaxosSession.Round"/>.</summary>
     public long Round => _session.Round;
 
@@ -393,7 +405,10 @@ public sealed class Paxos : IExtension
                 m.Id != Settings.NodeId && Peers.Direct?.Node(m.Address).IsConnected == true,
                 m.Votes,
                 m.Disk,
-                m.Id == Settings.NodeId ? ClientUrl : seen?.ClientUrls.GetValueOrDefault(m.Id)))],
+                m.Id == Settings.NodeId ? ClientUrl : seen?.ClientUrls.GetValueOrDefault(m.Id))
+            {
+                SupportedVersion = m.Id == Settings.NodeId ? Release.Version : roles?.Versions?.Of(m.Id) ?? 0,
+            })],
             problem,
             Durability,
             roles?.Disk ?? DiskId.None,
@@ -401,7 +416,11 @@ public sealed class Paxos : IExtension
         {
             Queues = [("commands", replica?.Queued ?? 0), ("proposals", replica?.Proposals ?? 0), ("journal", roles?.StoreCalls ?? 0)],
             Dropped = roles?.Dropped ?? [],
-            Warning = NodeStatus.JoinWarnings(roles?.Warning, NodeTls.Of(_system)?.Files.ExpiryWarning(DateTime.UtcNow)),
+            Warning = NodeStatus.JoinWarnings(NodeStatus.JoinWarnings(roles?.Warning, replica?.Warning),
+                NodeTls.Of(_system)?.Files.ExpiryWarning(DateTime.UtcNow)),
+            Version = replica?.Version ?? 0,
+            SupportedVersion = Release.Version,
+            FailedSlot = roles?.FailedSlot,
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
             // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }

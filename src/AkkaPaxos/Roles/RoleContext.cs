@@ -47,6 +47,9 @@ public sealed record RoleContext(
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 
+    /// <summary>The versions that the members support; null if all run the same state machine, as in a simulation.</summary>
+    internal MemberVersions? Versions { get; init; }
+
     /// <summary>Where the replica finds those in its own process whom it tells what it executes.</summary>
     internal Subscriptions Subscriptions { get; init; } = new();
 

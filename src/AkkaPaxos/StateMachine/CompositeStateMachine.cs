@@ -31,7 +31,8 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     /// The empty machines and their names. Names are stored in the log and in snapshots, so they cannot change.
     /// </param>
     /// <exception cref="ArgumentException">
-    /// The list is empty, a name is empty or duplicated, or a machine cannot save its state or is an <see cref="IDurableStateMachine"/>.
+    /// The list is empty, a name is empty or duplicated, or a machine cannot save its state, is an <see cref="IDurableStateMachine"/> or
+    /// is an <see cref="IVersionedStateMachine"/>.
     /// </exception>
     protected CompositeStateMachine(params ReadOnlySpan<(string Name, IStateMachine Machine)> machines)
     {
@@ -39,6 +40,9 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
         foreach (var (name, machine) in machines)
         {
             ArgumentException.ThrowIfNullOrEmpty(name, nameof(machines));
+            if (machine is IVersionedStateMachine)
+                throw new ArgumentException($"the state machine \"{name}\" of {GetType()} is typed or has a version, but only a whole "
+                    + $"group can be upgraded; give {machine.GetType()} its own group in akkapaxos.groups", nameof(machines));
             // A derived class that is durable itself opens and checkpoints its parts.
             if (machine is IDurableStateMachine && this is not IDurableStateMachine)
                 throw new ArgumentException($"the state machine \"{name}\" of {GetType()} keeps its state in files, which a composite "
@@ -95,6 +99,10 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Ask(query, (part, content) => part.Machine.Query(content));
 
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at) =>
+        Ask(query, (part, content) => part.Machine.Query(content, at));
+
     private ReadOnlyMemory<byte> Ask(ReadOnlyMemory<byte> calls, Func<Part, ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ask) =>
         TryRead(calls, out var called, out var refusal) ? Encode(called.Select(c => ask(c.Part, c.Content)))
             : new Proto.Answers { Refusal = refusal }.ToByteArray();
@@ -122,13 +130,16 @@ public abstract class CompositeStateMachine : IStateMachine, IExtensibleState
     }
 
     /// <inheritdoc/>
-    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query)
+    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => LongQuery(query, default);
+
+    /// <summary>Prepares a slow read. Machines that answer their part at once are given <paramref name="at"/>.</summary>
+    internal Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query, AppliedAt at)
     {
         if (!TryRead(query, out var called, out _)) return null;
         var works = called.Select(c => c.Part.Machine.LongQuery(c.Content)).ToList();
         if (works.TrueForAll(work => work is null)) return null;
         // What needs no time is answered here, from the same state as the others.
-        var answers = called.Zip(works, (c, work) => work is null ? c.Part.Machine.Query(c.Content) : default).ToList();
+        var answers = called.Zip(works, (c, work) => work is null ? c.Part.Machine.Query(c.Content, at) : default).ToList();
         return cancellation => Encode(works.Zip(answers, (work, answer) => work?.Invoke(cancellation) ?? answer));
     }
 

@@ -21,8 +21,8 @@ public interface IVersionedStateMachine : IStateMachine
 
 /// <summary>An upgrade failed on every node alike and left the state unchanged, so the group continues at its old version.</summary>
 /// <param name="message">The step, and what it threw.</param>
-/// <param name="cause">What it threw.</param>
-internal sealed class UpgradeRolledBackException(string message, Exception cause) : Exception(message, cause);
+/// <param name="cause">What it threw; null if that was before a restart.</param>
+internal sealed class UpgradeRolledBackException(string message, Exception? cause) : Exception(message, cause);
 
 /// <summary>A state machine that can describe its commands and stored types, so that members detect a change without a version.</summary>
 internal interface IHasContract : IVersionedStateMachine

@@ -12,6 +12,8 @@ public class ReplicatedState
 {
     /// <summary>The version of the form in which a state is saved.</summary>
     internal const int Version = 4;
+    // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it.
+    private const int ExtendedVersion = 5;
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
@@ -34,6 +36,7 @@ public class ReplicatedState
         (_application, _files) = (application, application is IDurableStateMachine durable ? new StorageGuard(durable) : null);
         _rejects = application as IRejectsOperations;
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
+        GroupVersion = new GroupVersion(application);
         Change(founding);
         _sessions = new Sessions(sessions);
         _apply = operation =>
@@ -52,6 +55,15 @@ public class ReplicatedState
 
     /// <summary>Which configuration governs which slot, according to the executed log.</summary>
     public ConfigurationHistory Configurations { get; private set; } = null!; // the constructor's Change sets it
+
+    /// <summary>The version of the state machine.</summary>
+    internal GroupVersion GroupVersion { get; }
+
+    /// <summary>Whether no operation has been executed yet.</summary>
+    internal bool IsUnused => _sessions.Executed == 0;
+
+    /// <summary>A snapshot should reach this slot_out, because a release with a fix would replay earlier slots differently.</summary>
+    internal long SnapshotDueAt { get; private set; }
 
     /// <summary>What <see cref="Execute"/> did last.</summary>
     internal ExecutedSlot LastSlot { get; private set; }
@@ -82,6 +94,7 @@ public class ReplicatedState
         sum = Mix(sum, (ulong)_sessions.Executed);
         sum = Mix(sum, (ulong)_sessions.Evicted);
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
+        if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
 
@@ -96,17 +109,31 @@ public class ReplicatedState
         if (value.Configuration is { } configuration) Change(Reconfigure(SlotOut, configuration));
         else
         {
-            _sessions.At = _at = Next(value.Stamp);
+            _at = Next(value.Stamp);
             var commands = value.Commands;
+            Upgrade(commands);
+            _sessions.At = _at;
             for (var i = 0; i < commands.Count; i++)
             {
                 var before = _sessions.Executed;
-                answered(commands[i], ExecuteOnce(commands[i]));
+                answered(commands[i], commands[i].Client == GroupVersion.Client ? default : ExecuteOnce(commands[i]));
                 if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
             }
         }
         LastSlot = new ExecutedSlot(_at with { Slot = SlotOut }, value, passedOver);
         SlotOut++;
+    }
+
+    // Upgrade records come first, so that all operations of a slot have one version.
+    private void Upgrade(IReadOnlyList<Command> commands)
+    {
+        for (var i = 0; i < commands.Count; i++)
+        {
+            if (commands[i].Client != GroupVersion.Client) continue;
+            GroupVersion.Execute(commands[i], _at);
+            _at = _at with { Version = GroupVersion.Current };
+            if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
+        }
     }
 
     // A leader may have found in a slot what an earlier one proposed there, behind slots with proposals of its own.
@@ -147,13 +174,17 @@ public class ReplicatedState
     protected virtual Answer ExecuteOnce(Command command) => _sessions.Execute(command, _apply);
 
     /// <summary>Gets a command's result if it is already known.</summary>
-    public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer);
+    public bool TryAnswer(Command command, out Answer answer) =>
+        _sessions.TryAnswer(command, out answer) || (command.Client == GroupVersion.Client && GroupVersion.Covers(command));
 
     /// <summary>Answers a read from the application's state.</summary>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query, _at with { Slot = SlotOut - 1 });
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query, QueriedAt);
+
+    private AppliedAt QueriedAt => _at with { Slot = SlotOut - 1 };
 
     /// <summary>Prepares a slow read for another thread; null if <see cref="Query"/> answers it.</summary>
-    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => _application.LongQuery(query);
+    public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) =>
+        _application is CompositeStateMachine composite ? composite.LongQuery(query, QueriedAt) : _application.LongQuery(query);
 
     /// <summary>Answers a read, or gives it as work for another thread where it takes long.</summary>
     internal ReadOutcome Read(ReadOnlyMemory<byte> query) =>
@@ -242,7 +273,7 @@ public class ReplicatedState
         var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
-            Version = Version,
+            Version = GroupVersion.Attempted > 1 ? ExtendedVersion : Version,
             SlotOut = SlotOut,
             Checksum = checksum,
             StableChecksum = digest.State,
@@ -254,6 +285,7 @@ public class ReplicatedState
             TimeMs = _at.Time.ToUnixTimeMilliseconds(),
         };
         _sessions.Save(state);
+        GroupVersion.Save(state);
         return state;
     }
 
@@ -290,12 +322,13 @@ public class ReplicatedState
         {
             throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
-        if (state.Version != Version || state.SlotOut < 1)
-            throw new FormatException(
-                $"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads version {Version}");
+        if (state.Version is not (Version or ExtendedVersion) || state.SlotOut < 1)
+            throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
+                + $"version {Version} and {ExtendedVersion}");
+        GroupVersion.Restore(state);
         _sessions.Restore(state);
         SlotOut = state.SlotOut;
-        _at = new AppliedAt(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs));
+        _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs)) { Version = GroupVersion.Current };
         // A state without configurations is of the members that founded the cluster.
         if (state.Configurations.Count > 0)
         {

@@ -191,6 +191,7 @@ internal sealed class DecisionLog
     /// <returns>The ballot under which the slot was decided; null where nothing was executed.</returns>
     /// <exception cref="StateMachineException">The state machine threw.</exception>
     /// <exception cref="StateFilesException">The state machine's files failed.</exception>
+    /// <exception cref="UnsupportedVersionException">The slot upgrades the group beyond this release.</exception>
     /// <exception cref="ReplayMismatchException">The outcome is not the one that the journal recorded.</exception>
     public Ballot? ExecuteNext(Action<Command, Answer> answered)
     {
@@ -200,7 +201,7 @@ internal sealed class DecisionLog
             State.Execute(decision.Value!, answered);
             _checksums.Add(ComputeChecksum());
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not UnsupportedVersionException)
         {
             State.ThrowIfStorageFault(e);
             throw new StateMachineException(decision.Slot, e);

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.StateMachine;
 
@@ -10,7 +11,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// <para>
 /// Unlike figure 1, a slot holds a batch of commands, a decision may omit a value that the local acceptor has, and followers forward their
 /// commands to the leader's replica and propose only if that times out. <see cref="ReplicaRouting"/> handles forwarding, reads and leader
-/// changes. <see cref="ReplicaRecovery"/> handles snapshots, local replay and catch-up.
+/// changes. <see cref="ReplicaRecovery"/> handles snapshots, local replay and catch-up. <see cref="VersionUpgrade"/> submits
+/// the record that upgrades the state machine.
 /// </para>
 /// </remarks>
 public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
@@ -25,6 +27,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly Clients _clients;
     private readonly Action<Command, Answer> _onExecuted;
     private readonly Reconfigurations _reconfigurations;
+    private readonly VersionUpgrade _upgrade;
     private readonly ReplicaRouting _routing;
     private readonly ReplicaRecovery _recovery;
     private readonly ReplicaMonitor _monitor;
@@ -44,9 +47,10 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _onExecuted = _clients.Executed;
         _reconfigurations = NewReconfigurations(context, _log);
         _reconfigurations.Clock = _clock;
+        _upgrade = new VersionUpgrade(context, _log, _leadership, _requests, Context.GetLogger());
         _routing = new ReplicaRouting(Context, context, link, _log, _leadership, _requests, _proposals, _clients, _reconfigurations);
-        _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations);
-        _monitor = new ReplicaMonitor(context, _log, _leadership, _requests, _proposals);
+        _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations, _upgrade);
+        _monitor = new ReplicaMonitor(context, _log, _leadership, _requests, _proposals, _upgrade);
     }
 
     /// <inheritdoc/>
@@ -253,6 +257,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             var wasUnverified = _log.IsUnverified;
             OnCommand(message);
             if (wasUnverified && !_log.IsUnverified) _routing.SendWithheldReplies();
+            if (_upgrade.SubmitIfDue(_recovery.IsInProgress) && message is not Flush) ProposeSoon();
             _recovery.ReleaseHeld(Stash);
         }
         if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _clock, _recovery.IsInProgress);

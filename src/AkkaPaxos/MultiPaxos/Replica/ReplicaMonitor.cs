@@ -4,7 +4,8 @@ namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>Reports a replica's condition to its own node: its status, its variables, and whether the group is idle.</summary>
 /// <remarks>It only reads the replica's variables.</remarks>
-internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leadership leadership, Requests requests, Proposals proposals)
+internal sealed class ReplicaMonitor(
+    RoleContext context, DecisionLog log, Leadership leadership, Requests requests, Proposals proposals, VersionUpgrade upgrade)
 {
     /// <summary>The reply to <see cref="GetReplicaStatus"/>.</summary>
     public ReplicaStatus Status(long slotIn, bool isReplaying) => new(
@@ -18,6 +19,9 @@ internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leade
         Doubt = log.Doubt,
         LastVerified = log.IsUnverified ? log.Verified : null,
         NeedsSnapshotCheck = log.State.NeedsSnapshotCheck,
+        Version = log.State.GroupVersion.Current,
+        Warning = upgrade.Warning,
+        SnapshotDueAt = log.State.SnapshotDueAt,
     };
 
     /// <summary>The reply to <see cref="GetVariables"/>.</summary>
@@ -33,5 +37,6 @@ internal sealed class ReplicaMonitor(RoleContext context, DecisionLog log, Leade
 
     // Each of these states has a timeout that is counted in ticks.
     private bool HasWork =>
-        !leadership.IsLed || leadership.IsRelayed || requests.HasPending || proposals.Count > 0 || log.Highest >= log.SlotOut;
+        !leadership.IsLed || leadership.IsRelayed || requests.HasPending || proposals.Count > 0 || log.Highest >= log.SlotOut
+        || upgrade.IsAwaited;
 }

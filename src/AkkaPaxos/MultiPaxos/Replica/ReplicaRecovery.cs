@@ -13,7 +13,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// decisions in a <see cref="ReplicaStep"/>.
 /// </remarks>
 internal sealed class ReplicaRecovery(
-    IActorContext replica, RoleContext context, RoleLink link, DecisionLog log, Clients clients, Reconfigurations reconfigurations)
+    IActorContext replica, RoleContext context, RoleLink link, DecisionLog log, Clients clients, Reconfigurations reconfigurations,
+    VersionUpgrade upgrade)
 {
     private static readonly TimeSpan StartupPeriod = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ScrubInterval = TimeSpan.FromSeconds(1);
@@ -151,21 +152,23 @@ internal sealed class ReplicaRecovery(
         context.Health.IsBehindSnapshot = log.SlotOut < _peerSnapshot && Now < _startupEndsAt;
     }
 
-    // ---- client calls wait while the state is in doubt ----
+    // ---- client calls wait while the state is in doubt, or about to be upgraded ----
 
-    /// <summary>Holds a client's call back if the state is in doubt; returns whether it did.</summary>
+    private bool MustHold => log.Doubt is not null || upgrade.IsAwaited;
+
+    /// <summary>Holds a client's call back if it must wait; returns whether it did.</summary>
     public bool TryHold(object message, IStash stash)
     {
-        if (message is not (Request or QueryRequest or GetSnapshot) || log.Doubt is null) return false;
+        if (message is not (Request or QueryRequest or GetSnapshot) || !MustHold) return false;
         _isHolding = true;
         StateLoading.Hold(message, stash);
         return true;
     }
 
-    /// <summary>Unstashes the held calls if the state is no longer in doubt.</summary>
+    /// <summary>Unstashes the held calls if they need not wait any longer.</summary>
     public void ReleaseHeld(IStash stash)
     {
-        if (!_isHolding || log.Doubt is not null) return;
+        if (!_isHolding || MustHold) return;
         _isHolding = false;
         stash.UnstashAll();
     }

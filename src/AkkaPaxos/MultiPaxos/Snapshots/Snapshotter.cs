@@ -217,6 +217,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private bool IsDue(ReplicaStatus replica)
     {
         if (replica.NeedsSnapshotCheck && SavedSlot == 1 && replica.SlotOut > FirstSnapshotSlots) return true;
+        if (replica.SnapshotDueAt > SavedSlot) return true;
         var bytes = replica.Uncaptured + _headStart;
         return (replica.SlotOut - _lastAt >= _settings.SnapshotSlots || bytes >= _settings.SnapshotBytes)
             // However large the state is, snapshots write at most twice the bytes that are executed between them, unless the heap has no

@@ -38,7 +38,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
         {
             _isFromFiles = log.OpenFiles();
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not UnsupportedVersionException)
         {
             Fail(e);
             return;

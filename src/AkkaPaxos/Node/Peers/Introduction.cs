@@ -36,6 +36,9 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 
     /// <summary>The client URLs of the members that it does not reach.</summary>
     internal IReadOnlyList<PeerClientUrl> AbsentClientUrls { get; init; } = [];
+
+    /// <summary>Its release of the state machine; null if it reports none.</summary>
+    internal Release? Release { get; init; }
 }
 
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
@@ -49,7 +52,7 @@ public sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
 /// </summary>
 internal sealed record GetDisk : INodeMessage;
 
-/// <summary>The introduction tells its node that so many members refuse it that no majority can welcome it.</summary>
+/// <summary>The introduction tells its node that it must not run: no majority can acknowledge it, or its release conflicts.</summary>
 internal sealed record TurnedAway(string Reason) : INodeMessage;
 
 /// <summary>Asks the introduction which nodes were heard of lately; answered with <see cref="Seen"/>.</summary>
@@ -75,7 +78,7 @@ internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientU
 /// <remarks>
 /// A node says hello to the addresses in its own configuration. Another node refuses it where its own configuration has another address
 /// under that number. All members refuse an impostor, so an impostor never says anything but hello. <see cref="DiskStanding"/> judges what
-/// each node says of its disk.
+/// each node says of its disk, and <see cref="ReleaseCheck"/> what it says of its state machine.
 /// </remarks>
 internal sealed class Introduction : UntypedActor, IWithTimers
 {
@@ -103,12 +106,14 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly TickSource? _groupTicks;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
+    private readonly ReleaseCheck? _releases;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
     private readonly ClientUrls _clientUrls;
     private readonly HashSet<string> _reported = [];
     private readonly PeerLog _peerLog;
+    private Admissibility _verdict;
     private string? _said;
     private long _saidAt;
     private long _tick;
@@ -120,23 +125,27 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="others">Finds the introductions of other nodes.</param>
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
     /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
-    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks)
+    /// <param name="releases">Compares the members' state machines; null if all run the same one, as in a simulation.</param>
+    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks,
+        ReleaseCheck? releases)
     {
         (_settings, _others, _linkPort, _groupTicks) = (settings, others, linkPort, groupTicks);
         _disk = new DiskStanding(settings);
+        (_releases, _verdict) = (releases, _disk.Now);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
         _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
     }
 
     /// <summary>See the constructor.</summary>
-    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks));
+    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null,
+        ReleaseCheck? releases = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private IEnumerable<Member> Others => _settings.Membership.Members.Where(m => m.Id != _settings.NodeId);
 
-    private bool IsDecided => _isTurnedAway || _disk.Now.MayRun || _disk.Now.IsOver;
+    private bool IsDecided => _isTurnedAway || _verdict.MayRun || _verdict.IsOver;
 
     protected override void PreStart()
     {
@@ -161,7 +170,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 _clientUrls.ForgetRemoved();
                 RecordClientUrls();
                 SayHello();
-                _peerLog.Reached(Lately().ToHashSet(), Context.System.Scheduler.Now);
+                var reachable = Lately().ToHashSet();
+                _peerLog.Reached(reachable, Context.System.Scheduler.Now);
+                _releases?.Retain(reachable, _tick >= TicksForOthers);
                 Decide();
                 if (_tick >= TicksUntilSaid) SayHowItStands();
                 break;
@@ -232,6 +243,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             LeaderPriority = _settings.Protocol.LeaderPriority,
             StateMachine = _settings.StateMachineName,
             AbsentClientUrls = _clientUrls.Except(Lately()),
+            Release = _releases?.Own,
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
     }
@@ -275,6 +287,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         RecordClientUrls();
         _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
         _settings.Membership.HasPriority(hello.From, hello.LeaderPriority);
+        if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks?.Wake();
         // A sender with the same members knows this node as this node knows itself.
         Saw(hello.From);
         if (hello.Disk is { } claim) OnClaim(hello.From, claim);
@@ -316,26 +329,38 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private void Decide()
     {
         if (_isTurnedAway) return;
-        if (_disk.Next(_refusedBy.Keys) is { } step) Context.Parent.Tell(step, Self);
-        if (_disk.Judge(Lately().ToHashSet(), _problems, _tick >= TicksForOthers))
+        if (_releases?.Refusal() is { } conflict)
         {
-            Context.Parent.Tell(_disk.Now, Self);
-            if (_disk.Now.IsOver) SayHowItStands();
+            TurnAway(conflict);
+            return;
+        }
+        if (_disk.Next(_refusedBy.Keys) is { } step) Context.Parent.Tell(step, Self);
+        _disk.Judge(Lately().ToHashSet(), _problems, _tick >= TicksForOthers);
+        var verdict = _disk.Now.MayRun && _releases?.TryStart() is { } wait ? _disk.Now with { MayRun = false, Problem = wait } : _disk.Now;
+        if (verdict != _verdict)
+        {
+            Context.Parent.Tell(_verdict = verdict, Self);
+            if (verdict.IsOver) SayHowItStands();
         }
         if (IsDecided || _refusedBy.Count == 0) return;
         // The log says whether this node has been removed.
         if (_disk.Memory is null || (_disk.Memory.IsMember && _disk.IsChanged)) return;
         var possible = _settings.Membership.Members.Select(m => m.Id).Where(id => !_refusedBy.ContainsKey(id)).ToHashSet();
         if (_settings.Membership.Latest.IsKeptBy(possible) && _tick - _firstRefusal < GraceTicks) return;
-        _isTurnedAway = true;
         var (node, reason) = _refusedBy.First();
-        Context.Parent.Tell(new TurnedAway($"node {node} refused this node: {reason}"), Self);
+        TurnAway($"node {node} refused this node: {reason}");
+    }
+
+    private void TurnAway(string reason)
+    {
+        _isTurnedAway = true;
+        Context.Parent.Tell(new TurnedAway(reason), Self);
     }
 
     // A problem that differs only behind its colon, as members come and go, is logged once a minute at most.
     private void SayHowItStands()
     {
-        if (_disk.Now.Problem is not { } problem || problem == _said) return;
+        if (_verdict.Problem is not { } problem || problem == _said) return;
         if (_said is not null && Head(_said) == Head(problem) && _tick - _saidAt < TicksBetweenLines) return;
         (_said, _saidAt) = (problem, _tick);
         if (_disk.Now.IsOver) _log.Error("node {0}: {1}", _settings.NodeId, problem);

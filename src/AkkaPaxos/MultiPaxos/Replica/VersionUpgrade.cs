@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>
+/// The part of a replica that submits an upgrade record once every member supports a higher version of the state machine
+/// (<see cref="IVersionedStateMachine"/>).
+/// </summary>
+/// <remarks>
+/// The record takes the path of a client's command to the leader's replica. Any replica submits it, because under a partial partition the
+/// leader may not be the one that reaches every member.
+/// </remarks>
+internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leadership leadership, Requests requests, ILoggingAdapter logger)
+{
+    private int _logged = 1;
+
+    /// <summary>Whether an upgrade is imminent, so that client calls wait for it.</summary>
+    public bool IsAwaited => Target().Version > Version.Attempted;
+
+    /// <summary>Why the group is not at the version of this release, if an upgrade failed; otherwise null.</summary>
+    public string? Warning => Version.Failure is { } failure && Version.Supported >= Version.Attempted
+        ? $"{failure.OneLine()}; the group stays at version {Version.Current} until every member runs a fix with version "
+            + $"{Version.Attempted + 1} or higher"
+        : null;
+
+    private GroupVersion Version => log.State.GroupVersion;
+
+    /// <summary>Queues the upgrade record if it is due, and logs the outcome of earlier ones.</summary>
+    /// <param name="isRecovering">Whether the replica is still recovering its state.</param>
+    /// <returns>Whether there is a record to propose.</returns>
+    public bool SubmitIfDue(bool isRecovering)
+    {
+        // A release that cannot reproduce the log must be rolled back, which an upgrade record would prevent.
+        if (isRecovering || log.IsReplaying || log.Doubt is not null) return false;
+        context.Versions?.MarkRunning();
+        if (_logged < Version.Attempted) LogOutcome();
+        if (!leadership.IsLed || Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return false;
+        requests.Add(GroupVersion.RecordOf(target), ActorRefs.Nobody, default);
+        return true;
+    }
+
+    private (int Version, bool IsPartial) Target()
+    {
+        if (Version.Supported <= Version.Attempted || context.Versions is not { } versions) return (Version.Supported, false);
+        var isUnused = log.State.IsUnused && Version.Attempted == 1;
+        var (common, isPartial) = versions.Common(context.Membership.Latest.Ids, context.Self, isUnused);
+        return (Math.Min(common, Version.Supported), isPartial);
+    }
+
+    private void LogOutcome()
+    {
+        _logged = Version.Attempted;
+        if (Warning is { } warning) logger.Error(Version.Failure!.InnerException, "group {0}: {1}", context.Group, warning);
+        else logger.Info("group {0} is at version {1} of its state machine", context.Group, Version.Current);
+    }
+}
