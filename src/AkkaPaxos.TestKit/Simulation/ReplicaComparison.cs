@@ -22,11 +22,14 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
     /// <param name="State">The hash of its snapshot before the operation; null if none was taken.</param>
     private sealed record Execution(string Node, byte[] Answer, string? State);
 
-    /// <summary>Makes a state machine whose operations are compared. One with files of its own cannot be copied, and is not.</summary>
+    /// <summary>
+    /// Makes a state machine whose operations are compared. One with files of its own cannot be copied, and <see cref="Simulator"/> has its
+    /// own comparison, so these are not.
+    /// </summary>
     public IStateMachine Wrap(string node, Func<IStateMachine> create)
     {
         var machine = create();
-        return machine is IDurableStateMachine ? machine : new Compared(this, node, machine, create);
+        return machine is IDurableStateMachine or ObservedMachine ? machine : new Compared(this, node, machine, create);
     }
 
     // Each of the first 32 operations, and then 16 for each doubling of their number, so that a large state stays cheap.
@@ -42,20 +45,21 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
         if (first is null && parts is not null) CheckRestore(machine, create, parts, at.Slot);
         var held = first is null && parts is not null ? machine.Snapshot() : null;
         var answer = machine.Apply(operation, at);
+        var compared = machine is IRejectsOperations { WasLastRejected: true } ? default : answer;
         if (held is not null)
             observer.Check("snapshot", TryEncode(held) is { } later && Hash(later) == state,
                 () => $"a snapshot of {machine.GetType()} changed when slot {at.Slot} was applied: the function that Snapshot returns "
                     + "reads the live state; copy the state before returning the function");
         if (first is null)
         {
-            _first.Add((at.Slot, index), new Execution(node, answer.ToArray(), state));
+            _first.Add((at.Slot, index), new Execution(node, compared.ToArray(), state));
             return answer;
         }
         if (isSampled)
             observer.Check("R3", state == first.State,
                 () => $"before slot {at.Slot} the snapshot of {machine.GetType()} on {node} differs from the first one on {first.Node}: "
                     + "make Apply and Snapshot deterministic, and change nothing in Query");
-        observer.Check("R3", answer.Span.SequenceEqual(first.Answer),
+        observer.Check("R3", compared.Span.SequenceEqual(first.Answer),
             () => $"in slot {at.Slot} {machine.GetType()} on {node} returned a different result than it first did on {first.Node}: "
                 + "make Apply depend only on the operation, the state and AppliedAt");
         return answer;
@@ -102,13 +106,15 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
     }
 
     private sealed class Compared(ReplicaComparison comparison, string node, IStateMachine machine, Func<IStateMachine> create)
-        : IStateMachine
+        : IStateMachine, IRejectsOperations
     {
         private readonly bool _keepsPart = IStateInOnePart.IsImplementedBy(machine);
         private long _slot;
         private int _index; // of the latest operation within its slot
 
         public ulong Checksum => machine.Checksum;
+
+        public bool WasLastRejected => machine is IRejectsOperations { WasLastRejected: true };
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => machine.Apply(operation);
 
@@ -119,6 +125,8 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
         }
 
         public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => machine.Query(query);
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at) => machine.Query(query, at);
 
         public Func<CancellationToken, ReadOnlyMemory<byte>>? LongQuery(ReadOnlyMemory<byte> query) => machine.LongQuery(query);
 

@@ -199,7 +199,7 @@ internal sealed class SimulatedNode
     /// <summary>The time by which the node's wall clock is ahead of virtual time.</summary>
     public TimeSpan ClockOffset { get; set; }
 
-    public DateTimeOffset Clock => SimulatedWorld.Epoch + World.Driver.Now + ClockOffset;
+    public DateTimeOffset Clock => SimulatedWorld.Epoch + World.Driver.Now + World.SkippedTime + ClockOffset;
 
     /// <summary>The present life; null while the node is down.</summary>
     public Incarnation? Current { get; private set; }

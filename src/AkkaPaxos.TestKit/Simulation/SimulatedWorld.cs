@@ -72,6 +72,9 @@ internal abstract class SimulatedWorld
 
     public SimulationDriver Driver { get; }
 
+    /// <summary>How far all wall clocks are ahead of virtual time. It makes durable timers due without simulating the wait.</summary>
+    public TimeSpan SkippedTime { get; set; }
+
     protected Config Config { get; }
 
     public IReadOnlyDictionary<string, SimulatedNode> Nodes => _nodes;

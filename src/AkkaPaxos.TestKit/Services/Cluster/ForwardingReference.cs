@@ -1,0 +1,36 @@
+namespace AkkaPaxos.TestKit;
+
+/// <summary>Resolves a reference for each call, so that it follows a node through restarts and releases.</summary>
+internal sealed class ForwardingReference<T>(Func<IReplicated<T>> current) : IReplicated<T> where T : ReplicatedStateMachine
+{
+    public async Task<TResult> SubmitAsync<TResult>(
+        ICommand<TResult> command, CommandOptions? options, CancellationToken cancellationToken) =>
+        await current().SubmitAsync(command, options, cancellationToken).ConfigureAwait(false);
+
+    public async Task SubmitAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
+        await current().SubmitAsync(command, options, cancellationToken).ConfigureAwait(false);
+
+    public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
+        await current().QueryAsync(query, options, cancellationToken).ConfigureAwait(false);
+
+    public IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
+        current().ReadLogAsync(fromSlot, cancellationToken);
+}
+
+/// <inheritdoc cref="ForwardingReference{T}"/>
+internal sealed class ForwardingEntities<T>(Func<IReplicatedEntities<T>> current) : IReplicatedEntities<T> where T : ReplicatedEntity
+{
+    public int GroupCount => 1;
+
+    public IReplicated<T> this[string id]
+    {
+        get
+        {
+            ArgumentException.ThrowIfNullOrEmpty(id);
+            return new ForwardingReference<T>(() => current()[id]);
+        }
+    }
+
+    public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken) =>
+        current().ReadLogAsync(group, fromSlot, cancellationToken);
+}

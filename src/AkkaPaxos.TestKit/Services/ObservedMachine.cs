@@ -1,0 +1,83 @@
+using Akka.Configuration;
+using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.TestKit;
+
+/// <summary>A typed state machine that reports each command and upgrade that it executes, including the rejected ones.</summary>
+internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
+    : IHasContract, IRejectsOperations, IWithUpkeep, ITestedSnapshots
+{
+    private long _slot;
+    private int _index;
+
+    public int Version => Inner.Version;
+
+    public ulong Checksum => Inner.Checksum;
+
+    public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
+
+    protected IHasContract Inner => machine;
+
+    public ulong ContractAt(int version) => Inner.ContractAt(version);
+
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, default);
+
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
+    {
+        var reply = Inner.Apply(operation, at);
+        Report(new RecordedEntry(at, Call.Parser.ParseFrom(operation.Span), Reply.Parser.ParseFrom(reply.Span), Checksum));
+        return reply;
+    }
+
+    public void Upgrade(int fromVersion, AppliedAt at)
+    {
+        try
+        {
+            Inner.Upgrade(fromVersion, at);
+        }
+        catch (UpgradeRolledBackException e)
+        {
+            var failure = Typed.Replies.Failure(e.InnerException!);
+            failure.Message = e.Message;
+            Report(new RecordedEntry(at, Call: null, failure, Checksum) { FromVersion = fromVersion });
+            throw;
+        }
+        Report(new RecordedEntry(at, Call: null, new Reply(), Checksum) { FromVersion = fromVersion });
+    }
+
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Inner.Query(query);
+
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at) => Inner.Query(query, at);
+
+    public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query) => Inner.HeldQuery(query);
+
+    public virtual Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot() => Inner.Snapshot();
+
+    public void Restore(ReadOnlyMemory<byte> part) => Inner.Restore(part);
+
+    public IAsyncDisposable KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
+        ((IWithUpkeep)machine).KeepUp(paxos, config, failed);
+
+    private void Report(RecordedEntry entry)
+    {
+        (_slot, _index) = (entry.At.Slot, entry.At.Slot == _slot ? _index + 1 : 0);
+        executed(entry with { Index = _index });
+    }
+}
+
+/// <summary>An observed <see cref="IStoredOnDisk"/>, whose files belong to a node.</summary>
+internal sealed class ObservedMachineOnDisk(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
+    : ObservedMachine(machine, executed), IDurableStateMachine
+{
+    private IDurableStateMachine Files => (IDurableStateMachine)Inner;
+
+    public ReadOnlyMemory<byte>? Open(string folder) => Files.Open(folder);
+
+    public void Clear() => Files.Clear();
+
+    public Action Checkpoint(ReadOnlyMemory<byte> replica) => Files.Checkpoint(replica);
+
+    public void Dispose() => Files.Dispose();
+}

@@ -1,0 +1,58 @@
+namespace AkkaPaxos.TestKit;
+
+/// <summary>
+/// Runs generated commands and their timers through a simulated cluster with faults, on the calling thread and in virtual time. It checks
+/// that every replica gets the same results and state, also after a restart.
+/// </summary>
+public static class Simulator
+{
+    /// <summary>Runs the simulation for each seed, and throws at the first failure.</summary>
+    /// <param name="create">Returns a new instance of the state machine.</param>
+    /// <param name="generate">Returns the next command. To make seeds repeatable, take all randomness from the argument.</param>
+    /// <param name="options">The seeds, faults and invariant; null for the defaults.</param>
+    /// <returns>The log of the first run.</returns>
+    /// <exception cref="SimulationFailedException">A check failed. The message names the seed and the command.</exception>
+    public static RecordedLog Run(Func<ReplicatedStateMachine> create, Func<Random, ICommand> generate, SimulatorOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(generate);
+        return Run(create, (random, _) => generate(random), options);
+    }
+
+    /// <inheritdoc cref="Run(Func{ReplicatedStateMachine}, Func{Random, ICommand}, SimulatorOptions?)"/>
+    /// <remarks>The generator can also query the state, which lacks the commands that are still in flight.</remarks>
+    public static RecordedLog Run(
+        Func<ReplicatedStateMachine> create, Func<Random, StateView, ICommand> generate, SimulatorOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(generate);
+        options ??= new SimulatorOptions();
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Runs);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Commands);
+        if (options.EntityIds.Count == 0 || options.EntityIds.Any(string.IsNullOrEmpty))
+            throw new ArgumentException("EntityIds must have at least one id, and no empty one", nameof(options));
+        var release = new MachineFactory(create);
+        var log = Run(options.Seed);
+        var recordedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        for (var i = 1; i < options.Runs; i++) Run(unchecked(options.Seed + i));
+
+        // Replicas execute a command within milliseconds of each other, so they agree if a handler reads the clock in whole seconds.
+        while (DateTimeOffset.UtcNow.ToUnixTimeSeconds() == recordedAt) Thread.Sleep(10);
+        using var later = new LocalReplica(release);
+        return log.FirstDifference(later, "at first", "a second later") is not { } difference ? log
+            : throw new SimulationFailedException(options.Seed, $"{difference}; {DeterminismCheck.Advice}");
+
+        RecordedLog Run(int seed)
+        {
+            using var run = new SimulatorRun(seed, release, options);
+            return run.Execute(generate);
+        }
+    }
+}
+
+/// <summary>A check of <see cref="Simulator"/> failed.</summary>
+/// <param name="seed">The seed of the run.</param>
+/// <param name="problem">The first command that failed a check, and how.</param>
+public sealed class SimulationFailedException(int seed, string problem) : PaxosException($"seed {seed}: {problem}")
+{
+    /// <summary>The seed of the run. Set <see cref="SimulatorOptions.Seed"/> to it to repeat the run.</summary>
+    public int Seed { get; } = seed;
+}

@@ -1,0 +1,27 @@
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.TestKit;
+
+/// <summary>The options of <see cref="Simulator"/>.</summary>
+public sealed record SimulatorOptions
+{
+    /// <summary>The seed of the first run; each further run has the next one. The default is 1.</summary>
+    public int Seed { get; init; } = 1;
+
+    /// <summary>The number of runs, each with a new cluster. The default is 10.</summary>
+    public int Runs { get; init; } = 10;
+
+    /// <summary>The number of generated commands in a run. The default is 100.</summary>
+    public int Commands { get; init; } = 100;
+
+    /// <summary>
+    /// Must return true after every command, timer and upgrade; null for none. For entities, it gets the one that may have changed.
+    /// </summary>
+    public Func<StateView, bool>? Invariant { get; init; }
+
+    /// <summary>The ids among which each command's entity is drawn, if the class is a <see cref="ReplicatedEntity"/>.</summary>
+    public IReadOnlyList<string> EntityIds { get; init; } = ["a", "b", "c"];
+
+    /// <summary>Returns the faults for a seed. The default is <see cref="SimulationSettings.Swarm"/>, a random subset.</summary>
+    public Func<int, SimulationSettings> Faults { get; init; } = SimulationSettings.Swarm;
+}

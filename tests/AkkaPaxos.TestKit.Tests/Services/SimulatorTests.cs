@@ -1,0 +1,98 @@
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.TestKit.Tests.Services;
+
+public sealed class SimulatorTests
+{
+    private static readonly SimulatorOptions Short = new() { Seed = 7, Runs = 1, Commands = 20, Faults = _ => SimulationSettings.Calm };
+
+    private static Reserve AnyReservation(Random random) =>
+        new($"{random.Next(5)}", random.Next(5) == 0 ? "" : "Ann", TimeSpan.FromMinutes(random.Next(1, 10)));
+
+    private static string FailureOf(Func<ReplicatedStateMachine> create, SimulatorOptions? options = null)
+    {
+        var next = 0;
+        var failure = Assert.Throws<SimulationFailedException>(() => Simulator.Run(create, _ => new Deposit(++next), options ?? Short));
+        Assert.Equal(7, failure.Seed);
+        Assert.StartsWith("seed 7: ", failure.Message);
+        return failure.Message;
+    }
+
+    private static string TextOf(RecordedLog log)
+    {
+        var path = Path.GetTempFileName();
+        log.Save(path);
+        var text = File.ReadAllText(path);
+        File.Delete(path);
+        return text;
+    }
+
+    [Fact]
+    public void A_seed_gives_the_same_log_and_fires_all_timers()
+    {
+        var options = new SimulatorOptions { Runs = 1, Commands = 30, Invariant = state => state.Query(new Holders()).Length <= 5 };
+        var log = Simulator.Run(() => new Seats(), AnyReservation, options);
+        var text = TextOf(log);
+        Assert.Contains("\"threw\":\"System.ArgumentException\"", text);
+        Assert.Contains("\"timer\":\"hold/", text);
+        Assert.Equal(text, TextOf(Simulator.Run(() => new Seats(), AnyReservation, options)));
+        log.Replay(() => new Seats(), state => Assert.Empty(state.Query(new Holders())));
+    }
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_correct_machine_passes_many_seeds(bool hasAllFaults) => Assert.NotEqual(0, Simulator.Run(() => new Seats(), AnyReservation,
+        new() { Runs = 20, Faults = hasAllFaults ? SimulationSettings.Chaos : SimulationSettings.Swarm }).Count);
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Entities_are_simulated_in_memory_and_on_disk(bool isOnDisk)
+    {
+        HashSet<string> seen = [];
+        Simulator.Run(() => isOnDisk ? new AccountOnDisk() : new Account(),
+            (random, state) => random.Next(4) == 0 ? new PayInterest(3) : new Deposit(state.Query(new Balance()) % 7),
+            new() { Runs = 2, Invariant = state => seen.Add(state.EntityId) | state.Query(new Balance()) >= 0 });
+        Assert.Equal(["a", "b", "c"], seen.Order());
+    }
+
+    [Fact]
+    public void Guid_NewGuid_is_caught_at_its_first_command() => Assert.Matches(
+        """Deposit {"Amount":5} in slot \d+ returned -?\d+ on one replica, but returned -?\d+ on another; keep all state""",
+        FailureOf(() => new Till((sum, deposit, _) => deposit.Amount < 5 ? sum : Guid.NewGuid().GetHashCode())));
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(TimeSpan.TicksPerSecond)]
+    public void The_wall_clock_is_caught(long resolution) => Assert.Contains("""Deposit {"Amount":3} in slot""",
+        FailureOf(() => new Till((_, deposit, _) => deposit.Amount == 3 ? unchecked((int)(DateTime.UtcNow.Ticks / resolution)) : 0)));
+
+    [Fact]
+    public void State_in_a_field_is_caught_without_any_fault() => Assert.Contains("on a replica that had just restarted", FailureOf(() =>
+    {
+        var count = 0;
+        return new Till((_, _, _) => ++count);
+    }));
+
+    [Fact]
+    public void A_field_that_only_a_query_reads_is_caught_by_the_invariant() => Assert.Contains("query Balance {} returned",
+        FailureOf(() => new Forgetful(), Short with { Invariant = state => state.Query(new Balance()) >= 0 }));
+
+    [Fact]
+    public void A_false_invariant_names_its_command() => Assert.Contains("""the invariant is false after Deposit {"Amount":4} in slot""",
+        FailureOf(() => new Till((_, deposit, _) => deposit.Amount), Short with { Invariant = state => state.Query(new Balance()) != 4 }));
+
+    private sealed class Forgetful : ReplicatedStateMachine
+    {
+        private int _balance;
+
+        public Forgetful()
+        {
+            Command<Deposit, int>((deposit, _) => Math.Sign(_balance += deposit.Amount));
+            Query<Balance, int>(_ => _balance);
+        }
+    }
+}
