@@ -43,8 +43,11 @@ public sealed class SimulatorTests
     [Trait("Circle", "outer")]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_correct_machine_passes_many_seeds(bool hasAllFaults) => Assert.NotEqual(0, Simulator.Run(() => new Seats(), AnyReservation,
-        new() { Runs = 20, Faults = hasAllFaults ? SimulationSettings.Chaos : SimulationSettings.Swarm }).Count);
+    public void A_correct_machine_passes_many_seeds(bool hasAllFaults)
+    {
+        var options = new SimulatorOptions { Runs = 20, Faults = hasAllFaults ? SimulationSettings.Chaos : SimulationSettings.Swarm };
+        Assert.InRange(Simulator.Run(() => new Seats(), AnyReservation, options).Count, 50, 200);
+    }
 
     [Theory]
     [Trait("Circle", "outer")]
