@@ -21,6 +21,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
     private const int MaxBodyBytes = 16 << 10;
 
     private readonly HttpAnswers _answers = new();
+    private readonly BackupPage _backup = new();
     private readonly Lock _metricsLock = new();
     private PrometheusPage? _metrics;
 
@@ -41,6 +42,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
             [.. (await Node.Reports(context.RequestAborted)).Select(group => new Check(group.Group, group.NotReady))]));
         Get("/livez", context => Pages.Checks(context, null, [new("process", Node.WhyRestartIsNeeded)]));
         Get("/metrics", Metrics);
+        Get("/backup", context => _backup.Serve(context, Node));
         Call<MemberListRequest>("/v3/cluster/member/list", async (request, call) => await Cluster.MemberList(request, call));
         Call<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
         Call<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));

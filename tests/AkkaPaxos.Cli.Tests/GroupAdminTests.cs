@@ -150,6 +150,26 @@ public sealed class GroupAdminTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task All_groups_are_changed_and_backed_up_and_the_backup_needs_root()
+    {
+        await StartNode();
+        await Succeeds(Endpoint, $"member add 2 {Address(2)} --all-groups");
+        Assert.Equal(("1, learner 2", "1, learner 2"), (Members("default"), Members("rooms")));
+        Assert.Equal("node 3 has replaced node 2 as a learner in group rooms; voters: 1; learners: 3\n",
+            await Succeeds(Endpoint, $"member replace 2 3 {Address(3)} --group rooms"));
+        await Succeeds(Endpoint, $"member replace 2 3 {Address(3)}");
+        Assert.Equal(["node 3 was removed from group rooms", "node 3 was removed from group default", ""],
+            (await Succeeds(Endpoint, "member remove 3 --all-groups")).Split('\n').Select(line => line.Split(';')[0]));
+
+        Assert.Equal(["default", "rooms"], await MapPaxosTests.BackedUp($"{Endpoint}/backup"));
+        foreach (var command in (string[])["user add root:secret", "user grant-role root root", "auth enable"])
+            await Succeeds(Endpoint, command);
+        using var http = new HttpClient();
+        using var refused = await http.GetAsync($"{Endpoint}/backup?group=rooms");
+        Assert.Contains(KvErrors.NoUserName().Message, await refused.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
     public async Task A_custom_backend_refuses_the_header()
     {
         await using var gateway = await HttpGateway.StartAsync(new FakeNode(),

@@ -64,6 +64,30 @@ public sealed class MapPaxosTests : WebServiceTestBase
     }
 
     [Fact]
+    public async Task A_backup_has_the_selected_groups_and_a_failure_aborts_it()
+    {
+        await Start();
+        await Ready(1);
+        Assert.Equal(AllGroups, await BackedUp($"{Url()}/paxos/backup"));
+        Assert.Equal(["carts-1", "carts-2"], await BackedUp($"{Url()}/paxos/backup?group=carts"));
+        Assert.Equal(404, (await Send("GET /paxos/backup?group=halls")).Status);
+
+        await Paxos.Get(SystemOf(1), "orders").Submit(Orders.BreakSnapshots);
+        await Assert.ThrowsAsync<HttpRequestException>(() => Http.GetByteArrayAsync($"{Url()}/paxos/backup"));
+        await Eventually.Holds(async () => (await Send("GET /paxos/backup?group=carts")).Status == 200);
+    }
+
+    /// <summary>Downloads and verifies a backup, and returns the names of its groups.</summary>
+    internal static async Task<string[]> BackedUp(string url)
+    {
+        var file = Path.GetTempFileName();
+        await File.WriteAllBytesAsync(file, await Http.GetByteArrayAsync(url));
+        var backup = await PaxosBackup.InspectAsync(file);
+        File.Delete(file);
+        return [.. backup.Groups.Select(group => group.Name).Order()];
+    }
+
+    [Fact]
     public async Task Without_a_policy_only_direct_local_requests_are_served()
     {
         await Start(map: app =>

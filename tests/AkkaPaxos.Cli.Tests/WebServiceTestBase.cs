@@ -19,22 +19,24 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     private readonly int[] _ports = Ports.Free(4);
     private readonly Dictionary<int, WebApplication> _apps = [];
 
-    /// <summary>Counts its operations, and throws on one that is not empty.</summary>
+    /// <summary>Counts empty operations, and has two that misbehave.</summary>
     public sealed class Orders : IStateMachine
     {
+        public static readonly byte[] Poison = [1], BreakSnapshots = [2];
+
         private long _count;
 
         public ulong Checksum => (ulong)_count;
 
-        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) =>
-            operation.IsEmpty ? BitConverter.GetBytes(++_count) : throw new FormatException("poison");
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => BitConverter.GetBytes(operation.IsEmpty ? ++_count
+            : operation.Span.SequenceEqual(Poison) ? throw new FormatException("poison") : _count = -1);
 
         public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_count);
 
         public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
         {
             var count = _count;
-            return () => [BitConverter.GetBytes(count)];
+            return () => count < 0 ? throw new FormatException("broken") : [BitConverter.GetBytes(count)];
         }
 
         public void Restore(ReadOnlyMemory<byte> part) => _count = BitConverter.ToInt64(part.Span);

@@ -12,6 +12,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 {
     private readonly Lazy<PrometheusPage> _metrics = new(() => new PrometheusPage(node.Backend.Node));
     private readonly CommonPages _common = new(node, answers);
+    private readonly BackupPage _backup = new();
 
     /// <summary>Serves a request; null where there is no such page.</summary>
     public Task? Serve(HttpContext context, string path) => path switch
@@ -25,6 +26,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         "/status" => Get(context, Status),
         "/metrics" => Get(context, Metrics),
         "/snapshot" => Get(context, Snapshot),
+        "/backup" => Get(context, c => _backup.Serve(c, node)),
         "/trace" => Get(context, Trace),
         "/resources" => Get(context, c => answers.Answer(c, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
         "/version" => Get(context, Version),

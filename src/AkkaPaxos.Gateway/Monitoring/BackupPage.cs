@@ -1,0 +1,47 @@
+using Akka.Event;
+using AkkaPaxos.Node;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace AkkaPaxos.Gateway.Monitoring;
+
+/// <summary>
+/// <c>GET /backup[?group=NAME]</c>: streams a <see cref="PaxosBackup"/>. A node sends one at a time, because each keeps overwritten
+/// values in memory.
+/// </summary>
+internal sealed class BackupPage
+{
+    private int _isSending;
+
+    /// <exception cref="RpcException">The backup was refused, or failed before its first byte.</exception>
+    public async Task Serve(HttpContext context, AdministeredNode node)
+    {
+        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
+        if (node.Groups is not [var anyGroup, ..])
+            throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support backups of groups: use /snapshot");
+        if (Interlocked.Exchange(ref _isSending, 1) == 1) throw new OverloadedException($"node {node.Id} is already sending a backup");
+        try
+        {
+            context.Response.ContentType = "application/octet-stream";
+            await new BackupWriter(context.Response.Body, BackupConsistency.Linearizable, context.RequestAborted)
+                .WriteAsync(anyGroup.Groups, [.. context.Request.Query["group"].OfType<string>()]);
+        }
+        catch (Exception e) when (context.Response.HasStarted)
+        {
+            if (!context.RequestAborted.IsCancellationRequested) anyGroup.Logger.Warning("a backup was aborted: {0}", e.Message);
+            context.Abort(); // a response that ends normally would look like a whole backup
+        }
+        catch (ArgumentException e)
+        {
+            throw Refusal.Of(StatusCode.NotFound, "akkapaxos: group not found", e.Message);
+        }
+        catch (BackupException e)
+        {
+            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}");
+        }
+        finally
+        {
+            Volatile.Write(ref _isSending, 0);
+        }
+    }
+}
