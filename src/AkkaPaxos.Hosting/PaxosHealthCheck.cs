@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Hosting;
 using AkkaPaxos.Node;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -8,18 +9,29 @@ namespace AkkaPaxos.Hosting;
 /// The host's health check <c>akkapaxos</c>: healthy once the next node may be stopped, as <c>GET /readyz</c> of the gateway says. In each
 /// of its groups the node must vote, and must have executed every acknowledged write.
 /// </summary>
-internal sealed class PaxosHealthCheck : IAkkaHealthCheck
+internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 {
-    public async Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default)
+    public const string Name = "akkapaxos";
+
+    public static readonly string[] Tags = ["akka", "akkapaxos", "ready"];
+
+    /// <summary>The same check for an <see cref="AkkaConfigurationBuilder"/>.</summary>
+    public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder akka) => akka.WithHealthCheck(Name,
+        (system, _, cancellationToken) => CheckAsync(system, HealthStatus.Unhealthy, cancellationToken), HealthStatus.Unhealthy, Tags);
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        CheckAsync(HostedNode.Start(services), context.Registration.FailureStatus, cancellationToken);
+
+    private static async Task<HealthCheckResult> CheckAsync(ActorSystem system, HealthStatus failure, CancellationToken cancellationToken)
     {
-        var all = Paxos.GetAll(context.ActorSystem);
+        var all = Paxos.GetAll(system);
         // A node that was removed from some groups still serves the others.
         var groups = all.All(paxos => paxos.IsRemoved) ? all : [.. all.Where(paxos => !paxos.IsRemoved)];
         var results = await Task.WhenAll(groups.Select(paxos => Examine(paxos, cancellationToken))).ConfigureAwait(false);
         string? First(Func<(string? Problem, string? Warning), string?> text) => groups.Zip(results.Select(text))
             .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
             .FirstOrDefault();
-        return First(r => r.Problem) is { } problem ? new HealthCheckResult(context.Registration.FailureStatus, problem)
+        return First(r => r.Problem) is { } problem ? new HealthCheckResult(failure, problem)
             : First(r => r.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
             : HealthCheckResult.Healthy();
     }

@@ -1,21 +1,46 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
-using AkkaPaxos.Links;
 using AkkaPaxos.Node;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting;
 
-/// <summary>Runs AkkaPaxos in a .NET host: the methods to use with Akka.Hosting's <c>AddAkka</c>.</summary>
+/// <summary>Runs an AkkaPaxos node in a .NET host.</summary>
 public static class PaxosHosting
 {
     /// <summary>The name of a node's meter, for OpenTelemetry's <c>AddMeter</c>.</summary>
     public const string MeterName = "AkkaPaxos";
+
+    /// <summary>
+    /// Runs a Paxos node with the host, configured by the section <c>AkkaPaxos</c>. Without settings it is a durable cluster of one. The
+    /// node uses the actor system from <c>AddAkka</c> if there is one, and adds the health check <c>akkapaxos</c>.
+    /// </summary>
+    /// <remarks>The host's start throws a <see cref="ConfigurationException"/> if a setting is unknown, missing or invalid.</remarks>
+    /// <param name="builder">The host's builder.</param>
+    /// <returns>A builder to add state machines to. Repeated calls return the same one.</returns>
+    public static PaxosBuilder AddPaxos(this IHostApplicationBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Services.AddPaxos(builder.Configuration);
+    }
+
+    /// <inheritdoc cref="AddPaxos(IHostApplicationBuilder)"/>
+    /// <param name="services">The host's services.</param>
+    /// <param name="configuration">The host's configuration, or a section to use in place of <c>AkkaPaxos</c>.</param>
+    public static PaxosBuilder AddPaxos(this IServiceCollection services, IConfiguration configuration)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(configuration);
+        if (services.LastOrDefault(service => service.ServiceType == typeof(PaxosBuilder)) is { ImplementationInstance: PaxosBuilder same })
+            return same;
+        var builder = new PaxosBuilder(services, configuration);
+        HostedNode.Register(services.AddSingleton(builder).AddPaxos());
+        return builder;
+    }
 
     /// <summary>
     /// Runs a Paxos node in the host's actor system, which listens on the node's member address unless you configure remoting yourself. The
@@ -24,33 +49,25 @@ public static class PaxosHosting
     /// </summary>
     /// <param name="akka">
     /// The builder from <c>AddAkka</c>. Add your <c>akkapaxos</c> settings first: the defaults take precedence over any appended later.
+    /// <c>AKKAPAXOS__*</c> environment variables override them.
     /// </param>
     /// <param name="options">Overrides the configuration; null to take all settings from there.</param>
     /// <exception cref="ConfigurationException">
-    /// Thrown when the host starts, if a setting is missing or invalid. The message names the key.
+    /// Thrown when the host starts, if a setting is unknown, missing or invalid. The message names the key.
     /// </exception>
     public static AkkaConfigurationBuilder WithPaxos(this AkkaConfigurationBuilder akka, PaxosOptions? options = null)
     {
-        if (options is not null) akka.AddHocon(options.ToHocon(), HoconAddMode.Prepend);
-        akka.AddHocon(PaxosSettings.DefaultConfig(), HoconAddMode.Append);
-        // Akka's own hook would stop the actor system at SIGTERM, while the host still has requests in flight. The host stops it later.
-        akka.AddHocon("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off", HoconAddMode.Append);
-        var settings = new NodeSettings(PaxosSettings.OfGroups(akka.Configuration.Value));
-        if (Address.Parse(settings.Shared.Address) is { Host: { } host, Port: { } port })
+        NodeConfiguration.Apply(akka, options);
+        akka.AddSetup(new NodeHostSetup(system =>
         {
-            akka.AddHocon(Remoting(host, port), HoconAddMode.Append);
-            var hosts = settings.Hosts;
-            var isIPv6Only = RemotingAddress.IsIPv6Only(hosts) ?? RemotingAddress.IsMachineIPv6Only();
-            akka.AddHocon(RemotingAddress.Overrides(akka.Configuration.Value, host, isIPv6Only), HoconAddMode.Prepend);
-        }
-        return akka
-            .WithHealthCheck(new AkkaHealthCheckRegistration("akkapaxos", new PaxosHealthCheck(), HealthStatus.Unhealthy,
-                ["akka", "akkapaxos", "ready"]))
-            // The braces keep the task from the host, whose start would wait for it.
-            .WithActors((system, registry, services) =>
-            {
-                _ = StopWithNode(Paxos.GetAll(system), services);
-            });
+            UnknownKeys.Refuse(system.Settings.Config, UnknownKeys.Policy.AllowOwnSections); // HOCON may have been added since
+            return StateMachineFactory.For(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
+        }));
+        // The braces keep the task from the host, whose start would wait for it.
+        return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>
+        {
+            _ = FailureWatch.StopHostWithNodeAsync(Paxos.GetAll(system), services.GetService<IServiceProvider>());
+        });
     }
 
     /// <summary>
@@ -67,54 +84,20 @@ public static class PaxosHosting
     }
 
     /// <summary>
-    /// Registers <see cref="Paxos"/> for dependency injection: the default group, or a named one with <c>[FromKeyedServices("orders")]</c>.
+    /// Registers <see cref="Paxos"/>, <see cref="PaxosEntities"/>, <see cref="IReplicated{TStateMachine}"/> and
+    /// <see cref="IReplicatedEntities{TEntity}"/> for dependency injection. Select a group with <c>[FromKeyedServices("orders")]</c>.
     /// </summary>
     /// <param name="services">The host's services, with <c>AddAkka</c> and <see cref="WithPaxos"/> among them.</param>
-    public static IServiceCollection AddPaxos(this IServiceCollection services) => services
-        .AddSingleton(provider => Paxos.Get(provider.GetRequiredService<ActorSystem>()))
-        .AddKeyedSingleton(KeyedService.AnyKey, (provider, group) => Paxos.Get(provider.GetRequiredService<ActorSystem>(), $"{group}"));
-
-    // By default Akka avoids an unreachable peer for 5 s, and its frames are too small for a node's largest message.
-    private static string Remoting(string host, int port) => $$"""
-        akka {
-          actor.provider = remote
-          remote {
-            retry-gate-closed-for = 100ms
-            dot-netty.tcp {
-              hostname = {{host.ToHocon()}}
-              port = {{port}}
-              maximum-frame-size = 4 MiB
-              send-buffer-size = 8 MiB
-              receive-buffer-size = 8 MiB
-            }
-          }
-        }
-        """;
-
-    // One group's failure must not take the others down, unless only a new actor system can cure it.
-    private static async Task StopWithNode(IReadOnlyList<Paxos> groups, IDependencyResolver services)
+    public static IServiceCollection AddPaxos(this IServiceCollection services)
     {
-        var (host, log) = (services.GetService<IHostApplicationLifetime>(), services.GetService<ILogger<Paxos>>());
-        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Failed), false);
-        await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
-        {
-            if (host.ApplicationStopping.IsCancellationRequested) return;
-            var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
-            // A restart would not cure a stopped replica, and the node's acceptor still votes.
-            if (why.ReplicaFailure is null) running.Remove(failed);
-            hasFailed |= !why.IsRemoved;
-            if (running.Count > 0 && !why.StartAgain)
-            {
-                log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Error,
-                    "node {Node} can no longer participate in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
-                continue;
-            }
-            log.Log(hasFailed ? LogLevel.Critical : LogLevel.Information,
-                "the host is stopping, because node {Node} can no longer participate{Where}: {Reason}", settings.NodeId,
-                groups.Count == 1 ? "" : $" in group {settings.Group}", why.Message);
-            if (hasFailed) Environment.ExitCode = 1; // so that a service manager starts it again
-            host.StopApplication();
-            return;
-        }
+        services.TryAddSingleton(provider => Paxos.Get(HostedNode.Start(provider)));
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, group) => Paxos.Get(HostedNode.Start(provider), $"{group}"));
+        services.TryAddSingleton(provider => GroupLookup.OnlyEntities(HostedNode.Start(provider)));
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, name) => PaxosEntities.Get(HostedNode.Start(provider), $"{name}"));
+        services.TryAddSingleton(typeof(IReplicated<>), typeof(InjectedStateMachine<>));
+        services.TryAddKeyedSingleton(typeof(IReplicated<>), KeyedService.AnyKey, typeof(KeyedStateMachine<>));
+        services.TryAddSingleton(typeof(IReplicatedEntities<>), typeof(InjectedEntities<>));
+        services.TryAddKeyedSingleton(typeof(IReplicatedEntities<>), KeyedService.AnyKey, typeof(KeyedEntities<>));
+        return services;
     }
 }

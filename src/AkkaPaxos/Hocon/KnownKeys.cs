@@ -15,6 +15,9 @@ internal sealed class KnownKeys
 
     public bool Contains(string key) => _defaults.ContainsKey(key);
 
+    public bool IsList(string key) =>
+        _defaults.TryGetValue(key, out var value) && (value.IsArray() || value.Values.Any(part => part is HoconArray));
+
     /// <summary>The default of a key; null if the key is unknown, or its default is a section or a list.</summary>
     public string? DefaultOf(string key) => Section.TextOf(_defaults.GetValueOrDefault(key));
 

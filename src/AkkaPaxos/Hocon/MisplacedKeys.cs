@@ -72,8 +72,9 @@ internal static class MisplacedKeys
         return Corrected(rest, known) ?? HoconText.Join([Ours, .. rest]);
     }
 
-    // Akka resolves an optional substitution to the whole configuration, so substitutions are not followed.
-    private static IEnumerable<(string[] Path, HoconValue Value)> Leaves(string[] path, HoconValue value) =>
+    /// <summary>Every value below <paramref name="path"/> that is not a section.</summary>
+    /// <remarks>Akka resolves an optional substitution to the whole configuration, so substitutions are not followed.</remarks>
+    public static IEnumerable<(string[] Path, HoconValue Value)> Leaves(string[] path, HoconValue value) =>
         !value.Values.Any(part => part is HoconSubstitution) && value.IsObject()
             ? value.GetObject().Items.SelectMany(field => Leaves([.. path, field.Key], field.Value))
             : path.Length > 0 ? [(path, value)] : [];

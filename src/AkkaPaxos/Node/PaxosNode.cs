@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Hocon;
@@ -6,6 +7,13 @@ using AkkaPaxos.Links;
 using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Node;
+
+/// <summary>Supplies the state machine factory of a host whose services are reachable only through the running actor system.</summary>
+/// <param name="prepare">Called before the node reads its settings. An exception prevents the node's start.</param>
+internal sealed class NodeHostSetup(Func<ActorSystem, StateMachineSetup> prepare) : Setup
+{
+    public StateMachineSetup Prepare(ActorSystem system) => prepare(system);
+}
 
 /// <summary>
 /// The node that an actor system runs. It owns what all groups share: the disk, the links to other nodes, and, through
@@ -26,7 +34,8 @@ internal sealed class PaxosNode : IExtension
         system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
         var config = system.Settings.Config;
         _defaultGroup = config.GetString("akkapaxos.group");
-        Settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(null!)));
+        var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
+        Settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts!)));
         PaxosSession.RequireSerializer(system);
         NodeTls.RequireRemoting(config);
         RequireAddress(system.Provider.DefaultAddress);
@@ -98,6 +107,8 @@ internal sealed class PaxosNode : IExtension
 
     private void RequireAddress(Address own)
     {
+        // A cluster of one needs no network address, even if its actor system has one.
+        if (Settings.Members is [var only] && Address.Parse(only.Address) == new Address("akka", own.System)) return;
         if (Settings.Groups.FirstOrDefault(group => own != Address.Parse(group.Address)) is { } other)
             throw new SettingException("akkapaxos.members",
                 $"akkapaxos.members has node {other.NodeId} at {other.Address}, but this actor system is at {own}; "

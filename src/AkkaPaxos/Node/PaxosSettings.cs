@@ -197,6 +197,9 @@ public sealed class PaxosSettings
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
 
+    /// <summary>The state machine's class.</summary>
+    internal Type StateMachineType => _stateMachine;
+
     /// <summary>The name of the state machine's class, which the members of a group compare.</summary>
     internal string StateMachineName => WireNameAttribute.Of(_stateMachine);
 

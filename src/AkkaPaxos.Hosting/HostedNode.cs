@@ -1,0 +1,113 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Hosting;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>The node of a host, whether it was added by <c>AddPaxos</c> on the host's builder or by <c>WithPaxos</c>.</summary>
+internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services)
+{
+    private readonly Lock _configuring = new();
+    private AkkaConfigurationBuilder? _ownAkka;
+    private HostSettings? _settings;
+    private volatile ActorSystem? _system;
+
+    /// <summary>Whether the host has no <c>AddAkka</c>, so that the actor system exists only for the node.</summary>
+    public bool OwnsActorSystem => _ownAkka is not null;
+
+    /// <summary>Registers the node, and an actor system that a later <c>AddAkka</c> replaces.</summary>
+    public static void Register(IServiceCollection services)
+    {
+        var users = services.LastOrDefault(service => service.ServiceType == typeof(AkkaConfigurationBuilder));
+        if (users is null) AddActorSystem(services);
+        else services.Remove(users);
+        services.AddSingleton<HostedNode>().AddSingleton(provider =>
+        {
+            var node = provider.GetRequiredService<HostedNode>();
+            return node.Configure(users is null ? node.NewAkka() : (AkkaConfigurationBuilder)users.ImplementationFactory!(provider));
+        });
+        // First, so that it configures the actor system before another hosted service's constructor asks for it.
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, NodeService>());
+        services.AddHealthChecks().Add(new HealthCheckRegistration(PaxosHealthCheck.Name, provider => new PaxosHealthCheck(provider),
+            HealthStatus.Unhealthy, PaxosHealthCheck.Tags));
+    }
+
+    // NodeService starts and stops this system. A later AddAkka must not find its hosted service taken, or its health checks doubled.
+    private static void AddActorSystem(IServiceCollection services)
+    {
+        Type[] omitted =
+            [typeof(AkkaConfigurationBuilder), typeof(IHostedService), typeof(IPostConfigureOptions<HealthCheckServiceOptions>)];
+        var before = services.Count;
+        services.AddAkka(HostSettings.DefaultSystemName, _ => { });
+        foreach (var service in services.Skip(before).Where(service => omitted.Contains(service.ServiceType)).ToList())
+            services.Remove(service);
+    }
+
+    /// <summary>
+    /// The complete configuration of a host's node, and the factory of its state machines. The host need not be started: this creates no
+    /// actor system, opens no port and does not touch the data directory.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The host has no node, or a setting is unknown, missing or invalid.</exception>
+    public static (Config Config, StateMachineSetup Factory) Describe(IServiceProvider services)
+    {
+        var akka = services.GetService<AkkaConfigurationBuilder>();
+        if (services.GetService<HostedNode>() is { } node) node.Configure(akka!);
+        else if (akka?.Setups.OfType<NodeHostSetup>().Any() != true)
+            throw new ConfigurationException("this host has no Paxos node; call AddPaxos on its builder");
+        return (akka!.Configuration.Value, akka.Setups.OfType<StateMachineSetup>().LastOrDefault() ?? StateMachineFactory.For(services));
+    }
+
+    /// <summary>Starts a host's node unless it is running, and returns its actor system.</summary>
+    /// <exception cref="ConfigurationException">A setting is wrong, or a state machine cannot be created.</exception>
+    public static ActorSystem Start(IServiceProvider services)
+    {
+        StateMachineFactory.ThrowIfCreating();
+        return services.GetService<HostedNode>()?.Start() ?? services.GetRequiredService<ActorSystem>();
+    }
+
+    private ActorSystem Start()
+    {
+        if (_system is { } running) return running;
+        var (config, factory) = Describe(services);
+        try
+        {
+            // Mistakes are found before anything is opened.
+            var groups = PaxosSettings.OfGroups(config, factory);
+            foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
+            ClusterOfOne.RefuseIfDataIsElsewhere(groups[0], config);
+            var system = services.GetRequiredService<ActorSystem>();
+            if (!system.Settings.Setup.Get<StateMachineSetup>().HasValue)
+                throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
+                    + "AddPaxos, or resolve ActorSystem after the host has started");
+            Paxos.GetAll(system);
+            return _system = system;
+        }
+        catch (ConfigurationException e) when (e is not StateMachineFactory.CreationException)
+        {
+            throw _settings!.Explain(e);
+        }
+    }
+
+    private AkkaConfigurationBuilder NewAkka() =>
+        _ownAkka = new AkkaConfigurationBuilder(builder.Services, HostSettings.SystemNameIn(ConfigurationEntry.Of(builder.Configuration)));
+
+    private AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka)
+    {
+        lock (_configuring)
+        {
+            if (_settings is not null) return akka;
+            if (akka.Setups.OfType<NodeHostSetup>().Any())
+                throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
+                    + "move its options to the configuration section AkkaPaxos");
+            _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
+            if (!akka.Setups.OfType<StateMachineSetup>().Any()) akka.AddSetup(StateMachineFactory.For(services));
+            HostLogger.AddTo(akka, services, OwnsActorSystem);
+            return akka;
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using AkkaPaxos.StateMachine;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>Declares what a host's node runs. Every instance of a service must declare the same.</summary>
+/// <remarks>Data is stored under a group's name, so never change it. Classes are created by dependency injection.</remarks>
+public sealed class PaxosBuilder
+{
+    private const int MaxEntityGroups = 1024;
+    private readonly List<(string? Name, Type StateMachine, int? Count)> _groups = [];
+    private readonly List<(string? Group, Type Service)> _masterServices = [];
+
+    internal PaxosBuilder(IServiceCollection services, IConfiguration configuration) =>
+        (Services, Configuration) = (services, configuration);
+
+    /// <summary>The host's services.</summary>
+    public IServiceCollection Services { get; }
+
+    internal IConfiguration Configuration { get; }
+
+    /// <summary>The default group has no name, and only entities have a count.</summary>
+    internal IReadOnlyList<(string? Name, Type StateMachine, int? Count)> Groups => _groups;
+
+    internal IReadOnlyList<(string? Group, Type Service)> MasterServices => _masterServices;
+
+    /// <summary>
+    /// Replicates a state machine in a group of its own. Call it through <see cref="IReplicated{TStateMachine}"/>, or through
+    /// <see cref="Node.Paxos"/> if it implements only <see cref="IStateMachine"/>.
+    /// </summary>
+    /// <typeparam name="TStateMachine">The class. The node creates several instances of it.</typeparam>
+    /// <param name="group">A name of letters, digits, <c>-</c> and <c>_</c>; null for the default group.</param>
+    /// <exception cref="ArgumentException">The name is invalid or taken, or the class is an entity.</exception>
+    public PaxosBuilder AddStateMachine<TStateMachine>(string? group = null) where TStateMachine : class, IStateMachine =>
+        typeof(TStateMachine).IsAssignableTo(typeof(ReplicatedEntity))
+            ? throw new ArgumentException($"{typeof(TStateMachine).Name} is an entity; add it with AddEntities")
+            : Add(group, typeof(TStateMachine), count: null);
+
+    /// <summary>
+    /// Replicates entities, spread over several groups by id. Call them through <see cref="IReplicatedEntities{TEntity}"/>, or through
+    /// <see cref="Node.PaxosEntities"/> if the class is an <see cref="EntityStateMachine{T}"/>.
+    /// </summary>
+    /// <typeparam name="TEntity">
+    /// A <see cref="ReplicatedEntity"/>, <see cref="EntityStateMachine{T}"/> or <see cref="DurableEntityStateMachine{T}"/>.
+    /// </typeparam>
+    /// <param name="name">A name of letters, digits, <c>-</c> and <c>_</c>. The groups are named <c>name-1</c> and so on.</param>
+    /// <param name="groups">The number of groups, from 1 to 1024. The first use fixes it permanently.</param>
+    /// <exception cref="ArgumentException">The name is invalid or taken, the number is out of range, or the class is no entity.</exception>
+    public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(groups);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(groups, MaxEntityGroups);
+        return HostsEntities(typeof(TEntity)) ? Add(name, typeof(TEntity), groups) : throw new ArgumentException(
+            $"{typeof(TEntity).Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");
+    }
+
+    /// <summary>
+    /// Runs a job on one instance at a time: the master of a group. This enables the group's read lease, unless you have configured one.
+    /// </summary>
+    /// <typeparam name="TService">The job. Each run resolves it from a new scope.</typeparam>
+    /// <param name="group">The name of a state machine's group or of entities; null for the default group.</param>
+    public PaxosBuilder AddMasterService<TService>(string? group = null) where TService : class, IMasterService
+    {
+        Services.TryAddScoped<TService>();
+        if (!_masterServices.Contains((group, typeof(TService)))) _masterServices.Add((group, typeof(TService)));
+        return this;
+    }
+
+    private PaxosBuilder Add(string? name, Type stateMachine, int? count)
+    {
+        if (name is not null && (name.Length == 0 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')))
+            throw new ArgumentException($"\"{name}\" is not a group name; use letters, digits, - and _");
+        // IConfiguration ignores case, so it could not tell such groups apart.
+        if (_groups.Find(group => string.Equals(group.Name, name, StringComparison.OrdinalIgnoreCase)).StateMachine is { } other)
+            throw new ArgumentException($"{(name is null ? "the default group" : $"group {name}")} already runs {other.Name}; "
+                + $"give {stateMachine.Name} a group name of its own");
+        _groups.Add((name, stateMachine, count));
+        return this;
+    }
+
+    private static bool HostsEntities(Type type) => type == typeof(ReplicatedEntity)
+        || (type.IsGenericType && type.GetGenericTypeDefinition() is var open
+            && (open == typeof(EntityStateMachine<>) || open == typeof(DurableEntityStateMachine<>)))
+        || (type.BaseType is { } parent && HostsEntities(parent));
+}

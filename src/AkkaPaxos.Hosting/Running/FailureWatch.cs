@@ -1,0 +1,37 @@
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>Stops the host when its node can no longer participate.</summary>
+internal static class FailureWatch
+{
+    /// <summary>One group's failure must not take the others down, unless only a new actor system can cure it.</summary>
+    public static async Task StopHostWithNodeAsync(IReadOnlyList<Paxos> groups, IServiceProvider services)
+    {
+        var (host, log) = (services.GetRequiredService<IHostApplicationLifetime>(), services.GetRequiredService<ILogger<Paxos>>());
+        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Failed), false);
+        await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
+        {
+            if (host.ApplicationStopping.IsCancellationRequested) return;
+            var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
+            // A restart would not cure a stopped replica, and the node's acceptor still votes.
+            if (why.ReplicaFailure is null) running.Remove(failed);
+            hasFailed |= !why.IsRemoved;
+            if (running.Count > 0 && !why.StartAgain)
+            {
+                log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Error,
+                    "node {Node} can no longer participate in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
+                continue;
+            }
+            log.Log(hasFailed ? LogLevel.Critical : LogLevel.Information,
+                "the host is stopping, because node {Node} can no longer participate{Where}: {Reason}", settings.NodeId,
+                groups.Count == 1 ? "" : $" in group {settings.Group}", why.Message);
+            if (hasFailed) Environment.ExitCode = 1; // so that a service manager starts it again
+            host.StopApplication();
+            return;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Akka.Actor;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>
+/// Ties a node to its host's lifetime. The node starts before other hosted services and stops after them, unless its actor system is the
+/// host's own. Master services start after all of them, and stop first.
+/// </summary>
+internal sealed class NodeService : IHostedLifecycleService, IDisposable
+{
+    private readonly IServiceProvider _services;
+    private readonly ILogger _log;
+    private readonly CancellationTokenSource _stopping = new();
+    private ActorSystem? _ownSystem;
+    private MasterRunner[] _masters = [];
+    private Task _background = Task.CompletedTask;
+
+    public NodeService(IServiceProvider services, ILogger<Paxos> log)
+    {
+        (_services, _log) = (services, log);
+        HostedNode.Describe(services); // adds the node to the builder of a later AddAkka
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        var system = HostedNode.Start(_services);
+        var groups = Paxos.GetAll(system);
+        if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
+        {
+            _ownSystem = system;
+            var host = _services.GetRequiredService<IHostApplicationLifetime>();
+            _ = system.WhenTerminated.ContinueWith(_ => StopHost(host), TaskScheduler.Default);
+        }
+        _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
+            new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
+        _ = FailureWatch.StopHostWithNodeAsync(groups, _services);
+        if (ClusterOfOne.Is(groups[0].Settings))
+            _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
+        return Task.CompletedTask;
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        var stopping = _stopping.Token;
+        _background = Task.WhenAll(_masters.Select(master => master.RunAsync(stopping))
+            .Concat(Paxos.GetAll(HostedNode.Start(_services)).Select(group => ClusterOfOne.RecordAddressAsync(group, _log, stopping))));
+        return Task.CompletedTask;
+    }
+
+    // The node stays the master until its jobs have ended, so that its successor's do not overlap with them.
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        _ = _stopping.CancelAsync();
+        await _background.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) =>
+        _ownSystem is null ? Task.CompletedTask : CoordinatedShutdown.Get(_ownSystem).Run(CoordinatedShutdown.ClrExitReason.Instance);
+
+    // A host may be disposed without being stopped.
+    public void Dispose() => _ = _stopping.CancelAsync();
+
+    private void StopHost(IHostApplicationLifetime host)
+    {
+        if (_stopping.IsCancellationRequested || host.ApplicationStopping.IsCancellationRequested) return;
+        _log.LogCritical("the host is stopping, because the node's actor system has terminated");
+        Environment.ExitCode = 1;
+        host.StopApplication();
+    }
+
+    private static Paxos GroupOf(ActorSystem system, string? name) => name is null ? Paxos.Get(system)
+        : PaxosNode.Of(system).Entities.GetValueOrDefault(name)?.Groups[0] ?? Paxos.Get(system, name);
+}

@@ -1,0 +1,90 @@
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>
+/// The node of a host without a node id and members: node 1, with no network address. It opens no port, so it collides with no other
+/// service. It records an address when it first starts with one, and can then be joined.
+/// </summary>
+/// <remarks>A node that was meant to be one of several must never run like this, because it would accept writes on its own.</remarks>
+internal static partial class ClusterOfOne
+{
+    private const string NodeId = "akkapaxos.node-id";
+    private const string Members = "akkapaxos.members";
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The settings that make the node a cluster of one; empty if the configuration describes a cluster.</summary>
+    /// <exception cref="ConfigurationException">The configuration describes a cluster only in part.</exception>
+    public static Config Settings(Config config, HostSettings user, IEnumerable<ConfigurationEntry> entries, string system)
+    {
+        var hasId = user.Has(NodeId) || config.GetString(NodeId) is not (null or "0");
+        var hasMembers = config.GetValue(Members) is { } members && members.Values.Any(part => part is not HoconArray { Count: 0 });
+        var hasGroupMembers = NodeConfiguration.GroupNames(config)
+            .Any(name => config.HasPath($"akkapaxos.groups.{HoconText.Key(name)}.members"));
+        if (hasId && !hasMembers && !hasGroupMembers)
+            throw new SettingException(Members, $"{NodeId} is set, but {Members} is not; list every node, like "
+                + "AkkaPaxos:Members:1 = 10.0.0.1:4053, or remove both for a cluster of one");
+        if (hasId || hasMembers || hasGroupMembers || user.Has(Members)) return Config.Empty;
+        if (entries.FirstOrDefault(entry => !entry.IsIn(ConfigurationEntry.Section) && ClusterKey().IsMatch(KnownKeys.Fold(entry.Name)))
+            is { } stray)
+            throw new ConfigurationException($"{stray.Name}: nothing reads this key, so the node would run as a cluster of one; set "
+                + $"{NodeId} and {Members}, or remove it");
+        return $$"""akkapaxos { node-id = 1, members = [{ id = 1, address = "akka://{{system}}" }] }""";
+    }
+
+    /// <summary>Whether a node has no network address.</summary>
+    public static bool Is(PaxosSettings node) => !HasHost(node.Address);
+
+    /// <summary>Refuses to start an empty cluster of one next to the data of a node whose settings have probably gone missing.</summary>
+    public static void RefuseIfDataIsElsewhere(PaxosSettings node, Config config)
+    {
+        if (!Is(node) || node.IsInMemory || config.GetString("akkapaxos.data-directory") is { Length: > 0 }
+            || NodeConfiguration.HasData(node.DataDirectory) || !Directory.Exists("data")) return;
+        if (Directory.EnumerateDirectories("data", "node-*").FirstOrDefault(NodeConfiguration.HasData) is { } other)
+            throw new SettingException(NodeId, $"{NodeId} and {Members} are not set, but {Path.GetFullPath(other)} has the data of a "
+                + "cluster member; set them, or set akkapaxos.data-directory to start a new cluster of one");
+    }
+
+    /// <summary>If a group was bootstrapped as a cluster of one, records the address that the node has now.</summary>
+    public static async Task RecordAddressAsync(Paxos group, ILogger log, CancellationToken stopping)
+    {
+        var settings = group.Settings;
+        if (Is(settings) || settings.NodeId.Value != 1 || !settings.Roles.Contains("replica")) return;
+        try
+        {
+            // Until the replica has read its log, the members are the configured ones.
+            while (await group.ProbeRead(stopping).ConfigureAwait(false) is not null)
+            {
+                if (group.Failed.IsCompleted) return;
+                await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
+            }
+            if (settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
+            await group.Reconfigure([new(MemberChangeKind.Update, self.Id, settings.Address)], cancellation: stopping)
+                .ConfigureAwait(false);
+            log.LogInformation("group {Group} was a cluster of one and is now at {Address}; add nodes with `akkapaxos member add`",
+                settings.Group, settings.Address);
+        }
+        catch (OperationCanceledException)
+        {
+            // The next start tries again.
+        }
+        catch (Exception e) when (e is PaxosException or ArgumentException)
+        {
+            log.LogWarning("group {Group} could not record the address {Address}: {Reason}; restart the node to try again",
+                settings.Group, settings.Address, e.Message);
+        }
+    }
+
+    private static bool HasHost(string address) => Address.Parse(address).Host is not null;
+
+    // Such as Paxos:NodeId or AKKAPAXOS_NODE_ID.
+    [GeneratedRegex(@"pax[a-z]{0,3}(nodeid|members\d*(id|address)?)$")]
+    private static partial Regex ClusterKey();
+}
