@@ -26,7 +26,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
     private PrometheusPage? _metrics;
 
     // Resolved by the first request, because resolving the actor system starts it.
-    private HostedNode Node => LazyInitializer.EnsureInitialized(ref field, () => new(services.GetRequiredService<ActorSystem>()));
+    private WebServiceNode Node => LazyInitializer.EnsureInitialized(ref field, () => new(services.GetRequiredService<ActorSystem>()));
 
     private CommonPages Pages => new(Node, _answers);
 
@@ -43,6 +43,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Get("/livez", context => Pages.Checks(context, null, [new("process", Node.WhyRestartIsNeeded)]));
         Get("/metrics", Metrics);
         Get("/backup", context => _backup.Serve(context, Node));
+        Post("/skip", context => Pages.Skip(context));
         Call<MemberListRequest>("/v3/cluster/member/list", async (request, call) => await Cluster.MemberList(request, call));
         Call<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
         Call<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));

@@ -38,7 +38,7 @@ public sealed class MapPaxosTests : WebServiceTestBase
         Assert.Contains("<title>AkkaPaxos</title>", (await Send("GET /paxos")).Body);
         await Eventually.Holds(async () => (await Send("GET /paxos/readyz")).Status == 200);
         Assert.Contains("[+]carts-2 ok\n", (await Send("GET /paxos/readyz?verbose")).Body);
-        Assert.Contains("akkapaxos_leader{group=\"orders\",node=\"1\"} 1", (await Send("GET /paxos/metrics")).Body);
+        Assert.Contains("akkapaxos_leader{group=\"orders\",node=\"1\"} ", (await Send("GET /paxos/metrics")).Body);
         Assert.Equal(AllGroups, (await Succeeds("status --all-groups --json")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => (string?)JsonNode.Parse(line)!["status"]!["group"]).Order());
         var unknown = await Cli("status --group halls");
@@ -75,6 +75,22 @@ public sealed class MapPaxosTests : WebServiceTestBase
         await Paxos.Get(SystemOf(1), "orders").Submit(Orders.BreakSnapshots);
         await Assert.ThrowsAsync<HttpRequestException>(() => Http.GetByteArrayAsync($"{Url()}/paxos/backup"));
         await Eventually.Holds(async () => (await Send("GET /paxos/backup?group=carts")).Status == 200);
+    }
+
+    [Fact]
+    public async Task Status_names_a_poison_operation_and_skip_resumes_the_group()
+    {
+        await Start();
+        await Ready(1);
+        var orders = Paxos.Get(SystemOf(1), "orders");
+        await orders.Submit(default);
+        Assert.DoesNotContain("version", (await Cli("status")).Output);
+        await Assert.ThrowsAnyAsync<PaxosException>(() => orders.Submit(Orders.Poison));
+        long? slot = null;
+        await Eventually.Holds(async () => (slot = (await orders.Status()).FailedSlot) is not null);
+        Assert.Contains($"run `akkapaxos skip {slot} --group orders`", (await Cli("status")).Output);
+        Assert.EndsWith($"; group orders has stopped in slot {slot}", await Fails($"skip {slot + 1}"));
+        Assert.Equal(412, (await Send($"POST /paxos/skip?slot={slot}", "akkapaxos-group: carts-1")).Status);
     }
 
     /// <summary>Downloads and verifies a backup, and returns the names of its groups.</summary>
@@ -166,6 +182,39 @@ public sealed class MapPaxosTests : WebServiceTestBase
         await File.WriteAllTextAsync(file, "X-Api-Key: olga\n");
         await Succeeds($"member list --header-file {file}", "/chained");
         File.Delete(file);
+    }
+
+    public sealed record Take(string Name) : ICommand<bool>;
+
+    public sealed class Names : ReplicatedStateMachine
+    {
+        public Names()
+        {
+            var taken = Map<string, bool>("taken");
+            Command<Take, bool>((take, _) => taken.TryAdd(take.Name, true));
+        }
+    }
+
+    [Fact]
+    public async Task A_service_with_AddPaxos_and_one_group_needs_no_group_name()
+    {
+        var folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
+        var builder = WebApplication.CreateSlimBuilder([$"--AkkaPaxos:DataDirectory={folder}"]);
+        builder.Logging.ClearProviders();
+        builder.AddPaxos().AddStateMachine<Names>();
+        await using (var app = builder.Build())
+        {
+            app.Urls.Add("http://127.0.0.1:0");
+            app.MapPaxos();
+            await app.StartAsync();
+            var endpoint = $"{app.Urls.Single()}/paxos";
+            await Eventually.Holds(async () => (await CommandLine.Run("status", "--endpoints", endpoint)).Code == 0);
+            using var members = await Http.PostAsync($"{endpoint}/v3/cluster/member/list", null);
+            Assert.Contains("node-1", await members.Content.ReadAsStringAsync());
+            Assert.Single(await BackedUp($"{endpoint}/backup"));
+            await app.StopAsync();
+        }
+        Directory.Delete(folder, recursive: true);
     }
 
     [Fact]

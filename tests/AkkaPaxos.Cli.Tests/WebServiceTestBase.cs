@@ -20,7 +20,7 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     private readonly Dictionary<int, WebApplication> _apps = [];
 
     /// <summary>Counts empty operations, and has two that misbehave.</summary>
-    public sealed class Orders : IStateMachine
+    public class Orders : IStateMachine
     {
         public static readonly byte[] Poison = [1], BreakSnapshots = [2];
 
@@ -43,6 +43,9 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     }
 
     public sealed class Carts : EntityStateMachine<GroupsTests.Echo>;
+
+    /// <summary>More settings below <c>akkapaxos</c>.</summary>
+    protected virtual string More => "";
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -79,6 +82,7 @@ public abstract class WebServiceTestBase : IAsyncLifetime
               members = [{{list}}]
               groups.orders.state-machine = "{{typeof(Orders).FullName}}, AkkaPaxos.Cli.Tests"
               groups.carts { state-machine = "{{typeof(Carts).FullName}}, AkkaPaxos.Cli.Tests", count = 2 }
+              {{More}}
               links-port = 0
               gateway.request-timeout = 30s
             }

@@ -53,7 +53,10 @@ public sealed class PaxosBackendTests
             Assert.Equal(["acceptor", "leader", "snapshotter", "replica", "fetcher", "admission"],
                 status.Roles.Where(r => r.Running).Select(r => r.Name));
             var peer = Assert.Single(status.Peers);
-            Assert.Equal(new PeerReport(1, address, true, false, status.SlotOut, Disk: peer.Disk, ClientUrl: gateway.Address), peer);
+            Assert.Equal(new PeerReport(1, address, true, false, status.SlotOut, Disk: peer.Disk, ClientUrl: gateway.Address)
+            {
+                SupportedVersion = 1,
+            }, peer);
             Assert.Matches("^[0-9a-f]{16}$", status.Checksum);
             Assert.Equal("in memory", status.Durability!.Level);
             Assert.Contains("journal in memory", status.Durability.Detail);

@@ -23,7 +23,7 @@ internal sealed class MemberReplaceCommand(Terminal terminal, Endpoints endpoint
             MemberCommand.Node("new", "The new node's ID."), MemberCommand.Address());
         var timeout = MemberPromotion.Timeout();
         var command = new Command("replace", """
-            Replaces a node with a new one, in every group unless --group is given.
+            Replaces a node with a new one, in every group by default.
 
             The new node is added as a learner; start it then. Once it has caught up in
             a group, it is promoted and the old node is removed, in a single step. If

@@ -84,6 +84,24 @@ internal static class StatusCommand
                 + $"({voters.Count} voters)";
     }
 
+    /// <summary>The lines below the table about a group's versions, unless all are 1, and about a stopped state machine.</summary>
+    private static IEnumerable<string> Notes(IGrouping<string, Gateway.NodeReport> group)
+    {
+        // A node's own report is more recent than what its peers have heard.
+        var supported = group.Select(node => (node.Node, node.SupportedVersion))
+            .Concat(group.SelectMany(node => node.Peers).Select(p => (p.Node, p.SupportedVersion)).OrderBy(p => p.SupportedVersion == 0))
+            .DistinctBy(p => p.Node).OrderBy(p => p.Node).ToList();
+        var version = group.Max(node => node.Version);
+        if (version > 1 || supported.Any(p => p.SupportedVersion > 1))
+            yield return $"group {group.Key} is at version {Text(version)}; supported: "
+                + string.Join(", ", supported.Select(p => $"{Text(p.SupportedVersion)} on node {p.Node}"));
+        foreach (var stopped in group.Where(node => node.FailedSlot is not null).GroupBy(node => node.FailedSlot, node => node.Node))
+            yield return $"group {group.Key} has stopped in slot {stopped.Key} on node {string.Join(", ", stopped)}: fix the state "
+                + $"machine, or run `akkapaxos skip {stopped.Key} --group {group.Key}`";
+
+        static string Text(int version) => version > 0 ? $"{version}" : "unknown";
+    }
+
     private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers,
         string? oneOfSeveral)
     {
@@ -120,6 +138,9 @@ internal static class StatusCommand
         if (oneOfSeveral is null
             && answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
             terminal.Text.WriteLine($"other groups (use --group to show one): {string.Join(", ", others)}");
+        var reports = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>()
+            .SelectMany(node => oneOfSeveral is null ? node.Groups?.Prepend(node) ?? [node] : [node]);
+        foreach (var line in reports.GroupBy(report => report.Group).SelectMany(Notes)) terminal.Text.WriteLine(line);
         foreach (var (_, status, _) in answers)
         {
             if (status?.Durability is { } durability && durability.Level != "full")

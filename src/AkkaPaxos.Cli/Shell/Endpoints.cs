@@ -49,7 +49,7 @@ internal sealed class Endpoints : IDisposable
     public const string Default = "127.0.0.1:2379";
 
     /// <summary>The gateways, each as <c>host:port</c> or <c>host:port/path</c>, with <c>https://</c> in front if it uses TLS.</summary>
-    public IReadOnlyList<string> All { get; }
+    public IReadOnlyList<string> All { get; private set; }
 
     /// <summary>The group that <see cref="Status"/> and <see cref="Write"/> apply to; null: the key-value store's.</summary>
     public string? Group { get; set; }
@@ -62,6 +62,14 @@ internal sealed class Endpoints : IDisposable
     {
         var view = (Endpoints)MemberwiseClone();
         view.Group = group;
+        return view;
+    }
+
+    /// <summary>Some of the endpoints. They share the connections, so dispose only the original.</summary>
+    public Endpoints Only(IEnumerable<string> endpoints)
+    {
+        var view = (Endpoints)MemberwiseClone();
+        view.All = [.. endpoints];
         return view;
     }
 

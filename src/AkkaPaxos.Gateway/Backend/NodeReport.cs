@@ -59,6 +59,18 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 
+    /// <summary>The group's version of the state machine; 0 if the replica does not answer, or not reported.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Version { get; init; }
+
+    /// <summary>The highest version of the state machine that this node supports; 0 if not reported.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int SupportedVersion { get; init; }
+
+    /// <summary>The slot in which the state machine threw, if that has stopped the replica; otherwise null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? FailedSlot { get; init; }
+
     /// <summary>Whether the node can serve clients at all: a node that only votes cannot.</summary>
     internal bool HasReplica => Roles.Any(r => r.Name == "replica");
 
@@ -81,6 +93,7 @@ public sealed record NodeReport(
             Text(p.Disk), p.ClientUrl)
         {
             Returns = settings.Membership.Latest.Find(p.NodeId)?.Returns == true,
+            SupportedVersion = p.SupportedVersion,
         })],
         status.Problem,
         new DurabilityReport(status.Durability.Word, status.Durability.Detail),
@@ -92,6 +105,9 @@ public sealed record NodeReport(
     {
         IsStarting = status.IsStarting,
         Warning = status.Warning,
+        Version = status.Version,
+        SupportedVersion = status.SupportedVersion,
+        FailedSlot = status.FailedSlot,
     };
 
     /// <summary>This report with one more warning; unchanged if that is null.</summary>
@@ -135,4 +151,8 @@ public sealed record PeerReport(
     /// <summary>Whether the member is a voter with a new disk, which is a learner only until it has caught up.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Returns { get; init; }
+
+    /// <summary>The highest version of the state machine that the member supports; 0 if it has not reported one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int SupportedVersion { get; init; }
 }

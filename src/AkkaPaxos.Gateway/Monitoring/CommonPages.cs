@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using AkkaPaxos.Gateway.Services;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -34,6 +35,29 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         context.Response.StatusCode = passed ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
         context.Response.ContentType = "text/plain; charset=utf-8";
         return context.Response.WriteAsync(text.ToString(), context.RequestAborted);
+    }
+
+    /// <summary><c>POST /skip?slot=N</c>: calls <see cref="Paxos.SkipOperationAsync"/> in the <see cref="SelectedGroup"/>.</summary>
+    public async Task Skip(HttpContext context)
+    {
+        var call = new JsonCallContext(context);
+        if (!long.TryParse(context.Request.Query["slot"], out var slot) || slot < 1)
+            throw Refusal.Invalid("akkapaxos: /skip?slot=N requires a positive slot number");
+        await node.RequireRoot(call, context.RequestAborted);
+        var group = new SelectedGroup(node, call).Named ?? throw Refusal.Invalid("akkapaxos: /skip requires the header akkapaxos-group");
+        try
+        {
+            await node.Within(async cancel =>
+            {
+                await group.SkipOperationAsync(slot, cancel);
+                return true;
+            }, "the operation may still be skipped", context.RequestAborted);
+        }
+        catch (SkipRefusedException e)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
+        }
+        await answers.Answer(context, StatusCodes.Status200OK, "{}");
     }
 
     /// <summary>Answers with <paramref name="page"/>, plus the library's version and the node's groups.</summary>

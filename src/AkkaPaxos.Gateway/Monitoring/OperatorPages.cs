@@ -27,6 +27,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         "/metrics" => Get(context, Metrics),
         "/snapshot" => Get(context, Snapshot),
         "/backup" => Get(context, c => _backup.Serve(c, node)),
+        "/skip" => answers.Only(HttpMethods.Post, context, _common.Skip),
         "/trace" => Get(context, Trace),
         "/resources" => Get(context, c => answers.Answer(c, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
         "/version" => Get(context, Version),

@@ -13,13 +13,12 @@ internal sealed class SelectedGroup
     private const string Key = "akkapaxos-group";
 
     private readonly AdministeredNode _node;
-    private readonly Paxos? _named; // null selects the store, whose backend may be a custom one
 
     /// <exception cref="RpcException">The node has no such group, or the call must name one.</exception>
     public SelectedGroup(AdministeredNode node, ServerCallContext call)
     {
         _node = node;
-        _named = NameIn(call) is { } name ? node.Group(name)
+        Named = NameIn(call) is { } name ? node.Group(name)
             : node is ServedNode ? null
             : node.Groups is [{ Groups.Count: 1 } only] ? only
             : throw Refusal.Invalid($"akkapaxos: node {node.Id} has several groups: name one in the header {Key}");
@@ -32,17 +31,20 @@ internal sealed class SelectedGroup
         (call is PlainCallContext plain ? plain.Http : call.GetHttpContext())?.Request.Headers is { } headers
             ? (string?)headers[Key] ?? headers[$"Grpc-Metadata-{Key}"] : null;
 
+    /// <summary>The group; null selects the store, whose backend may be a custom one.</summary>
+    public Paxos? Named { get; }
+
     /// <inheritdoc cref="IKvBackend.Members"/>
-    public Configuration Members => _named?.Settings.Membership.Latest ?? Store.Backend.Members;
+    public Configuration Members => Named?.Settings.Membership.Latest ?? Store.Backend.Members;
 
     /// <summary>The URLs that the members advertise, by node.</summary>
     public async Task<Dictionary<int, string?>> ClientUrls(CancellationToken cancel) =>
-        (_node is ServedNode store ? await store.Backend.Status(cancel) : NodeReport.Of(await _named!.Status(cancel), _named.Settings))
+        (_node is ServedNode store ? await store.Backend.Status(cancel) : NodeReport.Of(await Named!.Status(cancel), Named.Settings))
             .Peers.ToDictionary(p => p.Node, p => p.ClientUrl);
 
     /// <inheritdoc cref="IKvBackend.Reconfigure"/>
     public Task<Configuration> Reconfigure(IReadOnlyList<MemberChange> changes, bool force, CancellationToken cancel) =>
-        _named?.Reconfigure(changes, force, cancel) ?? Store.Backend.Reconfigure(changes, force, cancel);
+        Named?.Reconfigure(changes, force, cancel) ?? Store.Backend.Reconfigure(changes, force, cancel);
 
     /// <summary>Transfers leadership to a node; returns once this node sees it as leader.</summary>
     /// <exception cref="RpcException">The node cannot lead.</exception>
@@ -51,7 +53,7 @@ internal sealed class SelectedGroup
         var node = (int)Math.Min(target, int.MaxValue);
         try
         {
-            await (_named?.MoveLeader(new NodeId(node), cancel) ?? Store.Backend.MoveLeader(node, cancel));
+            await (Named?.MoveLeader(new NodeId(node), cancel) ?? Store.Backend.MoveLeader(node, cancel));
         }
         catch (ArgumentException e)
         {
@@ -62,8 +64,8 @@ internal sealed class SelectedGroup
     /// <inheritdoc cref="ServedNode.CatchUp"/>
     public async Task CatchUp(CancellationToken aborted)
     {
-        if (_named is null) await Store.CatchUp(aborted);
-        else if (await _node.Within(_named.ProbeRead, null, aborted) is { } problem)
+        if (Named is null) await Store.CatchUp(aborted);
+        else if (await _node.Within(Named.ProbeRead, null, aborted) is { } problem)
             throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {problem}");
     }
 }

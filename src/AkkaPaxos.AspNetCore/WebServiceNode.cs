@@ -9,7 +9,7 @@ namespace AkkaPaxos.Hosting;
 
 /// <summary>The node of a web service, whose groups may have any state machines.</summary>
 /// <param name="system">The node's actor system.</param>
-internal sealed class HostedNode(ActorSystem system) : AdministeredNode(
+internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     Section.Of(system.Settings.Config.WithFallback(GatewaySettings.DefaultConfig), "akkapaxos.gateway").Duration("request-timeout"))
 {
     private readonly IReadOnlyList<Paxos> _all = Paxos.GetAll(system);
