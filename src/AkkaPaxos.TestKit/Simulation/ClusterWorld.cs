@@ -14,8 +14,10 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <summary>This world runs the nodes, clients, network and disks of a seeded cluster, and makes their faults happen.</summary>
 internal sealed partial class ClusterWorld : SimulatedWorld
 {
+    /// <summary>The number of nodes that reconfigurations can add.</summary>
+    public const int Spares = 2;
+
     private const string ClientNode = "clients";
-    private const int Spares = 2;
     // The search for an order that explains a history ends after this many steps, and not after a time, so that it ends alike everywhere.
     private const long MostSteps = 1_000_000;
     private static readonly KvModel Model = new();
@@ -60,7 +62,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
                 Skips = _settings.Skips,
                 RunsChangedRelease = node => ApplicationOf(_groups[number - 1], node).Running is ApplicationFaults.Changed,
                 Beside = number == 1 ? null : (SimulatedGroup.NameOf(number), Observer),
-            });
+            })
+        { Versions = _settings.Versions };
     }
 
     public IReadOnlyList<SimulatedGroup> Groups => _groups;

@@ -90,7 +90,14 @@ public static class MultiPaxosNode
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
             var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
-            { Disk = disk, Master = master, Ticks = ticks, Health = health, StateFolder = $"/simulated/{node.Name}/{prefix}state" };
+            {
+                Disk = disk,
+                Master = master,
+                Ticks = ticks,
+                Health = health,
+                Versions = group?.Versions,
+                StateFolder = $"/simulated/{node.Name}/{prefix}state",
+            };
             yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
         }
     }

@@ -106,13 +106,15 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
     }
 
     private sealed class Compared(ReplicaComparison comparison, string node, IStateMachine machine, Func<IStateMachine> create)
-        : IStateMachine, IRejectsOperations
+        : IVersionedStateMachine, IRejectsOperations
     {
         private readonly bool _keepsPart = IStateInOnePart.IsImplementedBy(machine);
         private long _slot;
         private int _index; // of the latest operation within its slot
 
         public ulong Checksum => machine.Checksum;
+
+        public int Version => GroupVersion.SupportedBy(machine);
 
         public bool WasLastRejected => machine is IRejectsOperations { WasLastRejected: true };
 
@@ -123,6 +125,8 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
             (_slot, _index) = (at.Slot, at.Slot == _slot ? _index + 1 : 0);
             return comparison.Apply(node, machine, create, operation, at, _index);
         }
+
+        public void Upgrade(int fromVersion, AppliedAt at) => ((IVersionedStateMachine)machine).Upgrade(fromVersion, at);
 
         public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => machine.Query(query);
 

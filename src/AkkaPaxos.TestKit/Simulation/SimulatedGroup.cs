@@ -41,6 +41,9 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
     /// <summary>The nodes that have left the group, and do not run it until they are members again.</summary>
     public HashSet<string> Dismissed { get; } = [];
 
+    /// <inheritdoc cref="SimulationSettings.Versions"/>
+    public MemberVersions? Versions { get; init; }
+
     /// <summary>Compares the replicas of a test's own state machine.</summary>
     public ReplicaComparison Comparison { get; } = new(observer);
 

@@ -70,6 +70,9 @@ public sealed record SimulationSettings
     /// </summary>
     public bool HasFiles { get; init; }
 
+    /// <summary>The versions of the state machine that the nodes report; null if they report the highest from the start.</summary>
+    internal MemberVersions? Versions { get; init; }
+
     /// <summary>Whether these files get the state as it is when they are synced, and not the checkpoint's, for a mutant.</summary>
     internal bool SyncsLaterState { get; init; }
 

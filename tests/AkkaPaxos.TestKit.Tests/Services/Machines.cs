@@ -60,3 +60,13 @@ public sealed class Till : ReplicatedStateMachine
         if (upgrade is not null) OnUpgrade(version, _ => balance.Value = upgrade(balance.Value));
     }
 }
+
+public sealed class TillWithAnotherCommand : ReplicatedStateMachine
+{
+    public TillWithAnotherCommand()
+    {
+        var balance = Value<int>("balance");
+        Command<Deposit, int>((deposit, _) => balance.Value += deposit.Amount);
+        Command<PayInterest>((_, _) => balance.Value++);
+    }
+}

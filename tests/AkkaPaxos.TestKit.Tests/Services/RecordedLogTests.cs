@@ -116,16 +116,6 @@ public sealed class RecordedLogTests : IDisposable
         Assert.StartsWith("log does not exist", FailureOf(() => new Till()));
     }
 
-    private sealed class TillWithAnotherCommand : ReplicatedStateMachine
-    {
-        public TillWithAnotherCommand()
-        {
-            var balance = Value<int>("balance");
-            Command<Deposit, int>((deposit, _) => balance.Value += deposit.Amount);
-            Command<PayInterest>((_, _) => balance.Value++);
-        }
-    }
-
     private sealed class Inverted : IStateSerializer
     {
         private readonly JsonStateSerializer _json = new();

@@ -1,4 +1,6 @@
 using AkkaPaxos.TestKit.Simulation;
+using AkkaPaxos.Typed;
+using Google.Protobuf;
 
 namespace AkkaPaxos.TestKit.Tests.Services;
 
@@ -87,6 +89,49 @@ public sealed class SimulatorTests
     [Fact]
     public void A_false_invariant_names_its_command() => Assert.Contains("""the invariant is false after Deposit {"Amount":4} in slot""",
         FailureOf(() => new Till((_, deposit, _) => deposit.Amount), Short with { Invariant = state => state.Query(new Balance()) != 4 }));
+
+    [Theory]
+    [InlineData(null, 20, 20)]
+    [InlineData(2, 500, 1500)] // commands that are in flight may run on either side of the upgrade
+    public void A_run_ends_at_the_version_of_the_class(int? upgradeFrom, int minBalance, int maxBalance)
+    {
+        static Till Create() => new((sum, _, context) => sum + (context.Version < 3 ? 100 : 1), version: 3);
+        var log = Simulator.Run(Create, _ => new Deposit(1), Short with { UpgradeFrom = upgradeFrom });
+        Assert.Contains($"\"version\":3,\"upgradeFrom\":{upgradeFrom ?? 1}", TextOf(log));
+        log.Replay(Create, state => Assert.InRange(state.Query(new Balance()), minBalance, maxBalance));
+    }
+
+    [Fact]
+    public void An_upgrade_step_that_is_random_or_throws_is_caught()
+    {
+        var options = Short with { UpgradeFrom = 1 };
+        Assert.Matches(@"the upgrade to version 2 in slot \d+ succeeded both times, but left a different state",
+            FailureOf(() => new Till(version: 2, upgrade: sum => sum > 0 ? Random.Shared.Next() : 0), options));
+        Assert.Contains("the upgrade to version 2 threw FormatException",
+            FailureOf(() => new Till(version: 2, upgrade: sum => sum > 0 ? throw new FormatException() : 0), options));
+    }
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData(null)]
+    [InlineData(1)]
+    public void An_upgrade_runs_once_under_all_faults(int? upgradeFrom) => Simulator.Run(
+        () => new Till(version: 2, upgrade: sum => sum + 1000), _ => new Deposit(1), new()
+        {
+            Faults = SimulationSettings.Chaos,
+            UpgradeFrom = upgradeFrom,
+            Invariant = state => state.Query(new Balance()) / 1000 == state.Version - 1 && (upgradeFrom is not null || state.Version == 2),
+        });
+
+    [Fact]
+    public void A_simulated_cluster_upgrades_a_typed_machine_and_ignores_the_text_of_rejections()
+    {
+        static Till Create() => new((_, _, context) => throw new FormatException($"{context.Version} {Guid.NewGuid()}"), version: 2);
+        var cluster = SimulatedCluster.Start(seed: 1, settings: new SimulationSettings { StateMachine = Create });
+        var deposit = cluster.Submit(new CallCodec(Create().Contract).Command(new Deposit(1), options: null).ToByteArray());
+        Assert.Empty(cluster.Run(TimeSpan.FromSeconds(2)).Violations);
+        Assert.StartsWith("2 ", Typed.Proto.Reply.Parser.ParseFrom(deposit.Answer.Span).Message);
+    }
 
     private sealed class Forgetful : ReplicatedStateMachine
     {

@@ -71,6 +71,46 @@ public sealed class TestClusterTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_rolling_deployment_upgrades_after_the_last_node()
+    {
+        await using var cluster = await TestCluster.StartAsync(() => new Till());
+        var (first, till) = (cluster.Nodes[0], cluster.Nodes[0].StateMachine);
+        await till.SubmitAsync(new Deposit(1));
+        var refused = await Assert.ThrowsAsync<TestClusterException>(() => first.RestartAsync(() => new TillWithAnotherCommand()));
+        Assert.Contains("of TillWithAnotherCommand in group test differ at version 1", refused.Message);
+        Assert.False(first.IsRunning);
+
+        foreach (var node in cluster.Nodes)
+        {
+            Assert.Equal(1, cluster.Version);
+            await node.RestartAsync(() => new Till(version: 2, upgrade: sum => sum * 100));
+            await till.SubmitAsync(new Deposit(1));
+        }
+        Assert.Equal((2, 301), (cluster.Version, await till.QueryAsync(new Balance())));
+        cluster.Log.Replay(() => new Till(version: 2, upgrade: sum => sum * 100), state => Assert.Equal(301, state.Query(new Balance())));
+
+        static Till Faulty() => new(version: 3, upgrade: _ => throw new InvalidOperationException("not today"));
+        await cluster.Nodes[0].RestartAsync(Faulty);
+        await cluster.Nodes[1].RestartAsync(Faulty);
+        Assert.Equal("the upgrade to version 3 threw InvalidOperationException: not today; the group stays at version 2",
+            (await Assert.ThrowsAsync<TestClusterException>(() => cluster.Nodes[2].RestartAsync(Faulty))).Message);
+        Assert.Equal(302, await till.SubmitAsync(new Deposit(1)));
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task Parallel_clusters_are_independent_and_start_at_their_version()
+    {
+        var found = await Task.WhenAll(Enumerable.Range(2, 2).Select(async version =>
+        {
+            await using var cluster = await TestCluster.StartAsync(() => new Till(version: version, upgrade: _ => 10 * version));
+            return (cluster.Version, await cluster.Nodes[2].StateMachine.SubmitAsync(new Deposit(1)));
+        }));
+        Assert.Equal([(2, 21), (3, 31)], found);
+    }
+
+    [Fact]
     public async Task A_factory_must_return_new_instances()
     {
         var shared = new Seats();

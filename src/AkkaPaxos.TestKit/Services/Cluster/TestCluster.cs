@@ -17,7 +17,8 @@ public static class TestCluster
         try
         {
             await Task.WhenAll(cluster.Nodes.Select(node => Task.Run(() => node.Launch(null), cancellationToken))).ConfigureAwait(false);
-            await cluster.SettleAsync(cluster.Nodes, cancellationToken).ConfigureAwait(false);
+            foreach (var node in cluster.Nodes) await cluster.WaitUntilServingAsync(node, cancellationToken).ConfigureAwait(false);
+            await cluster.WaitForUpgradeAsync(previous: null, cancellationToken).ConfigureAwait(false);
             return cluster;
         }
         catch
@@ -111,16 +112,26 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
         Directory.Delete(Folder, recursive: true);
     }
 
-    /// <summary>Waits until nodes that have just started serve, and for the upgrade that they allow. This needs a majority.</summary>
-    internal async Task SettleAsync(IEnumerable<TestNode<T>> started, CancellationToken cancellationToken)
+    /// <summary>Waits for a node that has just started, if there is a majority. A node that refuses to serve is ended.</summary>
+    internal Task WaitUntilServingAsync(TestNode<T> node, CancellationToken cancellationToken) => WaitAsync(async () =>
     {
-        foreach (var node in started)
-            await WaitAsync(async () =>
-            {
-                node.ThrowIfFailed();
-                return HasMajority ? await node.WhyNotServingAsync(cancellationToken).ConfigureAwait(false) : null;
-            }, cancellationToken).ConfigureAwait(false);
-    }
+        if (node.Failure is not { } failure)
+            return HasMajority ? await node.WhyNotServingAsync(cancellationToken).ConfigureAwait(false) : null;
+        await node.CrashAsync().ConfigureAwait(false);
+        throw new TestClusterException($"node {node.Id} refuses to serve: {failure}");
+    }, cancellationToken);
+
+    /// <summary>Waits for the upgrade that the nodes' releases allow, if all of them are running.</summary>
+    /// <param name="previous">The last upgrade before the releases changed. If it failed, that has been reported.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    internal Task WaitForUpgradeAsync(RecordedEntry? previous, CancellationToken cancellationToken) => WaitAsync(() =>
+    {
+        var (target, last) = (Nodes.Min(node => node.Release.Contract.Version), Log.LastUpgrade);
+        if (last is { IsRejected: true } && last != previous)
+            throw new TestClusterException($"{last.Reply.Message.ReplaceLineEndings(" ")}; the group stays at version {last.Version}");
+        var isDue = target > (last?.At.Version ?? 1) && Nodes.All(node => node is { IsRunning: true, Failure: null });
+        return Task.FromResult(isDue ? $"the group has not been upgraded to version {target}" : null);
+    }, cancellationToken);
 
     /// <summary>Polls until there is no reason left to wait.</summary>
     private static async Task WaitAsync(Func<Task<string?>> whyWait, CancellationToken cancellationToken)

@@ -36,7 +36,14 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
 
     internal Paxos Group => Current.Group;
 
+    /// <summary>Why the running node can no longer serve; null if it can.</summary>
+    internal string? Failure => Group.Failed.IsCompleted ? Group.Failed.Result.Message.Replace(Wrapper.Name, Release.Contract.Machine.Name)
+        : null;
+
     internal PaxosEntities EntityGroups => PaxosEntities.Get(Current.System, GroupName);
+
+    // The class that the node sees.
+    private Type Wrapper => Release.IsOnDisk ? typeof(ObservedMachineOnDisk) : typeof(ObservedMachine);
 
     private Running Current => _running ?? throw new NodeFailedException($"node {Id} is not running; start it, or use another node");
 
@@ -58,16 +65,18 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     /// </summary>
     /// <param name="release">Creates the state machine from now on, which may be another class; null to keep the node's release.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="TestClusterException">The node refuses to serve with this release, or an upgrade step threw.</exception>
+    /// <exception cref="TestClusterException">An upgrade step threw, or the node refuses this release and stays down.</exception>
     public async Task RestartAsync(Func<ReplicatedStateMachine>? release = null, CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_cluster.IsDisposed, _cluster);
         var next = release is null ? null : new MachineFactory(release);
         if (next is not null && next.Contract.IsEntity != Release.Contract.IsEntity)
             throw new ArgumentException($"{next.Contract.Machine} cannot replace {Release.Contract.Machine}: only one is an entity");
+        var previousUpgrade = _cluster.Log.LastUpgrade;
         await StopAsync().ConfigureAwait(false);
         await Task.Run(() => Launch(next), cancellationToken).ConfigureAwait(false);
-        await _cluster.SettleAsync([this], cancellationToken).ConfigureAwait(false);
+        await _cluster.WaitUntilServingAsync(this, cancellationToken).ConfigureAwait(false);
+        await _cluster.WaitForUpgradeAsync(previousUpgrade, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -76,7 +85,7 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     internal void Launch(MachineFactory? next)
     {
         var release = Release = next ?? Release;
-        var system = ActorSystem.Create(GroupName, ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(Settings(release)),
+        var system = ActorSystem.Create(GroupName, ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(Settings()),
             _cluster.Network, new StateMachineSetup(_ => Observe(release.Create()))));
         try
         {
@@ -89,11 +98,6 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
             _ = system.Terminate();
             throw;
         }
-    }
-
-    internal void ThrowIfFailed()
-    {
-        if (Group.Failed.IsCompleted) throw new TestClusterException($"node {Id} refuses to serve: {Group.Failed.Result.Message}");
     }
 
     /// <summary>Null if the node votes and has executed every acknowledged command.</summary>
@@ -113,7 +117,7 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
         }
     }
 
-    private Config Settings(MachineFactory release) => ConfigurationFactory.ParseString($$"""
+    private Config Settings() => ConfigurationFactory.ParseString($$"""
         akka {
           loglevel = ERROR
           stdout-loglevel = ERROR
@@ -144,10 +148,10 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
           # Test machines are often overloaded.
           call-timeout = 30s
           groups.{{GroupName}} {
-            state-machine = "{{(release.IsOnDisk ? typeof(ObservedMachineOnDisk) : typeof(ObservedMachine)).AssemblyQualifiedName}}"
+            state-machine = "{{Wrapper.AssemblyQualifiedName}}"
             # No node is preferred, so leadership moves only when the leader stops.
             leader.priority = 1
-            {{(release.Contract.IsEntity ? "count = 1" : "")}}
+            {{(Release.Contract.IsEntity ? "count = 1" : "")}}
           }
         }
         """).WithFallback(PaxosSettings.DefaultConfig());

@@ -37,6 +37,14 @@ public sealed class RecordedLog
         }
     }
 
+    internal RecordedEntry? LastUpgrade
+    {
+        get
+        {
+            lock (_lock) return _entries.FindLast(entry => entry.Call is null);
+        }
+    }
+
     /// <summary>The group's version at the end.</summary>
     internal int Version => Last?.Version ?? 1;
 

@@ -30,6 +30,9 @@ public static class Simulator
         if (options.EntityIds.Count == 0 || options.EntityIds.Any(string.IsNullOrEmpty))
             throw new ArgumentException("EntityIds must have at least one id, and no empty one", nameof(options));
         var release = new MachineFactory(create);
+        if (options.UpgradeFrom < 1 || options.UpgradeFrom >= release.Contract.Version)
+            throw new ArgumentException(
+                $"UpgradeFrom must be at least 1 and below {release.Contract.Version}, the version of the class", nameof(options));
         var log = Run(options.Seed);
         var recordedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         for (var i = 1; i < options.Runs; i++) Run(unchecked(options.Seed + i));

@@ -22,6 +22,11 @@ public sealed record SimulatorOptions
     /// <summary>The ids among which each command's entity is drawn, if the class is a <see cref="ReplicatedEntity"/>.</summary>
     public IReadOnlyList<string> EntityIds { get; init; } = ["a", "b", "c"];
 
+    /// <summary>
+    /// An older version at which the first half of the commands runs, as during a rolling deployment; null to start at the class's version.
+    /// </summary>
+    public int? UpgradeFrom { get; init; }
+
     /// <summary>Returns the faults for a seed. The default is <see cref="SimulationSettings.Swarm"/>, a random subset.</summary>
     public Func<int, SimulationSettings> Faults { get; init; } = SimulationSettings.Swarm;
 }

@@ -1,3 +1,5 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.TestKit.Simulation;
 using Google.Protobuf;
 
@@ -6,10 +8,12 @@ namespace AkkaPaxos.TestKit;
 /// <summary>One seed of <see cref="Simulator"/>. It acts as the client, and as the service that submits due timers.</summary>
 internal sealed class SimulatorRun : IDisposable
 {
+    private const int Nodes = 3;
     private const int MaxTimersInFlight = 32;
     private const int CommandsPerSkip = 20;
     private const int FinalTimerRounds = 20; // bounded, because a timer may schedule itself again
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5); // the faults may have left no majority of disks
     private static readonly TimeSpan MaxClockJump = TimeSpan.FromHours(1); // that of the clock-jump fault
     private static readonly DateTimeOffset Horizon = SimulatedWorld.Epoch.AddYears(100);
 
@@ -19,13 +23,15 @@ internal sealed class SimulatorRun : IDisposable
     private readonly DeterminismCheck _check;
     private readonly List<ScratchMachine> _machines = [];
     private readonly Dictionary<ByteString, SimulatedOperation> _timersInFlight = [];
+    private readonly MemberVersions _versions = new() { HasWaited = true };
     private readonly SimulatedCluster _cluster;
 
     public SimulatorRun(int seed, MachineFactory release, SimulatorOptions options)
     {
-        var settings = options.Faults(seed) with { StateMachine = NewMachine, Groups = 1, OldRelease = false };
+        var settings = options.Faults(seed) with { StateMachine = NewMachine, Groups = 1, OldRelease = false, Versions = _versions };
         (_seed, _release, _options, _check) = (seed, release, options, new DeterminismCheck(release, options));
-        _cluster = SimulatedCluster.Start(seed, nodes: 3, settings, keepsSystems: settings.Roles.Count == 0);
+        Deploy(options.UpgradeFrom ?? release.Contract.Version);
+        _cluster = SimulatedCluster.Start(seed, Nodes, settings, keepsSystems: settings.Roles.Count == 0);
     }
 
     private DateTimeOffset Clock => SimulatedWorld.Epoch + _cluster.Now + _cluster.SkippedTime;
@@ -37,6 +43,7 @@ internal sealed class SimulatorRun : IDisposable
         var (commands, pauses) = (new Random(SeededChance.Seed(_seed, "commands")), new Random(SeededChance.Seed(_seed, "pauses")));
         for (var i = 0; i < _options.Commands; i++)
         {
+            if (i == _options.Commands / 2) Deploy(_release.Contract.Version);
             var entityId = _release.Contract.IsEntity ? _options.EntityIds[commands.Next(_options.EntityIds.Count)] : "";
             var call = _release.Codec.Command(generate(commands, _check.View(entityId)), options: null);
             (call.Entity, call.Groups) = (entityId, entityId.Length > 0 ? 1 : 0);
@@ -48,11 +55,12 @@ internal sealed class SimulatorRun : IDisposable
             ThrowIfFailed();
         }
         _cluster.Quiet();
+        _cluster.RunUntil(() => _check.Problem is not null || _check.Log.Version == _release.Contract.Version, MaxWait);
         ThrowIfFailed();
         for (var round = 0; round < FinalTimerRounds && SkipToNextTimer(MaxClockJump); round++)
         {
             SubmitDueTimers();
-            _cluster.RunUntil(() => _timersInFlight.Values.All(IsOver), TimeSpan.FromSeconds(5));
+            _cluster.RunUntil(() => _timersInFlight.Values.All(IsOver), MaxWait);
             ThrowIfFailed();
         }
         return _check.Log;
@@ -66,6 +74,11 @@ internal sealed class SimulatorRun : IDisposable
     }
 
     private static bool IsOver(SimulatedOperation operation) => operation.IsDone || operation.IsLost;
+
+    private void Deploy(int version)
+    {
+        for (var id = 1; id <= Nodes + ClusterWorld.Spares; id++) _versions.Set(new NodeId(id), version, ReleaseStage.Running);
+    }
 
     private ScratchMachine NewMachine()
     {
