@@ -4,13 +4,22 @@ namespace AkkaPaxos.TestKit.Tests.Services;
 
 public sealed class TestClusterTests
 {
+    private static RecordedLog SavedAndLoaded<T>(TestCluster<T> cluster) where T : ReplicatedStateMachine
+    {
+        var path = Path.Combine(cluster.Folder, "logs", "recorded.jsonl");
+        cluster.Log.Save(path);
+        return RecordedLog.Load(path);
+    }
+
     [Fact]
     public async Task A_timer_fires_once_after_the_leader_crashed_and_time_advanced()
     {
         await using var cluster = await TestCluster.StartAsync(() => new Seats());
         var leader = await cluster.GetLeaderAsync();
         var seats = leader.StateMachine;
-        Assert.NotNull(await seats.SubmitAsync(new Reserve("1A", "Ann", TimeSpan.FromMinutes(50))));
+        var reserve = new Reserve("1A \"é\"\n😀", "Ann", TimeSpan.FromMinutes(50));
+        var once = new CommandOptions { IdempotencyKey = "k" };
+        Assert.Equal(Assert.NotNull(await seats.SubmitAsync(reserve, once)), await seats.SubmitAsync(reserve, once));
         await Assert.ThrowsAsync<ArgumentException>(() => seats.SubmitAsync(new Reserve("1B", "", TimeSpan.Zero)));
 
         await leader.CrashAsync();
@@ -26,7 +35,7 @@ public sealed class TestClusterTests
         Assert.NotNull(await seats.SubmitAsync(new Reserve("1A", "Bob", TimeSpan.FromMinutes(50))));
         Assert.Equal([typeof(Reserve), typeof(Expire), typeof(Reserve)],
             await seats.ReadLogAsync(1).Take(3).Select(logged => logged.Command.GetType()).ToArrayAsync());
-        cluster.Log.Replay(() => new Seats(), state => Assert.Equal(["Bob"], state.Query(new Holders())));
+        SavedAndLoaded(cluster).Replay(() => new Seats(), state => Assert.Equal(["Bob"], state.Query(new Holders())));
 
         await cluster.DisposeAsync();
         Assert.False(Directory.Exists(cluster.Folder));
@@ -52,7 +61,7 @@ public sealed class TestClusterTests
         await cluster.AdvanceTimeAsync(TimeSpan.FromDays(100));
         Assert.Equal(130, await account.QueryAsync(new Balance()));
         Assert.Throws<InvalidOperationException>(() => cluster.Nodes[0].StateMachine);
-        cluster.Log.Replay(() => new AccountOnDisk(), state => Assert.Equal(7, state.Entity("b").Query(new Balance())));
+        SavedAndLoaded(cluster).Replay(() => new AccountOnDisk(), state => Assert.Equal(7, state.Entity("b").Query(new Balance())));
     }
 
     [Fact]
@@ -96,6 +105,10 @@ public sealed class TestClusterTests
         Assert.Equal("the upgrade to version 3 threw InvalidOperationException: not today; the group stays at version 2",
             (await Assert.ThrowsAsync<TestClusterException>(() => cluster.Nodes[2].RestartAsync(Faulty))).Message);
         Assert.Equal(302, await till.SubmitAsync(new Deposit(1)));
+
+        static Till Fixed() => new(version: 4, upgrade: sum => -sum);
+        foreach (var node in cluster.Nodes) await node.RestartAsync(Fixed);
+        Assert.Equal((4, -302), (cluster.Version, await till.QueryAsync(new Balance())));
     }
 
     [Fact]
