@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
@@ -14,12 +15,15 @@ namespace AkkaPaxos.Client;
 /// instead of HTTP, and tries each contact point until one responds or the caller cancels. Retries are deduplicated, so each write is
 /// applied at most once. The client is thread-safe, and batches concurrent calls.
 /// </summary>
+/// <remarks>
+/// If no contact point has ever replied, a call fails after <see cref="SessionSettings.ConnectTimeout"/> with a
+/// <see cref="ClusterUnreachableException"/> that names the cause.
+/// </remarks>
 public sealed class PaxosClient : IStoreCalls
 {
-    private const int RenewalsInTime = 3;
-    private const long LongestPause = 24 * 60 * 60; // seconds between the renewals of very long leases
     private const long BytesAtOnce = 1 << 20;
     private static readonly TimeSpan AtLeast = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan UnknownLeaseTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly string OldAuthority = KvErrors.OldAuthority().Message;
     private static readonly string InvalidToken = KvErrors.InvalidToken().Message;
@@ -27,6 +31,7 @@ public sealed class PaxosClient : IStoreCalls
 
     private readonly PaxosSession _session;
     private readonly NodeCalls? _nodes;
+    private readonly LeaseTerms _leases = new();
 
     private sealed record Caller(AuthenticateRequest Login, string Token, ulong AuthRevision);
 
@@ -47,7 +52,7 @@ public sealed class PaxosClient : IStoreCalls
     {
         string[] points = [.. contactPoints];
         _session = PaxosSession.Connect(system, points, group, settings);
-        _nodes = new NodeCalls(system, points, group);
+        _nodes = new NodeCalls(system, points, group, (settings ?? new()).ConnectTimeout);
     }
 
     /// <summary>
@@ -58,7 +63,7 @@ public sealed class PaxosClient : IStoreCalls
 
     /// <summary>
     /// The configuration that a client's actor system needs: the AkkaPaxos serializer, and remoting, by default on a free loopback port.
-    /// Nodes connect back to that address to reply, so they must be able to reach it.
+    /// Nodes connect back to that address for logins and node-level calls; the other calls also work over a direct link.
     /// </summary>
     public static Config DefaultConfig() => ConfigurationFactory.ParseString("""
         akka {
@@ -250,15 +255,26 @@ public sealed class PaxosClient : IStoreCalls
     /// <param name="grant">The lease's TTL in seconds, and its ID; 0 chooses one.</param>
     /// <param name="cancel">Cancels the wait. The lease may still be granted later.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
-    public Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest grant, CancellationToken cancel = default) =>
-        Ask<LeaseGrantResponse>(new Operation { LeaseGrant = grant.Clone() }, cancel);
+    public async Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest grant, CancellationToken cancel = default)
+    {
+        var sentAt = Stopwatch.GetTimestamp();
+        var granted = await Ask<LeaseGrantResponse>(new Operation { LeaseGrant = grant.Clone() }, cancel).ConfigureAwait(false);
+        var term = new LeaseTerm(granted.TTL, sentAt);
+        _leases.Record(granted.ID, term);
+        // A slow grant, such as a client's first call, would leave too little time for the first renewal.
+        if (term.UntilRenewal == TimeSpan.Zero) await LeaseKeepAliveOnceAsync(new() { ID = granted.ID }, cancel).ConfigureAwait(false);
+        return granted;
+    }
 
     /// <summary>Revokes a lease and deletes its keys.</summary>
     /// <param name="revocation">The lease.</param>
     /// <param name="cancel">Cancels the wait. The lease may still be revoked.</param>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
-    public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest revocation, CancellationToken cancel = default) =>
-        Ask<LeaseRevokeResponse>(new Operation { LeaseRevoke = revocation }, cancel);
+    public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest revocation, CancellationToken cancel = default)
+    {
+        _leases.Forget(revocation.ID);
+        return Ask<LeaseRevokeResponse>(new Operation { LeaseRevoke = revocation }, cancel);
+    }
 
     /// <summary>Renews a lease three times per TTL while the responses are enumerated.</summary>
     /// <param name="renewal">The lease.</param>
@@ -266,17 +282,47 @@ public sealed class PaxosClient : IStoreCalls
     /// <returns>
     /// One response per renewal. If the lease has ended, the last response has a <c>TTL</c> of 0.
     /// </returns>
+    /// <exception cref="LeaseLostException">
+    /// 90 % of the TTL has passed on this process's monotonic clock since the last acknowledged grant or renewal was sent. For a lease that
+    /// another client granted, this applies from the first response on, which may take up to 30 seconds.
+    /// </exception>
     /// <inheritdoc cref="PutAsync(PutRequest, CancellationToken)"/>
     public async IAsyncEnumerable<LeaseKeepAliveResponse> LeaseKeepAliveAsync(LeaseKeepAliveRequest renewal, [EnumeratorCancellation]
     CancellationToken cancel = default)
     {
-        while (true)
+        for (var term = _leases.Find(renewal.ID); ;)
         {
-            var renewed = await LeaseKeepAliveOnceAsync(renewal, cancel).ConfigureAwait(false);
+            var sentAt = Stopwatch.GetTimestamp();
+            var renewed = await RenewWithin(term, renewal, cancel).ConfigureAwait(false);
+            var next = new LeaseTerm(renewed.TTL, sentAt);
+            if (term is null && renewed.TTL > 0 && next.UntilRenewal == TimeSpan.Zero)
+            {
+                // The first response was too slow to rely on. The caller has been promised nothing yet, so the client tries again.
+                term = next with { SentAt = Stopwatch.GetTimestamp() };
+                continue;
+            }
             yield return renewed;
             if (renewed.TTL <= 0) yield break;
-            await Task.Delay(TimeSpan.FromSeconds(Math.Min(renewed.TTL, LongestPause) / (double)RenewalsInTime), cancel)
-                .ConfigureAwait(false);
+            term = next;
+            await Task.Delay(term.UntilRenewal, cancel).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<LeaseKeepAliveResponse> RenewWithin(LeaseTerm? term, LeaseKeepAliveRequest renewal, CancellationToken cancel)
+    {
+        using var limit = new CancellationTokenSource(term?.UntilLoss ?? UnknownLeaseTimeout);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancel);
+        try
+        {
+            either.Token.ThrowIfCancellationRequested();
+            return await LeaseKeepAliveOnceAsync(renewal, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var time = term is null ? $"{UnknownLeaseTimeout.TotalSeconds:0} s" : $"90 % of its TTL of {term.Seconds} s";
+            throw new LeaseLostException($"lease {renewal.ID:x} may expire, because the cluster acknowledged no renewal within {time}: "
+                + "stop using its locks and keys, and grant a new lease");
         }
     }
 
@@ -288,7 +334,10 @@ public sealed class PaxosClient : IStoreCalls
     public async Task<LeaseKeepAliveResponse> LeaseKeepAliveOnceAsync(LeaseKeepAliveRequest renewal, CancellationToken cancel = default)
     {
         await AuthorizeRenewal(renewal, cancel).ConfigureAwait(false);
-        return await Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = renewal }, cancel).ConfigureAwait(false);
+        var sentAt = Stopwatch.GetTimestamp();
+        var renewed = await Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = renewal }, cancel).ConfigureAwait(false);
+        _leases.Record(renewal.ID, new(renewed.TTL, sentAt));
+        return renewed;
     }
 
     // A node refuses reads while it is overloaded or its disk is not admitted yet. That must not cost the caller its lease.

@@ -6,15 +6,15 @@ namespace AkkaPaxos.Coordination;
 /// </summary>
 internal sealed record Moment(long Ticks, DateTime Date)
 {
-    // The clocks of the cluster may run faster than this machine's by so much.
-    private const double ClockDrift = 0.01;
+    // This share of a lease's TTL covers clock drift, and gives the holder time to stop.
+    private const double Margin = 0.1;
 
     public static Moment Now => new(Environment.TickCount64, DateTime.UtcNow);
 
     /// <summary>The time until which a lease of the store certainly exists, if it was requested at this one.</summary>
     public Moment Plus(long seconds)
     {
-        var time = TimeSpan.FromSeconds(seconds * (1 - ClockDrift));
+        var time = TimeSpan.FromSeconds(seconds * (1 - Margin));
         return new(Ticks + (long)time.TotalMilliseconds, Date + time);
     }
 
@@ -42,6 +42,9 @@ internal sealed class HeldLease(long id, long token, Moment until, Action<Except
     public CancellationToken Stopped => _stop.Token;
 
     public TimeSpan Left => _until.Since(Moment.Now) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+
+    /// <summary>The time left by the monotonic clock alone, which setting the date does not affect.</summary>
+    public TimeSpan TicksLeft => TimeSpan.FromMilliseconds(Math.Max(0, _until.Ticks - Environment.TickCount64));
 
     public bool IsCertain => !_stop.IsCancellationRequested && Left > TimeSpan.Zero;
 

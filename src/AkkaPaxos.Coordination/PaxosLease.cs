@@ -98,6 +98,7 @@ public sealed class PaxosLease : Lease
                     },
                     cancel).ConfigureAwait(false);
                 if (!taken.Succeeded) continue; // another owner has changed the key meanwhile
+                if (asked.Plus(lease.TTL).Since(Moment.Now) <= TimeSpan.Zero) continue; // the lease may have expired already
                 isBound = true;
                 _held?.Stop();
                 _held = new HeldLease(lease.ID, taken.Header.Revision, asked.Plus(lease.TTL), leaseLostCallback);
@@ -163,7 +164,9 @@ public sealed class PaxosLease : Lease
         {
             while (why is null)
             {
-                await Task.Delay(Settings.TimeoutSettings.HeartbeatInterval, held.Stopped).ConfigureAwait(false);
+                // After a slow response, a full interval could last beyond the end of the lease.
+                var pause = Shorter(Settings.TimeoutSettings.HeartbeatInterval, held.TicksLeft / 2);
+                await Task.Delay(pause, held.Stopped).ConfigureAwait(false);
                 why = await Renew(held).ConfigureAwait(false);
             }
         }
@@ -177,6 +180,8 @@ public sealed class PaxosLease : Lease
         tell?.Invoke(lost);
     }
 
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
     /// <summary>Renews the lease once; the try ends when another owner could hold the lease.</summary>
     /// <returns>Why the lease is lost; null where it is not.</returns>
     private async Task<string?> Renew(HeldLease held)
@@ -184,7 +189,7 @@ public sealed class PaxosLease : Lease
         var asked = Moment.Now;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(held.Stopped);
         // If the machine was suspended, or its clock was set, the lease may be lost: only the store knows.
-        limit.CancelAfter(held.IsCertain ? held.Left : Settings.TimeoutSettings.OperationTimeout);
+        limit.CancelAfter(held.IsCertain ? held.Left : Shorter(held.TicksLeft, Settings.TimeoutSettings.OperationTimeout));
         try
         {
             var client = await _client.LoggedIn(limit.Token).ConfigureAwait(false);

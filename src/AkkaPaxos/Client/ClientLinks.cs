@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Configuration;
+using Akka.Remote;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Links;
@@ -14,21 +17,38 @@ internal sealed class ClientLinks : IExtension
     private readonly IActorRefProvider _provider;
     private readonly LinkHub? _hub; // null: messages go by Akka's remoting alone
     private readonly IActorRef _finder = ActorRefs.Nobody;
+    private readonly IActorRef _fallback;
+    private readonly Config _config;
+    private readonly ConcurrentDictionary<Address, bool> _associated = new();
 
     private ClientLinks(ExtendedActorSystem system)
     {
         _provider = system.Provider;
-        var config = system.Settings.Config;
+        var config = _config = system.Settings.Config;
         var protocol = new ProtocolSettings(config.GetConfig("akkapaxos"));
         var settings = LinkSettings.Read(config, $"{_provider.DefaultAddress}", protocol.UnderWayBytes);
-        if (!settings.IsDirect) return;
-        _hub = new LinkHub(system, 0, settings);
-        _finder = system.ActorOf(Props.Create(typeof(LinkFinder), _hub));
+        if (settings.IsDirect)
+        {
+            _hub = new LinkHub(system, 0, settings);
+            _finder = system.ActorOf(Props.Create(typeof(LinkFinder), _hub));
+        }
+        _fallback = system.ActorOf(Props.Create(() => new LinkFallback(_hub, _associated)));
+        system.EventStream.Subscribe(_fallback, typeof(AssociatedEvent));
     }
 
     /// <summary>Those of a system.</summary>
-    /// <exception cref="Akka.Configuration.ConfigurationException">Its settings are wrong; one line that names the key.</exception>
+    /// <exception cref="ConfigurationException">Its settings are wrong; one line that names the key.</exception>
     public static ClientLinks Get(ActorSystem system) => system.WithExtension<ClientLinks, ForSystem>();
+
+    /// <summary>Whether a direct link to a node is open.</summary>
+    public bool IsLinked(Address node) => _hub?.Node($"{node}").IsConnected == true;
+
+    /// <summary>Whether an address has ever completed Akka.Remote's handshake.</summary>
+    public bool HasAssociated(Address node) => _associated.ContainsKey(node);
+
+    /// <summary>A node's link port by this client's <c>akkapaxos.links-port</c>; null without direct links or a fixed port.</summary>
+    public int? ExpectedPort(Address node) =>
+        _hub is not null && LinkSettings.Read(_config, $"{node}", 0).Port is > 0 and var port ? port : null;
 
     /// <summary>How to find an actor of a node: by a direct link where both sides want one.</summary>
     /// <param name="address">The node's Akka address.</param>
@@ -52,6 +72,8 @@ internal sealed class ClientLinks : IExtension
         if (_hub is null) return _provider.ResolveActorRef(address + path);
         var peer = _hub.Node(address);
         _finder.Tell(new LinkFinder.Seek(peer, whom)); // told of one twice, it seeks it once
+        var node = Address.Parse(address);
+        if (ExpectedPort(node) is { } port) _fallback.Tell(new LinkFallback.Track(node, port));
         return peer.Actor(path);
     }
 }

@@ -28,6 +28,13 @@ public sealed record SessionSettings
     /// <summary>The maximum time between retries.</summary>
     public TimeSpan RetryAfterMax { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>
+    /// How long a call of a remote client waits while no contact point has ever replied, before it fails with
+    /// <see cref="ClusterUnreachableException"/>. After the first reply, calls wait until they are cancelled, as they always do with
+    /// <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// </summary>
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>The maximum bytes of commands in flight; more are queued. A larger command is sent alone.</summary>
     public long InFlightBytes { get; init; } = 4 << 20;
 
@@ -109,11 +116,12 @@ public sealed class PaxosSession
     private readonly IActorRef _actor;
     private readonly ActorSystem _system;
 
-    private PaxosSession(ActorSystem system, IReadOnlyList<Func<IActorRef>> replicas, SessionSettings settings, string? name)
+    private PaxosSession(ActorSystem system, IReadOnlyList<Func<IActorRef>> replicas, SessionSettings settings, string? name,
+        FirstContact? contact = null)
     {
         if (replicas.Count == 0) throw new ArgumentException("a session needs at least one contact point", nameof(replicas));
         _system = system;
-        _calls = new ClientCalls(settings);
+        _calls = new ClientCalls(settings) { Contact = contact };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
             name);
         _calls.Signal = () => _actor.Tell(ClientSession.Flush.Instance, ActorRefs.NoSender);
@@ -136,15 +144,21 @@ public sealed class PaxosSession
         RequireSerializer(system);
         NodeTls.RequireRemoting(system.Settings.Config);
         var links = ClientLinks.Get(system);
-        var replicas = contactPoints.Select(at =>
-        {
-            if (!Address.TryParse(at, out var address) || address.Host is null || address.Port is null)
-                throw new FormatException($"contact point \"{at}\" is not an address like akka.tcp://akkapaxos@host:port");
-            return links.Actor($"{RemotingAddress.Canonical(address)}", RoleContext.PathOf("", group, "introduction"),
-                RoleContext.PathOf("", group, "replica"));
-        }).ToList();
-        return new PaxosSession(system, replicas, settings ?? new SessionSettings(), null);
+        var nodes = ParseContactPoints(contactPoints);
+        var replicas = nodes.Select(node =>
+            links.Actor($"{node}", RoleContext.PathOf("", group, "introduction"), RoleContext.PathOf("", group, "replica"))).ToList();
+        settings ??= new SessionSettings();
+        return new PaxosSession(system, replicas, settings, null,
+            new FirstContact(settings.ConnectTimeout, new ContactDiagnosis(system, nodes, group).OfAnyTransport));
     }
+
+    /// <exception cref="FormatException">A contact point is not an address.</exception>
+    internal static Address[] ParseContactPoints(IEnumerable<string> contactPoints) =>
+    [
+        .. contactPoints.Select(at => Address.TryParse(at, out var address) && address is { Host: not null, Port: not null }
+            ? RemotingAddress.Canonical(address)
+            : throw new FormatException($"contact point \"{at}\" is not an address like akka.tcp://akkapaxos@host:port")),
+    ];
 
     /// <summary>
     /// Refuses an actor system that does not know AkkaPaxos' messages. An actor system makes its serializers when it is created, so its
@@ -381,11 +395,24 @@ internal sealed class ClientCalls(SessionSettings settings)
     public long Round => Volatile.Read(ref _round);
 
     /// <summary>To be called by the actor alone, before it answers the calls that came with it.</summary>
-    public void SawRound(long round) => Volatile.Write(ref _round, Math.Max(_round, round));
+    public void SawRound(long round)
+    {
+        Contact?.RecordReply();
+        Volatile.Write(ref _round, Math.Max(_round, round));
+    }
+
+    /// <summary>Limits a remote client's calls until the first reply; null for other sessions.</summary>
+    public FirstContact? Contact { get; init; }
 
     public Action Signal { get; set; } = () => { };
 
-    public Task<ReadOnlyMemory<byte>> Add(ClientCall call, CancellationToken cancellation)
+    public Task<ReadOnlyMemory<byte>> Add(ClientCall call, CancellationToken cancellation) =>
+        Contact is { IsMade: false } ? AddBeforeFirstReply(call, cancellation) : Enqueue(call, cancellation);
+
+    private Task<ReadOnlyMemory<byte>> AddBeforeFirstReply(ClientCall call, CancellationToken cancellation) =>
+        Contact!.Limit(limited => Enqueue(call, limited), cancellation);
+
+    private Task<ReadOnlyMemory<byte>> Enqueue(ClientCall call, CancellationToken cancellation)
     {
         if (Failure is { } failure)
         {
