@@ -1,0 +1,29 @@
+using Grpc.Core;
+
+namespace AkkaPaxos.Client.Grpc;
+
+/// <summary>A call of <see cref="PaxosGrpcClient"/> was rejected, or got no answer.</summary>
+public class StoreException : Exception
+{
+    internal StoreException(StatusCode statusCode, string message, Exception? cause = null) : base(message, cause) =>
+        StatusCode = statusCode;
+
+    /// <summary>The gRPC status: <see cref="StatusCode.Unavailable"/> if no node could serve the call in time.</summary>
+    public StatusCode StatusCode { get; }
+
+    /// <summary>
+    /// True if the write may have been applied, or may still be: read the keys before you repeat it. False if it had no effect.
+    /// </summary>
+    public bool IsOutcomeUnknown { get; internal init; }
+}
+
+/// <summary>A watch cannot continue, because changes that it has not returned were compacted. Read the keys and watch from there.</summary>
+public sealed class RevisionCompactedException : StoreException
+{
+    internal RevisionCompactedException(long revision, long compactRevision) : base(StatusCode.OutOfRange,
+        $"cannot watch from revision {revision}, because the history before {compactRevision} was compacted: read the keys again, and "
+            + "watch from the revision after that read") => CompactRevision = compactRevision;
+
+    /// <summary>The lowest revision that can still be watched.</summary>
+    public long CompactRevision { get; }
+}
