@@ -25,6 +25,8 @@ public abstract class ReleaseTestBase : IAsyncLifetime
 
     protected Paxos this[int node] => Paxos.Get(_systems[node]);
 
+    protected ActorSystem SystemOf(int node) => _systems[node];
+
     /// <summary>Starts a node, after stopping it if it is running.</summary>
     protected async Task<Paxos> Start(int node, Func<IStateMachine> release, string more = "")
     {

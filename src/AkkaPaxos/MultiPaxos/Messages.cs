@@ -323,6 +323,9 @@ public sealed record ReplicaStatus(
     /// <summary>Why the last upgrade was rolled back; null if it was not.</summary>
     internal string? Warning { get; init; }
 
+    /// <summary>The slot of the last skip that is still provisional; null if there is none.</summary>
+    internal long? SkippingSlot { get; init; }
+
     /// <summary>A snapshot is due if the latest one is below this slot.</summary>
     internal long SnapshotDueAt { get; init; }
 }

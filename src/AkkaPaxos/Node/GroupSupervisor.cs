@@ -30,8 +30,11 @@ internal sealed record RolesStatus(
     /// <summary>The versions that the other members support.</summary>
     public MemberVersions? Versions { get; init; }
 
-    /// <summary>See <see cref="NodeStatus.FailedSlot"/>.</summary>
-    public long? FailedSlot { get; init; }
+    /// <summary>The node's part in skipping operations.</summary>
+    public SkipAgreement? Skips { get; init; }
+
+    /// <summary>What the state machine threw, if that has stopped the replica; otherwise null.</summary>
+    public StateMachineException? Failure { get; init; }
 }
 
 /// <summary>Makes a group stop every actor that uses or describes the disk. The reply is <see cref="Akka.Done"/>, once all have.</summary>
@@ -98,6 +101,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private DiskGate _gate;
     private ReplicaHealth _health;
     private MemberVersions _versions;
+    private SkipAgreement _skips;
     private int _servedChecks; // consecutive checks since a role last stopped at which a majority of the other nodes was serving
     private int _fetchableChecks; // likewise, at which at least one of them was
 
@@ -195,17 +199,19 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     // ---- changing disks ----
 
-    [MemberNotNull(nameof(_stores), nameof(_gate), nameof(_health), nameof(_versions))]
+    [MemberNotNull(nameof(_stores), nameof(_gate), nameof(_health), nameof(_versions), nameof(_skips))]
     private void UseDisk(StoresSetup stores)
     {
         (_stores, _health, _versions, _servedChecks, _fetchableChecks) = (stores, new ReplicaHealth(), new MemberVersions(), 0, 0);
+        _skips = new SkipAgreement();
+        if (Replica is null) _skips.SetExecuted(1, []);
         _gate = new DiskGate(_settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
     }
 
     private void StartOnDisk()
     {
         Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks,
-            new ReleaseCheck(_settings, _paxos.Release, _versions)));
+            new ReleaseCheck(_settings, _paxos.Release, _versions), _skips));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -313,6 +319,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             StateFolder = StateFolder.Path,
             Health = _health,
             Versions = _versions,
+            Skips = _skips,
         };
     }
 
@@ -344,6 +351,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (_awaitsDetach is not null) return;
         var cause = Innermost(failure);
         (role.Cause, role.Problem) = (cause, cause.OneLine());
+        if (cause is StateMachineException { Command: not null, Slot: var slot })
+            role.Problem += $"; deploy a release that can apply the operation, or skip it with `akkapaxos skip {slot}"
+                + $"{(_settings.IsNamedGroup ? $" --group {_settings.Group}" : "")}` or Paxos.SkipOperationAsync";
         role.AfterEnd = cause is StateFilesException files ? (files.IsDamage ? AfterEnd.NeedsRebuild : AfterEnd.StartsAgain)
             : IsOfDisk(cause) ? AfterEnd.NeedsEmptyDisk
             : IsFinal(cause) ? AfterEnd.StaysStopped
@@ -446,6 +456,22 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         _peers.SetOwn(leader.Name, ActorRefs.Nobody);
     }
 
+    // The state is half changed after an exception, so a new replica loads it again.
+    private void ResumeIfSkipped()
+    {
+        if (_state != GroupState.Running || ApplyFailure is not { Command: { } command, Slot: var slot }
+            || !_skips.Includes(new Skip(slot, command))) return;
+        _log.Info("node {0} is reloading the state of group {1} to skip operation {2} in slot {3}", _settings.NodeId, _settings.Group,
+            command, slot);
+        _health.IsFailing = false;
+        _paxos.Resume();
+        foreach (var role in _roles.Where(r => r == Replica || (r.Name == "leader" && (r.Cause is null || !IsFinal(r.Cause)))))
+        {
+            (role.AfterEnd, role.Problem, role.Cause) = (AfterEnd.StartsAgain, null, null);
+            Start(role);
+        }
+    }
+
     // A restart would only repeat the failure. The journal's replay filter reports entries from two writers as an illegal state.
     private bool IsFinal(Exception cause) =>
         IsOfDisk(cause) || cause is InvariantViolationException or StateMachineException or SerializationException
@@ -474,6 +500,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         Timers.TickAfter(CheckInterval);
         if (_state == GroupState.Detached) return;
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
+        if (_roles.Find(r => r.Name == "acceptor")?.HasReadJournal != false) _skips.MarkJournalRead();
+        ResumeIfSkipped();
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
         ReportWhetherServed();
         _servedChecks = _gate.Admissibility.OthersSuffice ? _servedChecks + 1 : 0;
@@ -520,7 +548,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             AllRoles.Any(r => r.Problem is null && r.Journal.IsReading), _health.SnapshotProblem)
         {
             Versions = _versions,
-            FailedSlot = ApplyFailure?.Slot,
+            Skips = _skips,
+            Failure = ApplyFailure,
         };
 
     private StateMachineException? ApplyFailure =>

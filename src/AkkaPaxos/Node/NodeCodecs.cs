@@ -1,6 +1,7 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.Wire;
 using Proto = AkkaPaxos.Wire.Proto;
 
@@ -25,6 +26,7 @@ internal sealed class NodeCodecs : ICodecs
                 ReadsStamps = m.ReadsStamps, LeaderPriority = m.LeaderPriority, StateMachine = m.StateMachine,
                 AbsentClientUrls = { m.AbsentClientUrls.Select(ToProto) }, ProtocolVersion = (int?)m.Version ?? 0,
                 Release = m.Release is { } release ? ToProto(release) : null,
+                Skips = m.Skips is { } skips ? ToProto(skips) : null,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
@@ -33,6 +35,7 @@ internal sealed class NodeCodecs : ICodecs
                 StateMachine = p.StateMachine, AbsentClientUrls = p.AbsentClientUrls.Select(ToClientUrl).ToArray(),
                 Version = p.ProtocolVersion > 0 ? (ProtocolVersion)p.ProtocolVersion : null,
                 Release = p.Release is { } release ? ToRelease(release) : null,
+                Skips = p.Skips is { } skips ? ToSkipReport(skips) : null,
             }),
         Codec.Of<Welcome, Proto.Welcome>("Welcome/1", m => new() { From = m.From.Value }, p => new(new(p.From))),
         Codec.Of<Refused, Proto.Refused>("Refused/1",
@@ -72,6 +75,17 @@ internal sealed class NodeCodecs : ICodecs
 
     private static Release ToRelease(Proto.Release release) =>
         new(Math.Max(1, release.Version), [.. release.Contracts], (ReleaseStage)release.Stage);
+
+    private static Proto.SkipReport ToProto(SkipReport report) => new()
+    {
+        ExecutedBelow = report.ExecutedBelow,
+        EverExecutedBelow = report.EverExecutedBelow,
+        Promised = { report.Promised.Select(skip => skip.ToProto()) },
+        Recorded = { report.Recorded.Select(skip => skip.ToProto()) },
+    };
+
+    private static SkipReport ToSkipReport(Proto.SkipReport report) => new(report.ExecutedBelow, report.EverExecutedBelow,
+        [.. report.Promised.Select(Skip.FromProto)], [.. report.Recorded.Select(Skip.FromProto)]);
 
     private static Proto.PeerClientUrl ToProto(PeerClientUrl peer) => new() { Node = peer.Node.Value, Url = peer.Url };
 

@@ -59,7 +59,7 @@ public sealed record NodeStatus(
     /// <summary>The highest version of the state machine that this node's release supports.</summary>
     public int SupportedVersion { get; init; }
 
-    /// <summary>The slot in which the state machine threw, if that has stopped this node's replica; otherwise null.</summary>
+    /// <summary>The slot in which the state machine threw, while this node's replica is stopped or skipping it; otherwise null.</summary>
     public long? FailedSlot { get; init; }
 
     /// <summary>Whether slots of an earlier configuration remain to be executed. They still need a quorum of the earlier voters.</summary>

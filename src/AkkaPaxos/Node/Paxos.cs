@@ -64,14 +64,14 @@ public sealed class Paxos : IExtension
     private readonly PaxosSession _session;
     private readonly PaxosSnapshots _snapshots;
     private readonly Lazy<PaxosLog> _log;
-    private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Prepares a group. Its roles start with <see cref="Supervisor"/>.</summary>
     internal Paxos(ExtendedActorSystem system, PaxosSettings settings, PaxosNode node)
     {
         (_system, Settings, _node) = (system, settings, node);
         Peers = new PeerDirectory(system, Settings, node.Direct);
-        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), Failed, system.WhenTerminated));
+        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => Failed, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => Peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
@@ -113,6 +113,14 @@ public sealed class Paxos : IExtension
         if (why.StartAgain) _node.RestartNeeded.TrySetResult(why);
         FailCalls(why);
         _failed.TrySetResult(why);
+    }
+
+    /// <summary>Takes back the failure of a replica that is about to restart.</summary>
+    internal void Resume()
+    {
+        if (Failed is { IsCompleted: true, Result.ReplicaFailure: null }) return;
+        _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        FailCalls(null);
     }
 
     /// <summary>Makes pending and later calls fail, because the replica has stopped; null once it runs again.</summary>
@@ -159,7 +167,8 @@ public sealed class Paxos : IExtension
 
     /// <summary>
     /// Completes, with the reason, when the node can no longer participate in this group. Shut it down then, unless only the group's
-    /// replica has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason.
+    /// replica has stopped (<see cref="NodeFailedException.ReplicaFailure"/>). Pending and later calls fail with the same reason. If the
+    /// replica resumes because the operation is skipped, this property returns a new task.
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
@@ -304,11 +313,34 @@ public sealed class Paxos : IExtension
         new MemberChanges(this, () => Peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
 
     /// <summary>Skips the operation whose exception has stopped this node's replica, on every node and with a record in the log.</summary>
+    /// <remarks>Every member must be reachable, and none may have executed the operation. Other commands in the slot still run.</remarks>
     /// <param name="slot">The slot of the operation: <see cref="NodeStatus.FailedSlot"/>.</param>
-    /// <param name="cancellationToken">Stops waiting. The operation may still be skipped.</param>
+    /// <param name="cancellationToken">Stops waiting. The operation may still be skipped; if the skip stays pending, call again.</param>
+    /// <returns>Completes once this node has executed the record.</returns>
+    /// <exception cref="OutcomeUnknownException">A member stopped answering, and the skip is pending. Call again.</exception>
+    /// <exception cref="NodeFailedException">The replica stopped again. Skipping that operation completes this skip too.</exception>
     /// <exception cref="SkipRefusedException">Nothing was changed. The message has the reason.</exception>
     public Task SkipOperationAsync(long slot, CancellationToken cancellationToken = default) =>
-        Task.FromException(new SkipRefusedException($"node {Settings.NodeId} cannot skip slot {slot}"));
+        SkipOperationAsync(slot, [], cancellationToken);
+
+    /// <summary>Skips the operation whose exception has stopped this node's replica, although some members are down.</summary>
+    /// <remarks>
+    /// If an absent member has executed the operation, the results that it acknowledged since are lost to the group. It refuses to serve
+    /// when it returns, and keeps its data.
+    /// </remarks>
+    /// <param name="slot">The slot of the operation: <see cref="NodeStatus.FailedSlot"/>.</param>
+    /// <param name="absentMembers">Members that you know have not executed the operation, for example because they were down.</param>
+    /// <param name="cancellationToken">Stops waiting. The operation may still be skipped; if the skip stays pending, call again.</param>
+    /// <inheritdoc cref="SkipOperationAsync(long, CancellationToken)"/>
+    public Task SkipOperationAsync(long slot, IReadOnlyCollection<NodeId> absentMembers, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(absentMembers);
+        return new OperationSkip(this, slot, absentMembers).RunAsync(cancellationToken);
+    }
+
+    /// <summary>The state of the group's roles; null if the node does not answer within a second.</summary>
+    internal Task<RolesStatus?> AskRoles(CancellationToken cancellation) =>
+        Ask<RolesStatus>(_system.Provider.ResolveActorRef(PathOf("")), new GetRoles(), cancellation);
 
     /// <summary>The highest round of a ballot that is known to have led; see <see cref="PaxosSession.Round"/>.</summary>
     public long Round => _session.Round;
@@ -367,7 +399,7 @@ public sealed class Paxos : IExtension
     public async Task<NodeStatus> Status(CancellationToken cancellation = default)
     {
         // Asked concurrently, so that the timeouts do not add up.
-        var rolesAsked = Ask<RolesStatus>(_system.Provider.ResolveActorRef(PathOf("")), new GetRoles(), cancellation);
+        var rolesAsked = AskRoles(cancellation);
         var replicaAsked = Ask<ReplicaStatus>(Peers.Replica(Settings.NodeId), GetReplicaStatus.Instance, cancellation);
         var othersAsked = Ask<OthersProgress>(Peers.Fetcher(Settings.NodeId), GetOthersProgress.Instance, cancellation);
         // Akka's gossip does not show reachability: it keeps members that are gone until a majority agrees, and hides members
@@ -420,7 +452,7 @@ public sealed class Paxos : IExtension
                 NodeTls.Of(_system)?.Files.ExpiryWarning(DateTime.UtcNow)),
             Version = replica?.Version ?? 0,
             SupportedVersion = Release.Version,
-            FailedSlot = roles?.FailedSlot,
+            FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
             // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }

@@ -35,14 +35,11 @@ public sealed class PaxosLog
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private readonly Func<IActorRef> _replica;
-    private readonly CancellationTokenSource _ended = new();
-    private readonly Task<NodeFailedException> _failed;
+    private readonly Func<Task<NodeFailedException>> _failed;
+    private readonly Task _terminated;
 
-    internal PaxosLog(Func<IActorRef> replica, Task<NodeFailedException> failed, Task terminated)
-    {
-        (_replica, _failed) = (replica, failed);
-        _ = Task.WhenAny(failed, terminated).ContinueWith(_ => _ended.Cancel(), TaskScheduler.Default);
-    }
+    internal PaxosLog(Func<IActorRef> replica, Func<Task<NodeFailedException>> failed, Task terminated) =>
+        (_replica, _failed, _terminated) = (replica, failed, terminated);
 
     /// <summary>Streams the executed operations from a slot, then each new one, until the node stops.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
@@ -73,20 +70,16 @@ public sealed class PaxosLog
     // The result is null once the node has ended. A replica that starts, or loads a snapshot, is waited for.
     private async Task<LogPage?> Page(long fromSlot, CancellationToken cancellation)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended.Token);
-        try
+        var failed = _failed();
+        while (!failed.IsCompleted && !_terminated.IsCompleted)
         {
-            while (true)
-            {
-                either.Token.ThrowIfCancellationRequested();
-                if (await Paxos.Ask<LogPage>(_replica(), new ReadLog(fromSlot), either.Token).ConfigureAwait(false) is { } page)
-                    return page;
-                await Task.Delay(Pause, either.Token).ConfigureAwait(false);
-            }
+            cancellation.ThrowIfCancellationRequested();
+            var asked = Paxos.Ask<LogPage>(_replica(), new ReadLog(fromSlot), cancellation);
+            if (await Task.WhenAny(asked, failed, _terminated).ConfigureAwait(false) != asked) break;
+            if (await asked.ConfigureAwait(false) is { } page) return page;
+            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            return _failed is { IsCompleted: true, Result: { ReplicaFailure: not null } stopped } ? throw stopped : null;
-        }
+        cancellation.ThrowIfCancellationRequested();
+        return failed is { IsCompleted: true, Result: { ReplicaFailure: not null } stopped } ? throw stopped : null;
     }
 }

@@ -50,6 +50,9 @@ public sealed record RoleContext(
     /// <summary>The versions that the members support; null if all run the same state machine, as in a simulation.</summary>
     internal MemberVersions? Versions { get; init; }
 
+    /// <summary>The commands that the replica leaves out on an operator's request.</summary>
+    internal SkipAgreement Skips { get; init; } = new();
+
     /// <summary>Where the replica finds those in its own process whom it tells what it executes.</summary>
     internal Subscriptions Subscriptions { get; init; } = new();
 

@@ -59,13 +59,22 @@ public class ReplicatedState
     /// <summary>The version of the state machine.</summary>
     internal GroupVersion GroupVersion { get; }
 
+    /// <summary>The commands that were left out.</summary>
+    internal SkippedOperations Skips { get; } = new();
+
+    /// <summary>The lowest slot that is not executed, or whose outcome depends on a provisional skip.</summary>
+    internal long FinalBelow => Skips.Provisional is [var first, ..] ? first.Slot : SlotOut;
+
+    /// <summary>The client's command that is being executed, also after it has thrown; otherwise null.</summary>
+    internal CommandId? Executing { get; private set; }
+
     /// <summary>Whether no operation has been executed yet.</summary>
     internal bool IsUnused => _sessions.Executed == 0;
 
     /// <summary>A snapshot should reach this slot_out, because a release with a fix would replay earlier slots differently.</summary>
     internal long SnapshotDueAt { get; private set; }
 
-    /// <summary>What <see cref="Execute"/> did last.</summary>
+    /// <summary>What executing the last slot did.</summary>
     internal ExecutedSlot LastSlot { get; private set; }
 
     /// <summary>Whether the application keeps its state in files of its own.</summary>
@@ -95,6 +104,7 @@ public class ReplicatedState
         sum = Mix(sum, (ulong)_sessions.Evicted);
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
+        if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
 
@@ -102,7 +112,10 @@ public class ReplicatedState
     /// Executes the value of slot <see cref="SlotOut"/>, reports each command's result in order, and advances to the next slot.
     /// </summary>
     /// <exception cref="FormatException">The value cannot be decoded.</exception>
-    public void Execute(Value value, Action<Command, Answer> answered)
+    public void Execute(Value value, Action<Command, Answer> answered) => Execute(value, answered, []);
+
+    /// <summary>Executes the value of slot <see cref="SlotOut"/> without some of its commands.</summary>
+    internal void Execute(Value value, Action<Command, Answer> answered, IReadOnlyList<Skip> skips)
     {
         if (SlotOut % ExecutionDigest.AnswersPeriod == 0) (_answers, _answersFrom) = (0, SlotOut);
         HashSet<int>? passedOver = null;
@@ -116,12 +129,24 @@ public class ReplicatedState
             for (var i = 0; i < commands.Count; i++)
             {
                 var before = _sessions.Executed;
-                answered(commands[i], commands[i].Client == GroupVersion.Client ? default : ExecuteOnce(commands[i]));
+                answered(commands[i], ExecuteCommand(commands[i], skips));
                 if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
             }
         }
         LastSlot = new ExecutedSlot(_at with { Slot = SlotOut }, value, passedOver);
         SlotOut++;
+    }
+
+    private Answer ExecuteCommand(Command command, IReadOnlyList<Skip> skips)
+    {
+        if (command.Client == Skip.Client && Skips.Execute(command)) SnapshotDueAt = SlotOut + 1;
+        if (command.Client is Skip.Client or GroupVersion.Client) return default;
+        if (skips.Count > 0 && new Skip(SlotOut, command.Id) is var skip && skips.Contains(skip) && _sessions.TrySkip(command))
+            Skips.AddProvisional(skip);
+        Executing = command.Id;
+        var answer = ExecuteOnce(command);
+        Executing = null;
+        return answer;
     }
 
     // Upgrade records come first, so that all operations of a slot have one version.
@@ -174,8 +199,9 @@ public class ReplicatedState
     protected virtual Answer ExecuteOnce(Command command) => _sessions.Execute(command, _apply);
 
     /// <summary>Gets a command's result if it is already known.</summary>
-    public bool TryAnswer(Command command, out Answer answer) =>
-        _sessions.TryAnswer(command, out answer) || (command.Client == GroupVersion.Client && GroupVersion.Covers(command));
+    public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer)
+        || (command.Client == GroupVersion.Client && GroupVersion.Covers(command))
+        || (command.Client == Skip.Client && Skips.Covers(command, SlotOut));
 
     /// <summary>Answers a read from the application's state.</summary>
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _application.Query(query, QueriedAt);
@@ -273,7 +299,7 @@ public class ReplicatedState
         var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
-            Version = GroupVersion.Attempted > 1 ? ExtendedVersion : Version,
+            Version = GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version,
             SlotOut = SlotOut,
             Checksum = checksum,
             StableChecksum = digest.State,
@@ -286,6 +312,7 @@ public class ReplicatedState
         };
         _sessions.Save(state);
         GroupVersion.Save(state);
+        Skips.Save(state);
         return state;
     }
 
@@ -326,6 +353,7 @@ public class ReplicatedState
             throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
                 + $"version {Version} and {ExtendedVersion}");
         GroupVersion.Restore(state);
+        Skips.Restore(state);
         _sessions.Restore(state);
         SlotOut = state.SlotOut;
         _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs)) { Version = GroupVersion.Current };

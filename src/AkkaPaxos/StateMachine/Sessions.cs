@@ -13,7 +13,7 @@ public enum Outcome
     /// <summary>The session is unknown or was evicted. An earlier attempt may have been executed.</summary>
     SessionUnknown,
 
-    /// <summary>The client no longer waits for this command's result.</summary>
+    /// <summary>The client no longer waits for this command's result, or an operator has skipped the command.</summary>
     Stale,
 
     /// <summary>Its session was evicted before it arrived. It was not executed and never will be.</summary>
@@ -130,6 +130,17 @@ public sealed class Sessions
         return answer;
     }
 
+    /// <summary>Gives a command a result without executing it, so that no retry is executed either.</summary>
+    /// <remarks>The outcome is <see cref="Outcome.Stale"/>, which every released client takes as final.</remarks>
+    /// <returns>False if it would not have been executed anyway.</returns>
+    internal bool TrySkip(Command command)
+    {
+        if (!_byId.TryGetValue(command.Client, out var session) || TryAnswer(command, out _)) return false;
+        session.Answers.Add(command.Sequence, new Answer(Outcome.Stale, default));
+        session.Highest = Math.Max(session.Highest, command.Sequence);
+        return true;
+    }
+
     private Outcome Refusal(Command command) =>
         _forgotten.TryGetValue(command.Client, out var highest) && command.Sequence > highest
             ? Outcome.NotExecuted : Outcome.SessionUnknown;
@@ -198,6 +209,7 @@ public sealed class Sessions
                     Result = UnsafeByteOperations.UnsafeWrap(answer.Result),
                     Slot = answer.Slot,
                     EpochOver = answer.Outcome == Outcome.EpochOver,
+                    Skipped = answer.Outcome == Outcome.Stale,
                 });
             state.Sessions.Add(saved);
         }
@@ -218,7 +230,7 @@ public sealed class Sessions
             // The answers are copied, as they would keep the whole snapshot's memory alive.
             foreach (var answer in saved.Answers)
             {
-                var outcome = answer.EpochOver ? Outcome.EpochOver : Outcome.Executed;
+                var outcome = answer.EpochOver ? Outcome.EpochOver : answer.Skipped ? Outcome.Stale : Outcome.Executed;
                 session.Answers.Add(answer.Sequence, new Answer(outcome, answer.Result.ToByteArray()) { Slot = answer.Slot });
             }
             Add(session);

@@ -1,7 +1,9 @@
+using AkkaPaxos.Consensus;
+
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
-/// The state machine threw while executing a slot. The replica stops permanently, because a retry would fail the same way.
+/// The state machine threw while executing a slot. The replica stops, because a retry would fail the same way.
 /// </summary>
 /// <param name="slot">The slot being executed.</param>
 /// <param name="cause">What the application threw.</param>
@@ -10,6 +12,9 @@ public sealed class StateMachineException(long slot, Exception cause)
 {
     /// <summary>The slot being executed.</summary>
     public long Slot { get; } = slot;
+
+    /// <summary>The command for which <c>Apply</c> threw; null if another method did.</summary>
+    internal CommandId? Command { get; init; }
 }
 
 /// <summary>A snapshot was not saved. The log is kept, so nothing is lost.</summary>

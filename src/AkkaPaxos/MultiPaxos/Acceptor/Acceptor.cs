@@ -232,7 +232,9 @@ public class Acceptor : JournaledRole
     protected override void OnRecover(object message)
     {
         _durable.Replay(message, LastSequenceNr);
+        if (message is AcceptorAccepted accepted) _context.Skips.PlanFrom(accepted.PValue.Value);
         if (message is not RecoveryCompleted) return;
+        _context.Skips.SetJournaled(_durable.Executions.Digests.Keys.LastOrDefault());
         Journal.Recovered();
         (_ballot, _truncatedBelow) = (_durable.Ballot, _durable.TruncatedBelow);
         _lease.Recover(_durable, Now);

@@ -198,13 +198,17 @@ internal sealed class DecisionLog
         if (!_decided.TryGetValue(SlotOut, out var decision)) return null;
         try
         {
-            State.Execute(decision.Value!, answered);
+            State.Execute(decision.Value!, answered, _context.Skips.BeginSlot(SlotOut));
             _checksums.Add(ComputeChecksum());
         }
         catch (Exception e) when (e is not UnsupportedVersionException)
         {
             State.ThrowIfStorageFault(e);
-            throw new StateMachineException(decision.Slot, e);
+            throw new StateMachineException(decision.Slot, e) { Command = State.Executing };
+        }
+        finally
+        {
+            ReportExecuted();
         }
         _replay.Verify(Checksum);
         _context.Health.Reached(SlotOut);
@@ -216,9 +220,12 @@ internal sealed class DecisionLog
         return decision.Ballot;
     }
 
+    /// <summary>Tells the other members, through the node's hellos, which commands they can no longer skip.</summary>
+    public void ReportExecuted() => _context.Skips.SetExecuted(State.FinalBelow, State.Skips.Recorded);
+
     /// <summary>The executed slots from one on, as many as make a page; none where that slot is no longer kept.</summary>
     public LogPage Read(long first) =>
-        new(_lowest, [.. (From(first)?.Entries ?? []).TakeWhile(d => d.Slot < SlotOut).Select(d => _executedSlots[d.Slot])]);
+        new(_lowest, [.. (From(first)?.Entries ?? []).TakeWhile(d => d.Slot < State.FinalBelow).Select(d => _executedSlots[d.Slot])]);
 
     // ---- verification ----
 
@@ -233,12 +240,16 @@ internal sealed class DecisionLog
 
     /// <summary>Why the state must not be shown to clients or saved at the moment; null if it can be.</summary>
     public string? Doubt => _context.Health.IsRebuilding ? "its state files were damaged, and it is rebuilding them from its peers"
+        : State.Skips.Provisional is [var skip, ..]
+        ? $"it is skipping an operation in slot {skip.Slot}, and waiting for the record in the log; if this lasts, request the skip again"
         : IsUnverified ? "it is replaying and verifying its log"
         : _checksums.Doubt is { } difference ? $"{difference}; it is waiting for a majority to show which is right"
         : null;
 
-    /// <summary>Whether slots were replayed that a digest has yet to verify. Neither clients nor peers may see their outcome.</summary>
-    public bool IsUnverified => _replay.IsPending(SlotOut);
+    /// <summary>
+    /// Whether slots were executed that a digest or a skip record has yet to confirm. Neither clients nor peers may see their outcome.
+    /// </summary>
+    public bool IsUnverified => _replay.IsPending(SlotOut) || State.FinalBelow < SlotOut;
 
     /// <inheritdoc cref="ReplayCheck.Verified"/>
     public StateChecksum Verified => _replay.Verified;

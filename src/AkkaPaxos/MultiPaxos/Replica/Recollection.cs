@@ -91,8 +91,9 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     }
 
     // No digest is added before all those in the journal have been verified.
-    private RecordedDigest? NewDigest() => _executedBelow == log.SlotOut && _executedBelow > _digestSlot && !IsUnderWay && !log.IsReplaying
-        ? new RecordedDigest(log.SlotOut, log.Checksum.Digest) : null;
+    private RecordedDigest? NewDigest() =>
+        _executedBelow == log.SlotOut && _executedBelow > _digestSlot && !IsUnderWay && !log.IsReplaying && !log.IsUnverified
+            ? new RecordedDigest(log.SlotOut, log.Checksum.Digest) : null;
 
     // Returns whether there was anything to report.
     private bool Report()

@@ -11,8 +11,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// <para>
 /// Unlike figure 1, a slot holds a batch of commands, a decision may omit a value that the local acceptor has, and followers forward their
 /// commands to the leader's replica and propose only if that times out. <see cref="ReplicaRouting"/> handles forwarding, reads and leader
-/// changes. <see cref="ReplicaRecovery"/> handles snapshots, local replay and catch-up. <see cref="VersionUpgrade"/> submits
-/// the record that upgrades the state machine.
+/// changes. <see cref="ReplicaRecovery"/> handles snapshots, local replay and catch-up. <see cref="VersionUpgrade"/> and
+/// <see cref="SkipRecords"/> submit the group's own records, which take the path of clients' commands.
 /// </para>
 /// </remarks>
 public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
@@ -28,6 +28,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly Action<Command, Answer> _onExecuted;
     private readonly Reconfigurations _reconfigurations;
     private readonly VersionUpgrade _upgrade;
+    private readonly SkipRecords _skips;
     private readonly ReplicaRouting _routing;
     private readonly ReplicaRecovery _recovery;
     private readonly ReplicaMonitor _monitor;
@@ -48,6 +49,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _reconfigurations = NewReconfigurations(context, _log);
         _reconfigurations.Clock = _clock;
         _upgrade = new VersionUpgrade(context, _log, _leadership, _requests, Context.GetLogger());
+        _skips = new SkipRecords(context, _log, _requests, Context.GetLogger());
         _routing = new ReplicaRouting(Context, context, link, _log, _leadership, _requests, _proposals, _clients, _reconfigurations);
         _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations, _upgrade);
         _monitor = new ReplicaMonitor(context, _log, _leadership, _requests, _proposals, _upgrade);
@@ -185,6 +187,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private bool MustFillWindow => _leadership.IsHere && _log.State.Configurations.LatestFrom > Math.Max(_slotIn, SlotOut);
 
+    private void SubmitOwnRecords()
+    {
+        if (_skips.SubmitIfDue() || _upgrade.SubmitIfDue(_recovery.IsInProgress)) ProposeSoon();
+    }
+
     private void OnTick()
     {
         _tick++;
@@ -254,10 +261,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         }
         else if (!_recovery.TryHold(message, Stash))
         {
+            _skips.ThrowIfContradicted();
             var wasUnverified = _log.IsUnverified;
             OnCommand(message);
             if (wasUnverified && !_log.IsUnverified) _routing.SendWithheldReplies();
-            if (_upgrade.SubmitIfDue(_recovery.IsInProgress) && message is not Flush) ProposeSoon();
+            if (message is not Flush) SubmitOwnRecords();
             _recovery.ReleaseHeld(Stash);
         }
         if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _clock, _recovery.IsInProgress);

@@ -21,6 +21,7 @@ internal sealed class ReplicaMonitor(
         NeedsSnapshotCheck = log.State.NeedsSnapshotCheck,
         Version = log.State.GroupVersion.Current,
         Warning = upgrade.Warning,
+        SkippingSlot = log.State.Skips.Provisional is [.., var last] ? last.Slot : null,
         SnapshotDueAt = log.State.SnapshotDueAt,
     };
 
@@ -38,5 +39,5 @@ internal sealed class ReplicaMonitor(
     // Each of these states has a timeout that is counted in ticks.
     private bool HasWork =>
         !leadership.IsLed || leadership.IsRelayed || requests.HasPending || proposals.Count > 0 || log.Highest >= log.SlotOut
-        || upgrade.IsAwaited;
+        || upgrade.IsAwaited || log.State.FinalBelow < log.SlotOut;
 }

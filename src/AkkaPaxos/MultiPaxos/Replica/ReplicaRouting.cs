@@ -51,7 +51,7 @@ internal sealed class ReplicaRouting
             case Reconfigure m: _reconfigurations.Ask(m, _replica.Sender, _leadership); return ReplicaStep.ProposeSoon;
             case LeaderChanged m: return OnLeaderChanged(m);
             case CatchUp m: OnCatchUp(m); break;
-            case ReadLog m when m.FromSlot < _log.SlotOut: _replica.Sender.Tell(_log.Read(m.FromSlot), _replica.Self); break;
+            case ReadLog m when m.FromSlot < _log.State.FinalBelow: _replica.Sender.Tell(_log.Read(m.FromSlot), _replica.Self); break;
             case ReadLog m: _logReaders.Add((_replica.Sender, m.FromSlot)); break;
             default: return _reads.Handle(message) ? ReplicaStep.ProposeSoon : null;
         }

@@ -137,6 +137,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
     {
         (IsOver, _transfer, _parts) = (true, null, null);
         log.Resume();
+        log.ReportExecuted();
         _store.Recovered();
     }
 

@@ -39,6 +39,9 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 
     /// <summary>Its release of the state machine; null if it reports none.</summary>
     internal Release? Release { get; init; }
+
+    /// <summary>Which operations it has executed or left out; null if its release cannot skip any.</summary>
+    internal SkipReport? Skips { get; init; }
 }
 
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
@@ -107,6 +110,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
     private readonly ReleaseCheck? _releases;
+    private readonly SkipAgreement? _skips;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
@@ -126,20 +130,21 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
     /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
     /// <param name="releases">Compares the members' state machines; null if all run the same one, as in a simulation.</param>
+    /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
     public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks,
-        ReleaseCheck? releases)
+        ReleaseCheck? releases, SkipAgreement? skips)
     {
         (_settings, _others, _linkPort, _groupTicks) = (settings, others, linkPort, groupTicks);
         _disk = new DiskStanding(settings);
-        (_releases, _verdict) = (releases, _disk.Now);
+        (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
         _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
     }
 
     /// <summary>See the constructor.</summary>
     public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null,
-        ReleaseCheck? releases = null) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases));
+        ReleaseCheck? releases = null, SkipAgreement? skips = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -244,6 +249,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             StateMachine = _settings.StateMachineName,
             AbsentClientUrls = _clientUrls.Except(Lately()),
             Release = _releases?.Own,
+            Skips = _skips?.Own,
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
     }
@@ -290,7 +296,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks?.Wake();
         // A sender with the same members knows this node as this node knows itself.
         Saw(hello.From);
-        if (hello.Disk is { } claim) OnClaim(hello.From, claim);
+        if (hello.Disk is { } claim) OnClaim(hello.From, claim, hello.Skips);
         Decide();
     }
 
@@ -318,12 +324,15 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _refusedBy.Remove(node);
     }
 
-    private void OnClaim(NodeId from, DiskClaim claim)
+    private void OnClaim(NodeId from, DiskClaim claim, SkipReport? skips)
     {
         var (reason, news) = _disk.Claimed(from, claim);
         if (reason is not null && IsFirstReport($"{from} {claim.Start}"))
             _log.Warning("node {0} must not vote: {1}", from, reason);
         foreach (var start in news) Context.Parent.Tell(start, Self);
+        // The slots of another cluster's log mean nothing here.
+        if (skips is not null && reason is null && claim.Stage == DiskStage.Member && _disk.Memory is { IsMember: true })
+            _skips?.Add(from, skips);
     }
 
     private void Decide()

@@ -1,0 +1,102 @@
+using System.Diagnostics;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>One call of <c>Paxos.SkipOperationAsync</c>: it leads this node through the steps of the <see cref="SkipAgreement"/>.</summary>
+/// <param name="paxos">The group.</param>
+/// <param name="slot">The slot in which the state machine threw.</param>
+/// <param name="absent">The members that need not agree if they are unreachable.</param>
+internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<NodeId> absent)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    // Members that have just started report within this time.
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PromiseTimeout = TimeSpan.FromSeconds(30);
+
+    private NodeId Self => paxos.Settings.NodeId;
+
+    private IReadOnlyList<NodeId> Members => paxos.Settings.Membership.Replicas(slot);
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        if (absent.Where(node => !Members.Contains(node)).ToList() is [var stranger, ..])
+            throw Refused($"node {stranger} is not a member; the members are {string.Join(", ", Members)}");
+        var roles = await paxos.AskRoles(cancellationToken).ConfigureAwait(false) ?? throw Refused($"node {Self} does not answer");
+        var (agreement, skip) = (roles.Skips!, FindSkip(roles));
+        var required = await CheckMembersAsync(agreement, skip, cancellationToken).ConfigureAwait(false);
+        agreement.Plan(skip);
+        for (var (waited, isApproved) = (Stopwatch.StartNew(), false); !agreement.Own.Recorded.Contains(skip);)
+        {
+            if (!agreement.Includes(skip)) throw Refused(Executed(agreement, skip) ?? "another member has executed the operation");
+            // A provisional state may depend on earlier skips whose calls did not complete.
+            var skips = agreement.Planned.Where(planned => planned.Slot <= slot).ToList();
+            var silent = required.Where(node => !skips.All(s => ReportOf(agreement, node)?.AgreesTo(s) == true)).ToList();
+            if (silent.Count == 0) skips.ForEach(agreement.Approve);
+            isApproved |= silent.Count == 0;
+            if (!isApproved && waited.Elapsed > PromiseTimeout)
+                throw new OutcomeUnknownException($"the skip in slot {slot} is pending, because node {silent[0]} has not agreed to it; "
+                    + "check that node, and request the skip again");
+            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            ThrowIfFailedOtherwise(agreement, skip);
+        }
+    }
+
+    // The failure that is being skipped lasts until the replica restarts.
+    private void ThrowIfFailedOtherwise(SkipAgreement agreement, Skip skip)
+    {
+        if (paxos.WhyRestartIsNeeded is { } why) throw new NodeFailedException(why);
+        try
+        {
+            paxos.ThrowIfStopped();
+        }
+        catch (NodeFailedException e) when (agreement.Own.Recorded.Contains(skip)
+            || (e.ReplicaFailure is StateMachineException { Command: { } command } thrown && new Skip(thrown.Slot, command) == skip))
+        {
+            // It does not affect this skip.
+        }
+    }
+
+    private Skip FindSkip(RolesStatus roles) => roles.Failure switch
+    {
+        { Slot: var failed } when failed != slot => throw Refused($"the replica of node {Self} stopped in slot {failed}"),
+        { Command: { } command } => new Skip(slot, command),
+        not null => throw Refused("the exception did not come from Apply; deploy a release with a fix"),
+        null => roles.Skips!.Planned.FindLast(skip => skip.Slot == slot) ?? throw Refused(
+            roles.Skips.Own.Recorded.Any(skip => skip.Slot == slot) ? "it has already been skipped"
+            : $"the replica of node {Self} has not stopped because of an exception in that slot"),
+    };
+
+    // Returns the members that must promise to leave the operation out.
+    private async Task<List<NodeId>> CheckMembersAsync(SkipAgreement agreement, Skip skip, CancellationToken cancellationToken)
+    {
+        for (var waited = Stopwatch.StartNew(); ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
+        {
+            if (Executed(agreement, skip) is { } executed) throw Refused(executed);
+            var introduction = paxos.Peers.Find(Self, "introduction");
+            var seen = await Paxos.Ask<Seen>(introduction, new GetSeen(), cancellationToken).ConfigureAwait(false);
+            var reachable = seen?.Nodes ?? [Self];
+            var required = Members.Where(node => reachable.Contains(node) || !absent.Contains(node)).ToList();
+            var problem = required.Select(node =>
+                    !reachable.Contains(node) ? $"node {node} is unreachable, and may have executed and acknowledged the operation; "
+                        + "start it, or name it as absent if you are sure that it has not"
+                    : ReportOf(agreement, node) is not { EverExecutedBelow: > 0 } ? $"node {node} has not reported what it has executed; "
+                        + "retry once it has loaded its state, or stop it and name it as absent"
+                    : null).FirstOrDefault(p => p is not null)
+                ?? (paxos.Settings.Membership.At(slot).IsKeptBy(required.ToHashSet()) ? null : "too few members are running to decide it");
+            if (problem is null) return Executed(agreement, skip) is { } late ? throw Refused(late) : required;
+            if (waited.Elapsed > ReportTimeout) throw Refused(problem);
+        }
+    }
+
+    private string? Executed(SkipAgreement agreement, Skip skip) =>
+        Members.Where(node => ReportOf(agreement, node)?.HasEverExecuted(skip) == true).ToList() is [var executor, ..]
+            ? $"node {executor} has executed the operation, and may have acknowledged it; deploy the release that did so to every node"
+            : null;
+
+    private SkipReport? ReportOf(SkipAgreement agreement, NodeId node) => node == Self ? agreement.Own : agreement.Of(node);
+
+    private SkipRefusedException Refused(string reason) => new($"slot {slot} of group {paxos.Settings.Group} cannot be skipped: {reason}");
+}
