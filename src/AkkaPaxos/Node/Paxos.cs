@@ -65,6 +65,7 @@ public sealed class Paxos : IExtension
     private readonly PaxosSnapshots _snapshots;
     private readonly Lazy<PaxosLog> _log;
     private volatile TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<NodeFailedException> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Prepares a group. Its roles start with <see cref="Supervisor"/>.</summary>
     internal Paxos(ExtendedActorSystem system, PaxosSettings settings, PaxosNode node)
@@ -112,13 +113,14 @@ public sealed class Paxos : IExtension
     {
         if (why.StartAgain) _node.RestartNeeded.TrySetResult(why);
         FailCalls(why);
+        if (why.ReplicaFailure is null) _ended.TrySetResult(why);
         _failed.TrySetResult(why);
     }
 
     /// <summary>Takes back the failure of a replica that is about to restart.</summary>
     internal void Resume()
     {
-        if (Failed is { IsCompleted: true, Result.ReplicaFailure: null }) return;
+        if (Ended.IsCompleted) return;
         _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         FailCalls(null);
     }
@@ -171,6 +173,9 @@ public sealed class Paxos : IExtension
     /// replica resumes because the operation is skipped, this property returns a new task.
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
+
+    /// <summary>Like <see cref="Failed"/>, but not if only the replica has stopped, because it may resume. The task never changes.</summary>
+    internal Task<NodeFailedException> Ended => _ended.Task;
 
     /// <summary>Completes when any group of this node has stopped in a way that a restart heals, even after its replica has.</summary>
     internal Task<NodeFailedException> RestartNeeded => _node.RestartNeeded.Task;
