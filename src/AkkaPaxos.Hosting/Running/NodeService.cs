@@ -34,8 +34,8 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
         {
             _ownSystem = system;
-            var host = _services.GetRequiredService<IHostApplicationLifetime>();
-            _ = system.WhenTerminated.ContinueWith(_ => StopHost(host), TaskScheduler.Default);
+            var (host, shutdown) = (_services.GetRequiredService<IHostApplicationLifetime>(), CoordinatedShutdown.Get(system));
+            _ = system.WhenTerminated.ContinueWith(_ => StopHost(host, shutdown), TaskScheduler.Default);
         }
         _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
             new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
@@ -68,11 +68,15 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     // A host may be disposed without being stopped.
     public void Dispose() => _ = _stopping.CancelAsync();
 
-    private void StopHost(IHostApplicationLifetime host)
+    private void StopHost(IHostApplicationLifetime host, CoordinatedShutdown shutdown)
     {
-        if (_stopping.IsCancellationRequested || host.ApplicationStopping.IsCancellationRequested) return;
-        _log.LogCritical("the host is stopping, because the node's actor system has terminated");
-        Environment.ExitCode = 1;
+        if (host.ApplicationStopping.IsCancellationRequested) return;
+        // Disposing the host terminates the actor system too.
+        if (shutdown.ShutdownReason is not CoordinatedShutdown.ActorSystemTerminateReason)
+        {
+            _log.LogCritical("the host is stopping, because the node's actor system has terminated");
+            Environment.ExitCode = 1;
+        }
         host.StopApplication();
     }
 
