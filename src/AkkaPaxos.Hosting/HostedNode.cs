@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
@@ -80,7 +81,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             var groups = PaxosSettings.OfGroups(config, factory);
             foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
             ClusterOfOne.RefuseIfDataIsElsewhere(groups[0], config);
-            var system = services.GetRequiredService<ActorSystem>();
+            var system = CreateActorSystem(groups[0]);
             if (!system.Settings.Setup.Get<StateMachineSetup>().HasValue)
                 throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
                     + "AddPaxos, or resolve ActorSystem after the host has started");
@@ -91,6 +92,23 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         {
             throw _settings!.Explain(e);
         }
+    }
+
+    private ActorSystem CreateActorSystem(PaxosSettings node)
+    {
+        try
+        {
+            return services.GetRequiredService<ActorSystem>();
+        }
+        catch (AggregateException e) when (OwnsActorSystem && SocketErrorIn(e) is { } error)
+        {
+            throw new ConfigurationException($"node {node.NodeId} cannot listen at {node.Address}: {error.Message}; "
+                + (error.SocketErrorCode == SocketError.AddressAlreadyInUse
+                    ? "stop the process that uses the port, or check akkapaxos.node-id and akkapaxos.members"
+                    : "check akkapaxos.members, or behind NAT set Akka:Remote:DotNetty:Tcp:BindHostname"), error);
+        }
+
+        static SocketException? SocketErrorIn(Exception? e) => e is null ? null : e as SocketException ?? SocketErrorIn(e.InnerException);
     }
 
     private AkkaConfigurationBuilder NewAkka() =>

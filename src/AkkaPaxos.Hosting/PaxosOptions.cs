@@ -18,7 +18,8 @@ public sealed class PaxosOptions
     public IDictionary<int, string> Members { get; } = new SortedDictionary<int, string>();
 
     /// <summary>
-    /// The replicated application, an <see cref="IStateMachine"/> with a parameterless constructor: <c>akkapaxos.state-machine</c>.
+    /// The replicated application, an <see cref="IStateMachine"/>: <c>akkapaxos.state-machine</c>. Unless it has a parameterless
+    /// constructor, its dependencies are injected.
     /// </summary>
     public Type? StateMachine { get; set; }
 

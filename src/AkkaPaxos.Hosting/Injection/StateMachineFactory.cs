@@ -14,14 +14,14 @@ namespace AkkaPaxos.Hosting;
 internal sealed class StateMachineFactory(IServiceProvider services) : IKeyedServiceProvider
 {
     [ThreadStatic]
-    private static bool t_isCreating;
+    private static bool _isCreating;
 
     public static StateMachineSetup For(IServiceProvider services) => new(new StateMachineFactory(services).Create);
 
     /// <summary>Ends the cycle of a state machine that depends on its own node, which would otherwise never finish starting.</summary>
     public static void ThrowIfCreating()
     {
-        if (t_isCreating)
+        if (_isCreating)
             throw new InvalidOperationException("it depends on Paxos or IReplicated, which exist only after the state machines; "
                 + "call them from a hosted service instead");
     }
@@ -43,7 +43,7 @@ internal sealed class StateMachineFactory(IServiceProvider services) : IKeyedSer
 
     private IStateMachine Create(Type type)
     {
-        t_isCreating = true;
+        _isCreating = true;
         try
         {
             // WithPaxos has always called the parameterless constructor, and another one could produce a different state.
@@ -57,7 +57,7 @@ internal sealed class StateMachineFactory(IServiceProvider services) : IKeyedSer
         }
         finally
         {
-            t_isCreating = false;
+            _isCreating = false;
         }
     }
 

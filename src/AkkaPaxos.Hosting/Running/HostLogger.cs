@@ -32,6 +32,7 @@ internal sealed partial class HostLogger : UntypedActor, IRequiresMessageQueue<I
               loggers = [{{typeof(HostLogger).AssemblyQualifiedName.ToHocon()}}]
               loglevel = {{(isDebug ? "DEBUG" : "INFO")}}
               stdout-loglevel = OFF
+              stdout-logger-class = {{typeof(NoConsole).AssemblyQualifiedName.ToHocon()}}
               # Starting the logger is not worth failing for on a busy machine.
               logger-startup-timeout = 60s
             }
@@ -70,6 +71,14 @@ internal sealed partial class HostLogger : UntypedActor, IRequiresMessageQueue<I
         catch (Exception e) when (e is FormatException or ObjectDisposedException or AggregateException)
         {
             // A malformed entry, a disposed host or a failing provider. Failing here would only log another entry.
+        }
+    }
+
+    /// <summary>Akka writes to the console once it has stopped its loggers, regardless of <c>stdout-loglevel</c>.</summary>
+    private sealed class NoConsole : MinimalLogger
+    {
+        protected override void Log(object message)
+        {
         }
     }
 

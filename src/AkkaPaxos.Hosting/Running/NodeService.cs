@@ -49,7 +49,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         var stopping = _stopping.Token;
         _background = Task.WhenAll(_masters.Select(master => master.RunAsync(stopping))
-            .Concat(Paxos.GetAll(HostedNode.Start(_services)).Select(group => ClusterOfOne.RecordAddressAsync(group, _log, stopping))));
+            .Concat(Paxos.GetAll(HostedNode.Start(_services)).Select(group => ClusterOfOne.ReconcileAsync(group, _log, stopping))));
         return Task.CompletedTask;
     }
 

@@ -52,20 +52,26 @@ internal static partial class ClusterOfOne
                 + "cluster member; set them, or set akkapaxos.data-directory to start a new cluster of one");
     }
 
-    /// <summary>If a group was bootstrapped as a cluster of one, records the address that the node has now.</summary>
-    public static async Task RecordAddressAsync(Paxos group, ILogger log, CancellationToken stopping)
+    /// <summary>
+    /// Compares a group's stored members with its settings. A former cluster of one records the address that it has now, and a member of
+    /// a larger cluster whose settings are missing stops.
+    /// </summary>
+    public static async Task ReconcileAsync(Paxos group, ILogger log, CancellationToken stopping)
     {
         var settings = group.Settings;
-        if (Is(settings) || settings.NodeId.Value != 1 || !settings.Roles.Contains("replica")) return;
+        if (settings.NodeId.Value != 1 || !settings.Roles.Contains("replica")) return;
         try
         {
-            // Until the replica has read its log, the members are the configured ones.
-            while (await group.ProbeRead(stopping).ConfigureAwait(false) is not null)
+            // Until the node has read its disk, the members are the configured ones.
+            while (!LacksSettings() && await group.ProbeRead(stopping).ConfigureAwait(false) is not null)
             {
                 if (group.Failed.IsCompleted) return;
                 await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
             }
-            if (settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
+            if (LacksSettings())
+                group.Fail(new NodeFailedException("AkkaPaxos:NodeId and AkkaPaxos:Members are not set, but its data belongs to a cluster "
+                    + $"of the nodes {string.Join(", ", settings.Membership.Latest.Ids)}; set them"));
+            if (Is(settings) || settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
             await group.Reconfigure([new(MemberChangeKind.Update, self.Id, settings.Address)], cancellation: stopping)
                 .ConfigureAwait(false);
             log.LogInformation("group {Group} was a cluster of one and is now at {Address}; add nodes with `akkapaxos member add`",
@@ -80,6 +86,8 @@ internal static partial class ClusterOfOne
             log.LogWarning("group {Group} could not record the address {Address}: {Reason}; restart the node to try again",
                 settings.Group, settings.Address, e.Message);
         }
+
+        bool LacksSettings() => Is(settings) && settings.Membership.Members.Count > 1;
     }
 
     private static bool HasHost(string address) => Address.Parse(address).Host is not null;

@@ -31,7 +31,11 @@ internal static class MasterLeases
                     + $"{(isDefault ? "default group" : $"group {name}")}; add it with AddStateMachine"
                     + (names.Count > 0 ? $", or name one of {string.Join(", ", names)}" : ""));
             var group = isDefault ? Node : PathOf(name!);
-            if (IsSet(group, Lease)) continue;
+            if (IsSet(group, Lease))
+            {
+                if (SectionOf(group, Lease).DurationOrOff(Lease) > TimeSpan.Zero) continue;
+                throw new ConfigurationException($"{group}.{Lease} is off, but {service.Name} needs a lease; remove the setting");
+            }
             var timeout = IsSet(group, Timeout) ? SectionOf(group, Timeout).Duration(Timeout)
                 : TimeSpan.FromTicks(Math.Min(MasterTimeout.Ticks, SectionOf(group, $"{Timeout}-max").Duration($"{Timeout}-max").Ticks));
             (settings[$"{group}.{Timeout}"], settings[$"{group}.{Lease}"]) = (Text(timeout), Text(timeout * LeaseShare));

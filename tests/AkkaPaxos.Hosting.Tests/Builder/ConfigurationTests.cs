@@ -119,6 +119,40 @@ public sealed class ConfigurationTests : BuilderTestBase
         Assert.StartsWith("AddMasterService<Job>: there is no group jobs", Refusal(builder));
     }
 
+    [Fact]
+    public void A_master_service_refuses_a_lease_that_is_turned_off()
+    {
+        var builder = Shop("AkkaPaxos:Leader:ReadLease=off");
+        builder.AddPaxos().AddMasterService<Job>();
+        Assert.Equal("AkkaPaxos:Leader:ReadLease is off, but Job needs a lease; remove the setting", Refusal(builder));
+    }
+
+    [Fact]
+    public void Another_section_may_hold_the_settings()
+    {
+        var builder = NewBuilder("Seats:Cluster:Window=8");
+        builder.Services.AddPaxos(builder.Configuration.GetSection("Seats:Cluster")).AddStateMachine<Counter>();
+        Assert.Equal(8, Describe(builder)["default"].Protocol.Window);
+    }
+
+    [Fact]
+    public void WithPaxos_reads_variables_over_HOCON()
+    {
+        var builder = NewBuilder();
+        builder.Services.AddAkka("my-app", akka => akka.AddHocon("akkapaxos.sessions = 5", HoconAddMode.Append)
+            .WithPaxos(new PaxosOptions { NodeId = 1, Members = { [1] = Address(4053) }, StateMachine = typeof(Counter) }));
+        // The nodes of other tests see this value too, so it is close to the default.
+        Environment.SetEnvironmentVariable("AKKAPAXOS__SESSIONS", "10001");
+        try
+        {
+            Assert.Equal(10001, Describe(builder)["default"].Protocol.Sessions);
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("AKKAPAXOS__SESSIONS", null);
+        }
+    }
+
     [Theory]
     [InlineData("akkapaxos.leader.read-laese = 200ms",
         "akkapaxos.leader.read-laese: unknown key; the closest match is akkapaxos.leader.read-lease")]

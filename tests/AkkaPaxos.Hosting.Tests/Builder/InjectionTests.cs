@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -27,6 +28,21 @@ public sealed class InjectionTests : BuilderTestBase
         public Paxos Paxos => paxos;
     }
 
+    public sealed class Echo : IEntity
+    {
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at) => operation;
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => query;
+
+        public ReadOnlyMemory<byte> Save() => default;
+
+        public void Restore(ReadOnlyMemory<byte> state)
+        {
+        }
+    }
+
+    public sealed class Echoes : EntityStateMachine<Echo>;
+
     private class Caller(IReplicated<Tally> tally) : IHostedService
     {
         public int TotalAtStop { get; private set; }
@@ -45,7 +61,7 @@ public sealed class InjectionTests : BuilderTestBase
     public async Task Groups_and_entities_are_injected_by_class_and_by_name()
     {
         var host = await Start(paxos => paxos.AddStateMachine<Tally>().AddStateMachine<Tally>("bills").AddStateMachine<Counter>("raw")
-            .AddEntities<Wallet>("wallets", groups: 2), InMemory);
+            .AddEntities<Wallet>("wallets", groups: 2).AddEntities<Echoes>("echoes", groups: 1), InMemory);
         var services = host.Services;
         Assert.Equal(3, await AddAsync(host, 3));
         Assert.Equal(4, await services.GetRequiredKeyedService<IReplicated<Tally>>("bills").SubmitAsync(new Add(4), Patient));
@@ -54,7 +70,9 @@ public sealed class InjectionTests : BuilderTestBase
         Assert.Equal(6, await services.GetRequiredService<IReplicatedEntities<Wallet>>()["ann"].SubmitAsync(new Add(6), Patient));
         var wallets = services.GetRequiredKeyedService<IReplicatedEntities<Wallet>>("wallets");
         Assert.Equal((2, 13), (wallets.GroupCount, await wallets["ann"].SubmitAsync(new Add(7), Patient)));
-        Assert.Same(services.GetRequiredKeyedService<PaxosEntities>("wallets"), services.GetRequiredService<PaxosEntities>());
+        var echo = await services.GetRequiredKeyedService<PaxosEntities>("echoes").Submit("a", Counter.ToBytes(8)).WaitAsync(InTime);
+        Assert.Equal(8, Counter.ToNumber(echo));
+        Assert.Contains("select one with", Assert.Throws<ConfigurationException>(services.GetRequiredService<PaxosEntities>).Message);
         Assert.Equal("akka://akkapaxos", $"{((ExtendedActorSystem)services.GetRequiredService<ActorSystem>()).Provider.DefaultAddress}");
         Assert.Contains("Information: adding 3", Log);
     }

@@ -1,8 +1,13 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace AkkaPaxos.Hosting.Tests.Builder;
 
@@ -37,9 +42,11 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
         private void Record(string what, long epoch) => runs.Enqueue((paxos.Settings.NodeId.Value, what, epoch));
     }
 
+    private sealed class NoState : ReplicatedStateMachine;
+
     // A long lease, which a busy machine does not interrupt.
-    private Task<IHost> StartWithJob(params string[] settings) => Start(
-        paxos => paxos.AddStateMachine<Tally>().AddMasterService<Job>().Services.AddSingleton(_runs),
+    private Task<IHost> StartWithJob<T>(params string[] settings) where T : ReplicatedStateMachine => Start(
+        paxos => paxos.AddStateMachine<T>().AddMasterService<Job>().Services.AddSingleton(_runs),
         [InMemory, "AkkaPaxos:Leader:Timeout=3s", .. settings]);
 
     private Task<IHost> StartDurable(int id, params string[] settings) =>
@@ -49,7 +56,7 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     public async Task A_master_service_restarts_after_an_exception_and_is_cancelled_at_shutdown()
     {
         _runs.FailuresLeft = 1;
-        var host = await StartWithJob();
+        var host = await StartWithJob<NoState>();
         await Eventually.Holds(() => _runs.Count >= 3);
         await host.StopAsync();
         Assert.StartsWith("1 started, 1 disposed, 1 started, 1 cancelled, 1 disposed", _runs.Events);
@@ -63,7 +70,7 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     {
         var (ports, cleanup) = (Ports.Free(2), new TaskCompletionSource());
         _runs.Cleanup = cleanup.Task;
-        var hosts = await Task.WhenAll(StartWithJob(Cluster(1, ports)), StartWithJob(Cluster(2, ports)));
+        var hosts = await Task.WhenAll(StartWithJob<Tally>(Cluster(1, ports)), StartWithJob<Tally>(Cluster(2, ports)));
         await Eventually.Holds(() => !_runs.IsEmpty);
         var (first, _, epoch) = _runs.First();
         var paxos = PaxosOf(hosts[first - 1]);
@@ -106,6 +113,26 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
         await paxos.Reconfigure([new(MemberChangeKind.Promote, node)], force: true).WaitAsync(InTime);
         Assert.Equal(26, await AddAsync(first, 8));
         await Task.WhenAll(first.StopAsync(), second.StopAsync());
+
+        var unconfigured = NewBuilder($"AkkaPaxos:DataDirectory={Path.Combine(_data.FullName, "1")}");
+        unconfigured.AddPaxos().AddStateMachine<Tally>();
+        // Not through Start, which would set the exit code of the test process.
+        using var host = unconfigured.Build();
+        var group = PaxosOf(host);
+        await ClusterOfOne.ReconcileAsync(group, NullLogger.Instance, CancellationToken.None).WaitAsync(InTime);
+        Assert.EndsWith("its data belongs to a cluster of the nodes 1, 2; set them", (await group.Failed.WaitAsync(InTime)).Message);
+        await host.Services.GetRequiredService<ActorSystem>().Terminate();
+    }
+
+    [Fact]
+    public async Task A_port_in_use_fails_the_start_with_one_line()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        var port = ((IPEndPoint)other.LocalEndpoint).Port;
+        var error = await Assert.ThrowsAsync<ConfigurationException>(() => StartDurable(1, Cluster(1, port)));
+        Assert.StartsWith($"node 1 cannot listen at akka.tcp://akkapaxos@127.0.0.1:{port}: ", error.Message);
+        Assert.EndsWith("or check AkkaPaxos:NodeId and AkkaPaxos:Members", error.Message);
     }
 
     void IDisposable.Dispose() => _data.Delete(recursive: true);
