@@ -124,8 +124,8 @@ internal static class Program
             ("Cluster",
             [
                 NodeCommand.Create(terminal), ClusterCommands.Cluster(), StatusCommand.Create(terminal), EndpointCommands.Create(terminal),
-                MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), SkipCommand.Create(terminal), StoreCommands.Alarm(terminal),
-                AccessCommands.Auth(terminal), AccessCommands.User(terminal), AccessCommands.Role(terminal),
+                MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), SkipCommand.Create(terminal),
+                StoreCommands.Alarm(terminal), AccessCommands.Auth(terminal), AccessCommands.User(terminal), AccessCommands.Role(terminal),
                 CertificatesCommand.Create(terminal),
             ]),
             ("Data",

@@ -91,6 +91,11 @@ public sealed class MapPaxosTests : WebServiceTestBase
         Assert.Contains($"run `akkapaxos skip {slot} --group orders`", (await Cli("status")).Output);
         Assert.EndsWith($"; group orders has stopped in slot {slot}", await Fails($"skip {slot + 1}"));
         Assert.Equal(412, (await Send($"POST /paxos/skip?slot={slot}", "akkapaxos-group: carts-1")).Status);
+        Assert.Contains("node 7 is not a member", await Fails($"skip {slot} --absent 7"));
+
+        Assert.Equal($"the operation in slot {slot} of group orders was skipped\n", await Succeeds($"skip {slot}"));
+        await Ready(1);
+        Assert.Equal(2, BitConverter.ToInt64((await orders.Submit(default)).Span));
     }
 
     /// <summary>Downloads and verifies a backup, and returns the names of its groups.</summary>

@@ -15,20 +15,27 @@ internal static class SkipCommand
             Description = "The slot in which the state machine threw, as `akkapaxos status` reports it.",
             HelpName = "SLOT",
         };
+        var absent = new Option<uint[]>("--absent")
+        {
+            Description = "Skip although this member is unreachable; repeat the option for several. Use it only if the member cannot have "
+                + "executed the operation, or the writes that it acknowledged since are lost.",
+            HelpName = "NODE",
+        };
         var command = new Command("skip", """
             Skips an operation that has stopped a state machine.
 
-            No node will ever execute the operation, and the log records that. Prefer
-            to deploy a state machine that handles it. --group is needed only if
-            several groups have stopped in the same slot.
-            """) { slot };
+            Every member must be reachable, and none may have executed the operation.
+            The log records the skip. Prefer to deploy a state machine that handles the
+            operation. --group is needed only if several groups stopped in that slot.
+            """) { slot, absent };
         options.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoints = options.Open(parsed);
             var number = parsed.GetRequiredValue(slot);
             var (group, stopped) = await FindStopped(endpoints, number, cancel);
-            await endpoints.In(group).Only(stopped).Write<Empty>($"/skip?slot={number}", new Empty(), cancel);
+            var path = $"/skip?slot={number}{string.Concat((parsed.GetValue(absent) ?? []).Select(node => $"&absent={node}"))}";
+            await endpoints.In(group).ForSlowRequest(stopped).Write<Empty>(path, new Empty(), cancel);
             terminal.Text.WriteLine($"the operation in slot {number} of group {group} was skipped");
         });
         return command;
@@ -48,7 +55,9 @@ internal static class SkipCommand
         return stopped.Where(s => s.Slot == slot).GroupBy(s => s.Group, s => s.Endpoint).ToList() switch
         {
             [var only] => (only.Key, only),
-            [] => throw new CliException($"no replica at these endpoints has stopped in slot {slot}{MemberCommand.InGroup(endpoints)}"
+            // A replica that has restarted for a pending skip reports no failure, and its node decides.
+            [] when endpoints.Group is { } named => (named, endpoints.All),
+            [] => throw new CliException($"no replica here has stopped in slot {slot} (to complete a pending skip, pass --group)"
                 + string.Concat(stopped.Select(s => $"; group {s.Group} has stopped in slot {s.Slot}").Distinct())),
             var several => throw new CliException(
                 $"groups {string.Join(", ", several.Select(g => g.Key))} have all stopped in slot {slot}: select one with --group", 2),

@@ -27,7 +27,7 @@ internal sealed class Endpoints : IDisposable
     private readonly HttpClient _http;
     private readonly SocketsHttpHandler _handler;
     // Longer than a gateway's own request-timeout, as the gateway's error says more than a time-out here.
-    private readonly TimeSpan _timeout;
+    private TimeSpan _timeout;
     private readonly TimeSpan _timeoutOfAll;
     private readonly TimeSpan _timeoutOfBulk;
 
@@ -65,11 +65,11 @@ internal sealed class Endpoints : IDisposable
         return view;
     }
 
-    /// <summary>Some of the endpoints. They share the connections, so dispose only the original.</summary>
-    public Endpoints Only(IEnumerable<string> endpoints)
+    /// <summary>Some of the endpoints, with a longer timeout. They share the connections, so dispose only the original.</summary>
+    public Endpoints ForSlowRequest(IEnumerable<string> endpoints)
     {
         var view = (Endpoints)MemberwiseClone();
-        view.All = [.. endpoints];
+        (view.All, view._timeout) = ([.. endpoints], _timeoutOfBulk);
         return view;
     }
 

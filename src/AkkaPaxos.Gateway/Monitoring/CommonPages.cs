@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Gateway.Services;
 using AkkaPaxos.Node;
 using Grpc.Core;
@@ -10,6 +11,9 @@ namespace AkkaPaxos.Gateway.Monitoring;
 /// <summary>The operator pages that need no key-value store. The gateway and <c>MapPaxos</c> both serve them.</summary>
 internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
 {
+    // A skip waits for the members for more than half a minute, and then explains its failure better than a timeout would.
+    private static readonly TimeSpan SkipTimeout = TimeSpan.FromSeconds(50);
+
     /// <summary>A page for browsers that shows the cluster's health with advice, from <c>/status</c> and <c>/metrics</c>.</summary>
     public static async Task Dashboard(HttpContext context)
     {
@@ -37,21 +41,23 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         return context.Response.WriteAsync(text.ToString(), context.RequestAborted);
     }
 
-    /// <summary><c>POST /skip?slot=N</c>: calls <see cref="Paxos.SkipOperationAsync"/> in the <see cref="SelectedGroup"/>.</summary>
+    /// <summary><c>POST /skip?slot=N[&amp;absent=NODE...]</c>: skips an operation in the <see cref="SelectedGroup"/>.</summary>
     public async Task Skip(HttpContext context)
     {
         var call = new JsonCallContext(context);
         if (!long.TryParse(context.Request.Query["slot"], out var slot) || slot < 1)
             throw Refusal.Invalid("akkapaxos: /skip?slot=N requires a positive slot number");
+        List<NodeId> absent = [.. context.Request.Query["absent"].Select(text => int.TryParse(text, out var id) && id > 0
+            ? new NodeId(id) : throw Refusal.Invalid("akkapaxos: each absent=NODE of /skip requires one node ID"))];
         await node.RequireRoot(call, context.RequestAborted);
         var group = new SelectedGroup(node, call).Named ?? throw Refusal.Invalid("akkapaxos: /skip requires the header akkapaxos-group");
         try
         {
             await node.Within(async cancel =>
             {
-                await group.SkipOperationAsync(slot, cancel);
+                await group.SkipOperationAsync(slot, absent, cancel);
                 return true;
-            }, "the operation may still be skipped", context.RequestAborted);
+            }, "the operation may still be skipped", context.RequestAborted, SkipTimeout);
         }
         catch (SkipRefusedException e)
         {

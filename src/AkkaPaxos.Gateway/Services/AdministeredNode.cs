@@ -42,11 +42,13 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     /// <param name="work">The work; its token is cancelled at the timeout.</param>
     /// <param name="open">What may still happen after a timeout, for the error's details.</param>
     /// <param name="aborted">Cancelled when the client has left.</param>
+    /// <param name="minTimeout">The timeout if it is longer than <see cref="RequestTimeout"/>.</param>
     /// <exception cref="RpcException">The request was refused, or not answered in time.</exception>
-    public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted)
+    public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted,
+        TimeSpan minTimeout = default)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        timeout.CancelAfter(RequestTimeout);
+        timeout.CancelAfter(minTimeout > RequestTimeout ? minTimeout : RequestTimeout);
         try
         {
             return await work(timeout.Token);
