@@ -40,13 +40,36 @@ public sealed class GroupsTests : NodeTestBase
             Assert.Contains("akkapaxos_leader{group=\"rooms-1\",node=\"1\"} 1", await http.GetStringAsync($"http://{Endpoint}/metrics"));
         });
 
-    [Theory]
-    [InlineData("snapshot", "restore")]
-    [InlineData("recover", "--from")]
-    public async Task No_folder_is_made_for_a_state_machine_with_files(string command, string word)
+    [Fact]
+    public async Task Snapshot_commands_cover_all_groups_even_without_their_classes()
     {
-        var refused = await Run(command, word, Folder, "--config", Config($"akkapaxos.{Machine}"));
+        var (all, rooms, groups) = ($"{Folder}/all", $"{Folder}/rooms", $"akkapaxos.groups.rooms {{ {Machine}, count = 2 }}");
+        await WhileNodeRuns(Config(groups), async () =>
+        {
+            await Run("put", "a", "1", "--endpoints", Endpoint);
+            Assert.StartsWith($"saved {all}: groups default, rooms-1, rooms-2, ",
+                (await Run("snapshot", "save", all, "--endpoints", Endpoint)).Output);
+            Assert.StartsWith($"saved {rooms}: groups rooms-1, rooms-2, ",
+                (await Run("snapshot", "save", rooms, "--group", "rooms", "--endpoints", Endpoint)).Output);
+            Assert.Contains("has no group \"halls\"",
+                (await Run("snapshot", "save", rooms, "--group", "halls", "--endpoints", Endpoint)).Error);
+        });
+        var status = (await Run("snapshot", "status", all)).Output;
+        Assert.Matches("group default, before slot [0-9]+, revision 2, 1 keys, ", status);
+        Assert.Contains($"{all}: group rooms-2, before slot ", status);
+
+        Directory.Move(Data, $"{Folder}/old");
+        var withoutClass = Config(groups.Replace("AkkaPaxos.Cli.Tests\"", "Missing\""));
+        var refused = await Run("recover", "--from", $"{Folder}/old", "--config", withoutClass);
         Assert.Equal(2, refused.Code);
-        Assert.Contains("Echoes manages its own files", Assert.Single(refused.ErrorLines));
+        Assert.EndsWith("run that service with the arguments `paxos recover --from DIR`", Assert.Single(refused.ErrorLines));
+        var restored = await Run("snapshot", "restore", all, "--config", withoutClass);
+        Assert.True(restored.Code == 0, restored.Error);
+        Assert.Contains($"warning: group rooms-2 of {all} is intact, but this program lacks its state machine's class", restored.Error);
+        await WhileNodeRuns(Config(groups), async () =>
+        {
+            Assert.Equal("a\n1\n", (await Run("get", "a", "--endpoints", Endpoint)).Output);
+            Assert.Equal(0, (await Run("snapshot", "save", all, "--endpoints", Endpoint)).Code); // every group serves
+        });
     }
 }

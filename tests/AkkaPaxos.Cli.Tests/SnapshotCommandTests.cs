@@ -53,16 +53,13 @@ public sealed class SnapshotCommandTests : NodeTestBase
         SqliteConnection.ClearAllPools();
         var (lost, other) = ($"{Data} lost", $"akkapaxos.journal={otherJournal}");
         Directory.Move(Data, lost);
-        // The folder once had another group, which came first.
+        // The folder once had another group, which came first and has no data.
         await File.WriteAllTextAsync(Path.Combine(lost, "node.lock"), "node 1 of group audit\n");
         await File.WriteAllTextAsync(Path.Combine(lost, "node.groups"), "audit\ndefault\n");
-        Assert.EndsWith("has the groups audit, default, but not other: set akkapaxos.group to the one to recover",
-            Assert.Single((await Run("recover", "--from", lost, "--config", Config(), "--set", "akkapaxos.group=other")).ErrorLines));
         var outcome = await Run("recover", "--from", lost, "--config", Config(), "--set", other);
         Assert.True(outcome.Code == 0, outcome.Error);
-        Assert.Contains("which also has the data of group audit", outcome.Error);
-        Assert.Matches($"^recovered {Data} from {lost}, next slot [0-9]+, including [0-9]+ accepted slots from the journal: start node "
-            + "1 once all other nodes have", outcome.Output);
+        Assert.Matches($"^recovered {Data} from {lost}\ngroup default: next slot [0-9]+, including [0-9]+ accepted slots from the journal",
+            outcome.Output);
         Assert.Contains("the store continues at revision 1000000024", outcome.Output);
         SqliteConnection.ClearAllPools();
         await WhileNodeRuns(
@@ -151,7 +148,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
         Assert.Contains(", revision 9, 1 keys, ", await Said("status", again));
         // The limit shows that the next restore counts from the epoch in the new backup.
         await Refused(2, "leaves too few epochs for later leaders: use at most 9103", "restore", again, "--config", Config(),
-            "--bump-epoch", $"{long.MaxValue}");
+            "--bump-epoch", $"{long.MaxValue}", "--data-directory", $"{Data} again");
         foreach (var (wrong, why) in ((string[], string)[])[(["--bump-revision=-1"], "must be a non-negative number"),
             (["--bump-epoch", "0"], "--bump-epoch must be at least 1"),
             (["--bump-revision", "0", "--mark-compacted"], "--mark-compacted needs a --bump-revision above 0")])

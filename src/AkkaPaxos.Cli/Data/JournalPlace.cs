@@ -28,12 +28,6 @@ internal sealed class JournalPlace : IDisposable
         }
     }
 
-    /// <inheritdoc cref="DataFolder.Owner"/>
-    public Consensus.NodeId Owner => _held.Owner;
-
-    /// <inheritdoc cref="DataFolder.Groups"/>
-    public IReadOnlyList<string> Groups => _held.Groups;
-
     /// <summary>The journals in the folder.</summary>
     public JournalFiles Files { get; }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Akka.Configuration;
 using AkkaPaxos.Hocon;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Cli;
 
@@ -38,6 +39,7 @@ internal sealed class NodeOptions
     {
         var (file, set) = (parsed.GetValue(_file), parsed.GetValue(_set) ?? []);
         if (parsed.GetValue(_folder) is { } folder) set = [.. set, $"akkapaxos.data-directory={HoconText.Quote(folder)}"];
-        return NodeConfig.Read(file, set, read);
+        // These commands also serve a service whose classes this program lacks.
+        return NodeConfig.Read(file, [.. set, .. MissingStateMachine.Replacements(NodeConfig.Load(file, set).Config)], read);
     }
 }

@@ -1,11 +1,10 @@
-using System.Buffers.Binary;
 using System.CommandLine;
-using System.Globalization;
-using AkkaPaxos.Gateway;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
-using AkkaPaxos.Storage;
+using Command = System.CommandLine.Command;
+using Member = AkkaPaxos.Consensus.Member;
 
 namespace AkkaPaxos.Cli;
 
@@ -16,21 +15,31 @@ internal static class SnapshotCommand
         new("snapshot", "Saves, inspects and restores snapshots of a cluster.")
         { Save(terminal), Status(terminal), Restore(terminal) };
 
-    private static Argument<string> File(string description) => new("FILE") { Description = description };
+    /// <summary>Runs a library call, and gives its failure the program's exit code.</summary>
+    public static async Task<T> Call<T>(Func<Task<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (BackupException e)
+        {
+            throw new CliException(e.Message, e.IsUsageError ? 2 : 1);
+        }
+    }
 
-    private static string FullPath(string file) =>
-        file != "" ? Path.GetFullPath(file) : throw new CliException("FILE must not be empty", 2);
+    private static Argument<string> File(string description) => new("FILE") { Description = description };
 
     private static Command Save(Terminal terminal)
     {
         var file = File("The file to write. An existing file is replaced once the new one is complete.");
-        var endpointOptions = new EndpointOptions();
+        var endpointOptions = new EndpointOptions(withGroup: true);
         var command = new Command("save", """
             Saves the state of a running cluster to a file.
 
-            The file contains the state at one slot, including every write acknowledged
-            before the command started. It is read back and verified before the command
-            succeeds. Only its owner can read it.
+            The file contains all groups, or the one named by --group, with every write
+            acknowledged before the command started. It is read back and verified before
+            the command succeeds. Only its owner can read it.
             """)
         {
             file,
@@ -38,55 +47,27 @@ internal static class SnapshotCommand
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            var path = FullPath(parsed.GetRequiredValue(file));
-            var building = path + ".part";
+            var (path, from) = (parsed.GetRequiredValue(file), "");
             using var endpoints = endpointOptions.Open(parsed);
-            try
-            {
-                if (IsSpecialFile(path))
-                    throw new CliException($"{path} is a device or a pipe: save to a file, which is read back and verified", 2);
-                string from;
-                System.IO.File.Delete(building); // a leftover would keep its mode
-                using (var stream = PrivateFiles.CreateNew(building))
-                {
-                    from = await endpoints.Download("/snapshot", stream, cancel);
-                    DiskSync.SyncFile(stream);
-                }
-                var snapshot = Read(building, (_, snapshot) => snapshot);
-                DiskSync.Replace(building, path);
-                terminal.Text.WriteLine(
-                    $"saved {path}: state before slot {snapshot.Head.Slot}, {Number(snapshot.Bytes)} bytes, from {from}");
-                return 0;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new CliException($"{path} cannot be written: {e.Message}", 2);
-            }
-            finally
-            {
-                if (System.IO.File.Exists(building)) System.IO.File.Delete(building);
-            }
+            var backup = await Call(() => BackupFile.CreateAsync(path,
+                async stream => from = await endpoints.Download(await RouteOf(endpoints, cancel), stream, cancel), cancel));
+            var contents = backup.Groups is [var only] ? $"state before slot {only.SlotOut}"
+                : $"groups {string.Join(", ", backup.Groups.Select(group => group.Name))}";
+            terminal.Text.WriteLine($"saved {Path.GetFullPath(path)}: {contents}, "
+                + $"{BackupText.Number(backup.Groups.Sum(group => group.Bytes))} bytes, from {from}");
+            return 0;
         });
         return command;
     }
 
-    // Saving renames a file over the path, which would destroy /dev/null or /dev/stdout. .NET does not report a file's type, but only
-    // regular files have a length or can be truncated.
-    private static bool IsSpecialFile(string path)
+    // A lone key-value store is saved in the format that earlier releases serve and restore. If no endpoint says what it is, only /backup
+    // is sure to leave no group out.
+    private static async Task<string> RouteOf(Endpoints endpoints, CancellationToken cancel)
     {
-        var entry = new FileInfo(path);
-        if (entry.LinkTarget is not null) return entry.DirectoryName == "/dev";
-        if (!entry.Exists || entry.Length > 0) return false;
-        try
-        {
-            using var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-            file.SetLength(0);
-            return false;
-        }
-        catch (Exception e) when (e is IOException or NotSupportedException)
-        {
-            return true;
-        }
+        if (endpoints.Group is { } group) return $"/backup?group={Uri.EscapeDataString(group)}";
+        var pages = await endpoints.GetAll<Endpoints.VersionPage>("/version", cancel);
+        return pages.Select(page => page.Answer).OfType<Endpoints.VersionPage>().ToList() is [_, ..] answers
+            && answers.All(page => page is { Etcdserver: not null, Groups: null or [_] }) ? "/snapshot" : "/backup";
     }
 
     private static Command Status(Terminal terminal)
@@ -97,20 +78,34 @@ internal static class SnapshotCommand
 
             Exits with 1 if the file is corrupt.
             """) { file };
-        command.SetAction(parsed =>
+        command.SetAction((parsed, cancel) => Call(() =>
         {
-            var path = FullPath(parsed.GetRequiredValue(file));
-            var store = new KvStateMachine();
-            var snapshot = Read(path, (stream, snapshot) =>
-            {
-                SnapshotRestore.Try(store, SnapshotRestore.Anybody, stream, snapshot);
-                return snapshot;
-            });
-            terminal.Text.WriteLine(
-                $"{path}: group {snapshot.Head.Group}, before slot {snapshot.Head.Slot}, revision {store.Revision}, "
-                    + $"{Number(store.Count)} keys, {Number(snapshot.Bytes)} bytes, checksum {snapshot.Checksum}");
-        });
+            using var backup = BackupFile.Open(parsed.GetRequiredValue(file), cancel);
+            foreach (var line in BackupText.Describe(backup.Location, backup.Info, group => DescribeStore(backup, group)))
+                terminal.Text.WriteLine(line);
+            return Task.FromResult(0);
+        }));
         return command;
+    }
+
+    /// <summary>The revision and size of a key-value store; empty for another state machine.</summary>
+    private static string DescribeStore(BackupFile backup, BackupGroupInfo group)
+    {
+        if (group.StateMachine is { } name && name != WireNameAttribute.Of(typeof(KvStateMachine))) return "";
+        var store = new KvStateMachine();
+        var state = new ReplicatedState(store, int.MaxValue, new ConfigurationHistory(new Configuration([new Member(new NodeId(1), "")])));
+        try
+        {
+            foreach (var part in backup.Parts(group)) state.Restore(part);
+            state.Restored();
+            return $"revision {store.Revision}, {BackupText.Number(store.Count)} keys, ";
+        }
+        catch (Exception e) when (e is FormatException or UnsupportedVersionException)
+        {
+            // A file that does not name its state machine may hold any.
+            return group.StateMachine is null ? "not a key-value store, "
+                : throw new BackupException($"group {group.Name} of {backup.Location} cannot be restored: {e.Message}");
+        }
     }
 
     private static Command Restore(Terminal terminal)
@@ -120,8 +115,8 @@ internal static class SnapshotCommand
             Initializes a new node's data directory from a snapshot file.
 
             Run it for every node of the new cluster, with the same file, before any of
-            them starts. The new cluster may have more, fewer or different nodes. Nodes
-            of the old cluster must not be able to reach the new ones.
+            them starts. The new cluster may have more, fewer or different nodes. Stop
+            all nodes of the old cluster first.
 
             Pass the settings that the node will start with. A relative data directory
             is resolved against the working directory, so start the node from there too.
@@ -129,110 +124,8 @@ internal static class SnapshotCommand
         {
             file,
         };
-        var nodeOptions = new NodeOptions();
-        nodeOptions.AddTo(command);
-        var revision = new RevisionOptions();
-        revision.AddTo(command);
-        var epoch = new EpochOption();
-        epoch.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
-        {
-            var path = FullPath(parsed.GetRequiredValue(file));
-            var (node, settings, isAlone) = nodeOptions.Read(parsed, (node, isAlone) => (node, new PaxosSettings(node), isAlone));
-            var folder = Path.GetFullPath(settings.DataDirectory);
-            var store = SnapshotRestore.NewApplication(settings);
-            var (state, bytes) = Read(path,
-                (stream, snapshot) => (SnapshotRestore.Try(store, settings.Membership.Founding, stream, snapshot), snapshot.Bytes));
-            epoch.Apply(parsed, state);
-            var from = revision.Apply(parsed, store);
-            var notes = await SnapshotRestore.Fill(node, isAlone, state, terminal.Error.WriteLine, cancel);
-            terminal.Text.WriteLine($"restored {folder} with {Number(bytes)} bytes of state, next slot {state.SlotOut}: start node "
-                + $"{settings.NodeId} once all other nodes have been restored from {path}{from}");
-            foreach (var note in notes) terminal.Text.WriteLine(note);
-            return 0;
-        });
+        new NewNodeOptions()
+            .AddTo(command, terminal, parsed => parsed.GetRequiredValue(file), PaxosBackup.RestoreAsync, "paxos restore FILE");
         return command;
-    }
-
-    private static T Read<T>(string path, Func<FileStream, VerifiedSnapshot, T> read)
-    {
-        try
-        {
-            using var stream = new FileStream(path, FileMode.Open, FileAccess.Read);
-            if (!stream.CanSeek) throw new CliException($"{path} is a pipe: copy it to a file, because it is verified before use", 2);
-            if (IsOfEtcd(stream))
-                throw new CliException($"{path} is an etcd snapshot, which this program cannot read: start etcd from it, and "
-                    + "copy its data with `akkapaxos import --from http://HOST:2379`");
-            return read(stream, SnapshotForm.Verify(stream));
-        }
-        catch (FormatException e)
-        {
-            throw new CliException($"{path} {e.Message}; create a snapshot with `akkapaxos snapshot save`", 1);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException($"{path} cannot be read: {e.Message}", 2);
-        }
-    }
-
-    /// <summary>Whether a file is a database of bbolt, which etcd keeps its keys in: its first page says so.</summary>
-    private static bool IsOfEtcd(Stream file)
-    {
-        const uint Magic = 0xED0CDAED;
-        const int At = 16; // behind the page's header
-        var page = new byte[At + sizeof(uint)];
-        var isRead = file.ReadAtLeast(page, page.Length, throwOnEndOfStream: false) == page.Length;
-        return isRead && BinaryPrimitives.ReadUInt32LittleEndian(page.AsSpan(At)) == Magic;
-    }
-
-    private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
-}
-
-/// <summary>
-/// The options for the revision at which a restored store goes on; they are etcd's. Clients may have seen revisions that the saved state
-/// does not have. If the store used the same revisions again, watches would miss its new writes. So the store goes on above every revision
-/// that a client can know, and compacts the past: a watch is told so, and its client reads everything anew.
-/// </summary>
-internal sealed class RevisionOptions
-{
-    private const long Default = 1_000_000_000;
-
-    private readonly Option<long> _bump = new("--bump-revision")
-    {
-        Description =
-            "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
-            + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
-            + "the old cluster remains.",
-        HelpName = "N",
-        DefaultValueFactory = _ => Default,
-    };
-
-    private readonly Option<bool> _mark = new("--mark-compacted")
-    {
-        Description = "Accepted for compatibility with etcd. History is always compacted when the revision is raised.",
-    };
-
-    public void AddTo(Command command)
-    {
-        command.Add(_bump);
-        command.Add(_mark);
-        command.Validators.Add(parsed =>
-        {
-            // Validators run before default values are applied, and the parser reports what is not a number.
-            if (parsed.GetResult(_bump) is not { Implicit: false } given || given.Errors.Any()) return;
-            var by = given.GetValueOrDefault<long>();
-            if (by is < 0 or > long.MaxValue / 2) parsed.AddError("--bump-revision must be a non-negative number below 2^62");
-            else if (by == 0 && parsed.GetValue(_mark)) parsed.AddError("--mark-compacted needs a --bump-revision above 0");
-        });
-    }
-
-    /// <summary>Raises the revision of a restored store.</summary>
-    /// <returns>A part of a message about the new revision; empty where the revision stays, or the application has none.</returns>
-    public string Apply(ParseResult parsed, IStateMachine restored)
-    {
-        var by = parsed.GetValue(_bump);
-        if (restored is not KvStateMachine store || by == 0) return "";
-        store.GoOnAbove(by);
-        return $"; the store continues at revision {store.Revision}, so watching clients will reload all keys";
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Security.Cryptography;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.StateMachine.Proto;
@@ -13,7 +14,7 @@ namespace AkkaPaxos.Node;
 /// An open backup file whose checksums are verified: one of the formats of <see cref="BackupHeader"/>, or the bare state stream of
 /// <see cref="Paxos.Snapshot"/>. Memory holds at most one part of a state.
 /// </summary>
-internal sealed class BackupFile : IDisposable
+internal sealed class BackupFile : IStateSource, IDisposable
 {
     private const int MaxHeaderBytes = 16 << 20;
     private const int EtcdPage = 512;
@@ -30,8 +31,20 @@ internal sealed class BackupFile : IDisposable
 
     public BackupInfo Info { get; private set; } = null!; // Open sets it
 
-    /// <summary>What the header records of each group; nothing for a bare state stream.</summary>
-    public IReadOnlyList<BackupHeader.Entry> Entries { get; private set; } = [];
+    public string Location => _path;
+
+    public IReadOnlyList<string> Groups => [.. Info.Groups.Select(group => group.Name)];
+
+    public NodeId? Survivor => null;
+
+    public IReadOnlyList<string> Warnings =>
+        Info.Consistency == BackupConsistency.PossiblyStale ? [$"{_path} is {BackupText.PossiblyStale}"] : [];
+
+    public SourceGroup Read(string group)
+    {
+        var found = Info.Groups.First(other => other.Name == group);
+        return new SourceGroup(found.SlotOut, Parts(found));
+    }
 
     /// <summary>Opens a file, and reads all of it.</summary>
     /// <param name="path">The file.</param>
@@ -147,8 +160,8 @@ internal sealed class BackupFile : IDisposable
     private void Verify()
     {
         var header = ReadHeader();
-        Entries = header?.Groups ?? (header?.Group is { } only ? [new BackupHeader.Entry(only)] : []);
-        var states = Enumerable.Range(0, Math.Max(1, Entries.Count)).Select(_ => VerifyState()).ToList();
+        var entries = header?.Groups ?? (header?.Group is { } only ? [new BackupHeader.Entry(only)] : []);
+        var states = Enumerable.Range(0, Math.Max(1, entries.Count)).Select(_ => VerifyState()).ToList();
         if (header?.Format == BackupHeader.CurrentFormat) VerifyChecksum(_hash);
         else if (header is not null && _file.Position < _file.Length) VerifyEtcdTrailer();
         if (_file.Position != _file.Length) throw Damaged(_path);
@@ -159,7 +172,7 @@ internal sealed class BackupFile : IDisposable
             var (slotOut, label) = ReadFirstPart(offset);
             if (header?.Slot is { } slot && slot != slotOut)
                 throw new BackupException($"{_path} has slot {slot} in its header, but contains slot {slotOut}");
-            var entry = Entries.ElementAtOrDefault(index);
+            var entry = entries.ElementAtOrDefault(index);
             groups.Add(new BackupGroupInfo(entry?.Name ?? label, entry?.StateMachine, slotOut, bytes, checksum));
             if (!_offsets.TryAdd(groups[^1].Name, offset)) throw new BackupException($"{_path} has group {groups[^1].Name} twice");
         }

@@ -39,9 +39,7 @@ internal sealed record BackupHeader(int Format)
     /// <summary>A group in the file.</summary>
     /// <param name="Name">Its name.</param>
     /// <param name="StateMachine">The name of its state machine.</param>
-    /// <param name="PartOf">The name in <c>akkapaxos.groups</c> that it shares with others.</param>
-    /// <param name="Count">The number of groups that share that name.</param>
-    public sealed record Entry(string Name, string? StateMachine = null, string? PartOf = null, int? Count = null);
+    public sealed record Entry(string Name, string? StateMachine = null);
 
     public byte[] ToLine() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json), (byte)'\n'];
 

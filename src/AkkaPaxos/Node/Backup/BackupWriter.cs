@@ -26,8 +26,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         {
             Created = DateTimeOffset.UtcNow,
             PossiblyStale = consistency == BackupConsistency.PossiblyStale,
-            Groups = [.. groups.Select(group => group.Settings).Select(group => new BackupHeader.Entry(group.Group, group.StateMachineName,
-                group.PartOf, group.PartOf is null ? null : all.Count(other => other.Settings.PartOf == group.PartOf)))],
+            Groups = [.. groups.Select(group => new BackupHeader.Entry(group.Settings.Group, group.Settings.StateMachineName))],
         };
         await WriteAsync(header.ToLine()).ConfigureAwait(false);
         var saved = new List<BackupGroupInfo>();

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Configuration;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos;
@@ -58,4 +59,47 @@ public static class PaxosBackup
         using var file = BackupFile.Open(path, cancellationToken);
         return file.Info;
     }, cancellationToken);
+
+    /// <summary>
+    /// Fills the empty data directory of one node of a new cluster from a backup. Call it for every node, with the same file and options,
+    /// before the node starts. If it fails or is interrupted, nodes refuse the directory until a later call succeeds.
+    /// </summary>
+    /// <param name="path">A backup, a snapshot of the key-value store, or the bytes of <see cref="Paxos.Snapshot"/>.</param>
+    /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
+    /// <param name="options">Null for the defaults.</param>
+    /// <param name="cancellationToken">Interrupts the restore.</param>
+    /// <returns>What was restored. Show its warnings to the operator.</returns>
+    /// <exception cref="BackupException">The file is damaged, a state does not load, or the directory is not empty or fails.</exception>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
+    public static Task<RestoreResult> RestoreAsync(string path, Config config, RestoreOptions? options = null,
+        CancellationToken cancellationToken = default) => OnOwnThread(() =>
+    {
+        var restorer = new Restorer(config, options ?? new RestoreOptions(), cancellationToken);
+        using var file = BackupFile.Open(path, cancellationToken);
+        return restorer.Run(file);
+    }, cancellationToken);
+
+    /// <summary>
+    /// Fills the empty data directory of one node of a new cluster from a surviving data directory, after the old cluster has permanently
+    /// lost its majority. It keeps the source's snapshots and the values that it had accepted after them. The other nodes start empty and
+    /// join, unless <see cref="RestoreResult.RequiredNodes"/> names them. No node of the old cluster may be running.
+    /// </summary>
+    /// <param name="fromDirectory">The data directory of a stopped node. It is only read.</param>
+    /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
+    /// <param name="options">Null for the defaults.</param>
+    /// <param name="cancellationToken">Interrupts the recovery.</param>
+    /// <returns>What was recovered. Show its warnings to the operator.</returns>
+    /// <exception cref="BackupException">The source is in use or damaged, or the new directory is not empty or fails.</exception>
+    /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
+    public static Task<RestoreResult> RecoverAsync(string fromDirectory, Config config, RestoreOptions? options = null,
+        CancellationToken cancellationToken = default) => OnOwnThread(() =>
+    {
+        var restorer = new Restorer(config, options ?? new RestoreOptions(), cancellationToken);
+        using var disk = SurvivingDisk.Open(fromDirectory, restorer.Node, cancellationToken);
+        return restorer.Run(disk);
+    }, cancellationToken);
+
+    // State machines and their files are synchronous, so a restore blocks its thread from start to end.
+    private static Task<RestoreResult> OnOwnThread(Func<RestoreResult> restore, CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(restore, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

@@ -58,6 +58,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings)
     {
         if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
+        if (!settings.Shared.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.Shared.DataDirectory);
         var log = Logging.GetLogger(system, typeof(Paxos));
         var unmanaged = new NodeStorage(system.Settings.Config, settings, Warn);
         if (system.Settings.Setup.Get<StoresSetup>() is { HasValue: true } verified) unmanaged.Stores = verified.Value;
@@ -78,15 +79,8 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         Action<string> warn)
     {
         var folder = Path.GetFullPath(settings.Shared.DataDirectory);
-        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($"""
-            {LogJournal.PluginId}.directory = {HoconText.Quote(StoreFiles.LogIn(folder))}
-            {StoreFiles.SnapshotsIn(SnapshotPlugin, folder)}
-            """));
-        var config = ConfigurationFactory.ParseString($"""
-            akka.persistence.journal.plugin = "{LogJournal.PluginId}"
-            akka.persistence.snapshot-store.plugin = "{SnapshotPlugin}"
-            """).WithFallback(system.Settings.Config);
-        var storage = new NodeStorage(config, settings, warn);
+        system.Settings.InjectTopLevelFallback(OwnLocations(folder));
+        var storage = new NodeStorage(WithOwnStores(system.Settings.Config, folder), settings, warn);
         try
         {
             storage._folder = storage.TakeFolder();
@@ -105,6 +99,17 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         return storage;
     }
 
+    /// <summary>A configuration whose default plugins are the node's own, with their files in a folder.</summary>
+    public static Config WithOwnStores(Config config, string folder) => ConfigurationFactory.ParseString($"""
+        akka.persistence.journal.plugin = "{LogJournal.PluginId}"
+        akka.persistence.snapshot-store.plugin = "{SnapshotPlugin}"
+        """).WithFallback(config).WithFallback(OwnLocations(folder));
+
+    private static Config OwnLocations(string folder) => ConfigurationFactory.ParseString($"""
+        {LogJournal.PluginId}.directory = {HoconText.Quote(StoreFiles.LogIn(folder))}
+        {StoreFiles.SnapshotsIn(SnapshotPlugin, folder)}
+        """);
+
     /// <summary>Whether the configuration puts a store in the node's data directory.</summary>
     public static bool IsInDataDirectory(Config config, NodeSettings settings, string store)
     {
@@ -120,6 +125,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public void Lock()
     {
         if (BothStores.Any(store => IsInDataDirectory(config, settings, store))) _folder = TakeFolder();
+        else if (!settings.Shared.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.Shared.DataDirectory);
     }
 
     private DataFolder TakeFolder()

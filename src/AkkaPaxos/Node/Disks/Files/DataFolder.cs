@@ -51,13 +51,12 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>Creates the folder if it is missing, and locks it.</summary>
     /// <param name="folder">The folder.</param>
     /// <param name="settings">The node that takes the folder; null: whichever node it belongs to.</param>
-    /// <param name="isRestoring">Whether the caller is the restore that has marked the folder.</param>
+    /// <param name="isRestoring">Whether the caller is a restore, which may find its mark there.</param>
     /// <exception cref="ConfigurationException">The folder cannot be written, is in use, or belongs to another node; one line.</exception>
     public static DataFolder Take(string folder, PaxosSettings? settings, bool isRestoring = false)
     {
         var where = $"akkapaxos.data-directory {Path.GetFullPath(folder)}";
-        if (!isRestoring && File.Exists(Path.Combine(folder, RestoreMarkName)))
-            throw Unusable($"{where} holds an unfinished restore: run `akkapaxos snapshot restore` or `akkapaxos recover` again");
+        if (!isRestoring) RequireNoUnfinishedRestore(folder);
         FileStream held;
         try
         {
@@ -75,6 +74,7 @@ internal sealed partial class DataFolder : IDisposable
         try
         {
             File.WriteAllText(Path.Combine(folder, HolderName), $"{Environment.ProcessId}\n");
+            if (!isRestoring) RequireNoUnfinishedRestore(folder); // one may have failed before this process got the lock
             var taken = new DataFolder(folder, held);
             var listsAllGroups = taken.ReadOwner();
             if (settings is not null) taken.Claim(settings, listsAllGroups, where);
@@ -88,9 +88,37 @@ internal sealed partial class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Whether a name in the folder is that of the lock, the journal or the snapshots.</summary>
+    /// <summary>Refuses a folder that a restore has marked, also if the stores that it was writing are elsewhere.</summary>
+    /// <exception cref="ConfigurationException">A restore is running, or has failed.</exception>
+    public static void RequireNoUnfinishedRestore(string folder)
+    {
+        if (File.Exists(Path.Combine(folder, RestoreMarkName)))
+            throw Unusable($"akkapaxos.data-directory {Path.GetFullPath(folder)} holds an unfinished restore: run the restore or recover "
+                + "command again");
+    }
+
+    /// <summary>Whether a name in the folder is that of the lock, the journal, the snapshots or a state machine's files.</summary>
     public static bool IsOwnEntry(string name) => name is LockName or HolderName or GroupsName or "log" or "log.ready"
-        || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal);
+        || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal)
+        || name.StartsWith(StateName, StringComparison.Ordinal);
+
+    /// <summary>Whether a name in the folder is that of a file that <see cref="Take"/> creates.</summary>
+    public static bool IsLockEntry(string name) => name is LockName or HolderName;
+
+    /// <summary>Records the node and the groups that a restore has written.</summary>
+    public void Assign(NodeId owner, IReadOnlyList<string> groups)
+    {
+        WriteOwner(owner, groups[0]);
+        Groups = groups;
+        ListGroupsIn(_folder);
+    }
+
+    private void WriteOwner(NodeId owner, string group)
+    {
+        _lock.SetLength(0);
+        WriteLines(_lock, [$"node {owner} of group {group}"]);
+        Owner = owner;
+    }
 
     /// <summary>Locks a folder without writing to it; null if no node has ever run there.</summary>
     /// <exception cref="IOException">The folder is in use, or cannot be read.</exception>
@@ -123,12 +151,7 @@ internal sealed partial class DataFolder : IDisposable
         var configured = settings.GroupsOfNode();
         var mismatch = $"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
             + $"group {string.Join(", ", configured)}";
-        if (Owner == NodeId.None)
-        {
-            _lock.SetLength(0);
-            WriteLines(_lock, [$"node {settings.NodeId} of group {settings.Group}"]);
-            Owner = settings.NodeId;
-        }
+        if (Owner == NodeId.None) WriteOwner(settings.NodeId, settings.Group);
         else if (Owner != settings.NodeId)
             throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of node "
                 + $"{settings.NodeId}; keep this directory, which has the data of node {Owner}");

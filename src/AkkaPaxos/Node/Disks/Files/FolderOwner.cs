@@ -1,9 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using AkkaPaxos.Journal;
-using AkkaPaxos.Node;
 
-namespace AkkaPaxos.Cli;
+namespace AkkaPaxos.Node;
 
 /// <summary>
 /// Gives the files that root writes in a data directory to that directory's owner, or, for a new directory, to the owner of its nearest

@@ -1,0 +1,88 @@
+using System.CommandLine;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary>The options of <c>snapshot restore</c> and <c>recover</c>, which fill one node of a new cluster.</summary>
+internal sealed class NewNodeOptions
+{
+    private static readonly RestoreOptions Defaults = new();
+
+    private readonly NodeOptions _node = new();
+
+    private readonly Option<string[]> _groups = new("--group")
+    {
+        Description = "Only this group; the others start empty. May be repeated. Default: all groups.",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<long> _revision = new("--bump-revision")
+    {
+        Description =
+            "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
+            + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
+            + "the old cluster remains.",
+        HelpName = "N",
+        DefaultValueFactory = _ => Defaults.RevisionIncrement,
+    };
+
+    private readonly Option<bool> _markCompacted = new("--mark-compacted")
+    {
+        Description = "Accepted for compatibility with etcd. History is always compacted when the revision is raised.",
+    };
+
+    private readonly Option<long> _epoch = new("--bump-epoch")
+    {
+        Description =
+            "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
+            + "node, and a larger one if a cluster has already been started from this state.",
+        HelpName = "N",
+        DefaultValueFactory = _ => Defaults.EpochIncrement,
+    };
+
+    /// <summary>Gives a command these options, and makes it call the library.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="terminal">Gets the outcome.</param>
+    /// <param name="source">The file or directory that the command line names.</param>
+    /// <param name="fill">The library call.</param>
+    /// <param name="ownCommand">The equivalent command of a service's own executable.</param>
+    public void AddTo(Command command, Terminal terminal, Func<ParseResult, string> source,
+        Func<string, Akka.Configuration.Config, RestoreOptions, CancellationToken, Task<RestoreResult>> fill, string ownCommand)
+    {
+        _node.AddTo(command);
+        foreach (var option in (Option[])[_groups, _revision, _markCompacted, _epoch]) command.Add(option);
+        command.Validators.Add(parsed =>
+        {
+            // Validators run before default values are applied, and the parser reports what is not a number.
+            long? Given(Option<long> option) =>
+                parsed.GetResult(option) is { Implicit: false } given && !given.Errors.Any() ? given.GetValueOrDefault<long>() : null;
+            if (Given(_epoch) < 1) parsed.AddError("--bump-epoch must be at least 1");
+            if (Given(_revision) is < 0 or > long.MaxValue / 2) parsed.AddError("--bump-revision must be a non-negative number below 2^62");
+            else if (Given(_revision) == 0 && parsed.GetValue(_markCompacted))
+                parsed.AddError("--mark-compacted needs a --bump-revision above 0");
+        });
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var options = new RestoreOptions
+            {
+                Groups = parsed.GetValue(_groups),
+                RevisionIncrement = parsed.GetValue(_revision),
+                EpochIncrement = parsed.GetValue(_epoch),
+                WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",
+                OpenStores = (config, node) => Stores.Open(config, node.Shared, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),
+            };
+            var (config, isAlone) = _node.Read(parsed, (config, isAlone) =>
+            {
+                PaxosSettings.OfGroups(config); // a mistake that is found here is reported with its line
+                return (config, isAlone);
+            });
+            var result = await SnapshotCommand.Call(() => fill(source(parsed), config, options, cancel));
+            foreach (var line in BackupText.Describe(result)) terminal.Text.WriteLine(line);
+            if (isAlone)
+                terminal.Text.WriteLine("the restored cluster has only this node, because neither --config nor AKKAPAXOS__MEMBERS lists "
+                    + "others; for a larger cluster, empty the directory and repeat the command with the node's settings");
+            foreach (var warning in result.Warnings) terminal.Error.WriteLine($"warning: {warning}");
+            return 0;
+        });
+    }
+}

@@ -1,0 +1,119 @@
+using System.Runtime.InteropServices;
+using Akka.Configuration;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>Adds the operator's commands to your own executable, where your classes and configuration are available.</summary>
+public static class PaxosCommands
+{
+    private const int Failed = 1, Misused = 2, Interrupted = 130;
+
+    private const string Help = """
+        Usage: paxos COMMAND [options] [configuration arguments, such as --AkkaPaxos:NodeId=2]
+
+        Commands, to run while this instance is stopped:
+          restore FILE        Fills this node's empty data directory from a backup. Run it for every
+                              node of the new cluster, with the same file and options.
+          recover --from DIR  Fills this node's empty data directory from the one that survived the
+                              permanent loss of a majority. Stop all old nodes, run it as the node that
+                              owned DIR, and start the others with empty directories. DIR is only read.
+          inspect FILE        Verifies a backup, and lists its groups.
+
+        Options of restore and recover:
+          --group NAME        Only this group; the others start empty. May be repeated.
+          --bump-epoch N      Skips the epochs of N elections (default 1000000). Use a larger N if a
+                              cluster has already been started from the same state.
+          --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).
+
+        To save a backup, run `akkapaxos snapshot save FILE --endpoints URL` against MapPaxos.
+        """;
+
+    /// <summary>
+    /// Runs the host until it shuts down, as <c>RunAsync</c> does, unless the first argument is <c>paxos</c>. Then it runs that command
+    /// without starting the host: <c>paxos restore FILE</c>, <c>paxos recover --from DIR</c>, <c>paxos inspect FILE</c> or
+    /// <c>paxos --help</c>. Either way it disposes of the host.
+    /// </summary>
+    /// <param name="host">A host with a Paxos node, not yet started.</param>
+    /// <param name="args">The program's arguments.</param>
+    /// <returns>
+    /// The exit code to return from <c>Main</c>. For a command it is 0, 1 if it failed, 2 for a wrong argument or setting, or 130 if it was
+    /// interrupted; otherwise it is <see cref="Environment.ExitCode"/>.
+    /// </returns>
+    public static async Task<int> RunWithPaxosCommandsAsync(this IHost host, string[] args)
+    {
+        if (args is not ["paxos", .. var command])
+        {
+            await host.RunAsync().ConfigureAwait(false);
+            return Environment.ExitCode;
+        }
+        using var interrupt = new CancellationTokenSource();
+        // The first signal lets the command delete its temporary files, and a second one ends the process.
+        void OnSignal(PosixSignalContext signal)
+        {
+            signal.Cancel = !interrupt.IsCancellationRequested;
+            interrupt.Cancel();
+        }
+        using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        try
+        {
+            return await RunAsync(host.Services, command, Console.Out, Console.Error, interrupt.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (host is IAsyncDisposable disposable) await disposable.DisposeAsync().ConfigureAwait(false);
+            else host.Dispose();
+        }
+    }
+
+    /// <summary>Runs the arguments after <c>paxos</c>, and returns the exit code.</summary>
+    internal static async Task<int> RunAsync(IServiceProvider services, string[] args, TextWriter output, TextWriter error,
+        CancellationToken cancellationToken)
+    {
+        if (args is [] or ["help", ..] || args.Any(arg => arg is "--help" or "-h"))
+        {
+            (args is [] ? error : output).WriteLine(Help);
+            return args is [] ? Misused : 0;
+        }
+        try
+        {
+            var command = CommandArguments.Parse(args);
+            if (command.Name == "inspect")
+            {
+                var backup = await PaxosBackup.InspectAsync(command.Source, cancellationToken).ConfigureAwait(false);
+                foreach (var line in BackupText.Describe(Path.GetFullPath(command.Source), backup)) output.WriteLine(line);
+                return 0;
+            }
+            var result = await FillAsync(services, command, cancellationToken).ConfigureAwait(false);
+            foreach (var line in BackupText.Describe(result)) output.WriteLine(line);
+            if (result.Members is [_])
+                output.WriteLine("the new cluster has only this node; for a larger one, empty the directory, and repeat the command with "
+                    + "AkkaPaxos:NodeId and AkkaPaxos:Members");
+            foreach (var warning in result.Warnings) error.WriteLine($"warning: {warning}");
+            return 0;
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            error.WriteLine("paxos: interrupted; run the command again");
+            return Interrupted;
+        }
+        catch (Exception e) when (e is BackupException or ConfigurationException)
+        {
+            error.WriteLine($"paxos: {e.Message.ReplaceLineEndings(" ")}");
+            return e is BackupException { IsUsageError: false } ? Failed : Misused;
+        }
+    }
+
+    private static Task<RestoreResult> FillAsync(IServiceProvider services, CommandArguments command, CancellationToken cancellationToken)
+    {
+        if (command.HiddenSetting is var (key, value)) services.GetRequiredService<IConfiguration>()[key] = value;
+        var (config, factory) = HostedNode.Describe(services);
+        var options = command.Options with { StateMachines = factory };
+        return command.Name == "restore" ? PaxosBackup.RestoreAsync(command.Source, config, options, cancellationToken)
+            : PaxosBackup.RecoverAsync(command.Source, config, options, cancellationToken);
+    }
+}

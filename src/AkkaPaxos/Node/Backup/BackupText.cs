@@ -1,0 +1,46 @@
+using System.Globalization;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>What the commands of the program and of a host print about backups.</summary>
+internal static class BackupText
+{
+    /// <summary>One line per group, and one more if the backup may be stale.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="backup">Its summary.</param>
+    /// <param name="details">More about a group's state, ending in a comma and a space.</param>
+    public static IEnumerable<string> Describe(string path, BackupInfo backup, Func<BackupGroupInfo, string>? details = null)
+    {
+        foreach (var group in backup.Groups)
+            yield return $"{path}: {(group.Name == "" ? "unnamed group" : $"group {group.Name}")}, before slot {group.SlotOut}, "
+                + $"{details?.Invoke(group)}{Number(group.Bytes)} bytes, checksum {group.Checksum}"
+                + (group.StateMachine is null ? "" : $", state machine {group.StateMachine}");
+        if (backup.Created is { } created)
+            yield return $"{path}: saved at {created.UtcDateTime.ToString("u", CultureInfo.InvariantCulture)}";
+        if (backup.Consistency == BackupConsistency.PossiblyStale) yield return $"{path}: {PossiblyStale}";
+    }
+
+    /// <summary>Describes a backup that no majority has confirmed.</summary>
+    public const string PossiblyStale = "possibly stale: it is one node's local state, and may lack acknowledged writes";
+
+    /// <summary>What was written, and what to do next. The warnings are not included.</summary>
+    public static IEnumerable<string> Describe(RestoreResult result)
+    {
+        yield return result.IsRecovery ? $"recovered {result.DataDirectory} from {result.Source}"
+            : $"restored {result.DataDirectory} with {Number(result.Groups.Sum(group => group.Bytes))} bytes of state from {result.Source}";
+        foreach (var group in result.Groups)
+            yield return $"group {group.Name}: next slot {group.SlotOut}"
+                + (result.IsRecovery ? $", including {Number(group.ReplayedSlots)} accepted slots from the journal" : "")
+                + (group.Revision is { } at ? $"; the store continues at revision {at}, so watching clients will reload all keys" : "");
+        if (result.RequiredNodes.Except([result.Node]).ToList() is [_, ..] others)
+            yield return $"required: run the same command for {Nodes(others)} before starting {(others.Count > 1 ? "them" : "it")}";
+        if (result.Members.Except(result.RequiredNodes).Except([result.Node]).ToList() is [_, ..] joining)
+            yield return $"start {Nodes(joining)} with an empty data directory; fewer disks hold the data until all nodes vote";
+        foreach (var note in result.Notes) yield return note;
+    }
+
+    public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
+
+    private static string Nodes(List<NodeId> nodes) => $"node{(nodes.Count > 1 ? "s" : "")} {string.Join(", ", nodes)}";
+}

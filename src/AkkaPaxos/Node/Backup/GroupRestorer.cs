@@ -1,0 +1,231 @@
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.StateMachine.Proto;
+using AkkaPaxos.Storage;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// Restores one group: loads its state, executes the slots that the source's acceptor had accepted, gives the state the new cluster's
+/// members and epoch, writes it, and reads it back as the node will.
+/// </summary>
+/// <remarks>
+/// Accepted values count as chosen, because no node is left that could tell otherwise. Memory holds one copy of the state at a time.
+/// </remarks>
+internal sealed class GroupRestorer(IStateSource source, string name, PaxosSettings group, RestoreTarget target, RestoreOptions options,
+    List<string> warnings, CancellationToken cancellationToken)
+{
+    private readonly string _replica = RoleContext.PersistenceId(group.Group, group.NodeId, "replica");
+    private readonly SourceGroup _saved = source.Read(name);
+    private ReplicatedState? _state;
+    private string? _files; // the state machine's own, while they are built
+
+    private string Subject => name == "" ? source.Location : $"group {name} of {source.Location}";
+
+    /// <exception cref="BackupException">The state does not load, or a state machine threw.</exception>
+    /// <exception cref="IOException">The node's disk failed.</exception>
+    public (RestoredGroup Result, NewCluster Cluster) Run()
+    {
+        try
+        {
+            var (result, cluster) = NewState(_saved.Founding).Application is MissingStateMachine ? CopyUndecoded() : Rebuild();
+            result = result with { Bytes = ReadBack(result.SlotOut, cluster) };
+            if (_files is not null)
+            {
+                Directory.Move(_files, Path.Combine(target.Folder, $"{DataFolder.StateName}{cluster.Disk}"));
+                DiskSync.SyncDirectory(target.Folder);
+            }
+            cluster.WriteJournals(target.Stores, result.SlotOut);
+            return (result, cluster);
+        }
+        catch (StateFilesException e)
+        {
+            throw e.IsDamage ? Failure($"{e.OneLine()}; try another disk or a backup") : new IOException(e.Message, e);
+        }
+        catch (Exception e) when (e is not (BackupException or IOException or UnauthorizedAccessException or ConfigurationException
+            or OperationCanceledException or OutOfMemoryException))
+        {
+            throw Failure($"{e.OneLine()}; {options.WrongClassAdvice}");
+        }
+        finally
+        {
+            CloseState();
+        }
+    }
+
+    private (RestoredGroup, NewCluster) Rebuild()
+    {
+        var state = Load();
+        var from = state.SlotOut;
+        Replay.Run(() => ExecuteAccepted(state));
+        var cluster = NewClusterAt(state.SlotOut, state.Checksums().Digest.State, state.Epoch);
+        state.FoundAnew(new ConfigurationHistory(cluster.Members));
+        state.SkipEpochsTo(cluster.Promised);
+        var revision = RaiseRevision(state.Application);
+        state.Checkpoint()?.Invoke();
+        WriteSnapshot(state.SlotOut, state.HasFiles ? null : state.Snapshot()());
+        return (new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision), cluster);
+    }
+
+    /// <summary>Loads the later of the state machine's own files and the snapshot, as a replica does.</summary>
+    private ReplicatedState Load()
+    {
+        var damage = "";
+        if (_state!.HasFiles && _saved.StateFolder is { } files)
+        {
+            SurvivingDisk.Copy(new DirectoryInfo(files), _files = target.NewStateFolder(), cancellationToken);
+            try
+            {
+                if (_state.Open(_files) && _state.SlotOut >= _saved.SnapshotSlot) return RequireNoGap(_state, damage);
+            }
+            catch (StateFilesException e) when (e.IsDamage)
+            {
+                damage = $" ({e.OneLine().Replace(_files, files, StringComparison.Ordinal)})"; // the snapshot and the journal may suffice
+            }
+            NewState(_saved.Founding);
+        }
+        if (_state.HasFiles) _state.OpenEmpty(_files = target.NewStateFolder());
+        if (_saved.Parts is { } parts) RestoreParts(_state, parts);
+        return RequireNoGap(_state, damage);
+    }
+
+    private ReplicatedState RequireNoGap(ReplicatedState state, string damage)
+    {
+        var end = state.SlotOut;
+        while (_saved.Acceptor.Accepted.Find(end) is not null) end++;
+        var executed = Math.Max(_saved.SnapshotSlot, _saved.Acceptor.TruncatedBelow);
+        if (end >= executed) return state;
+        throw Failure(_saved.StateFolder is not null && !state.HasFiles
+            ? $"its state is in files that {state.Application.GetType()} does not read; {options.WrongClassAdvice}"
+            : $"slots {end} to {executed - 1} are missing from its snapshot, state files and journal{damage}; try another disk or "
+                + "a backup");
+    }
+
+    private void ExecuteAccepted(ReplicatedState state)
+    {
+        var (accepted, digests) = (_saved.Acceptor.Accepted, _saved.Acceptor.Executions.Digests);
+        var chosenBelow = state.SlotOut + accepted.Decisions(state.SlotOut, long.MaxValue).Count;
+        long? doubtful = null; // a later leader may have chosen another value in this slot, which would explain a different digest
+        for (var verifies = group.Protocol.VerifyReplay; accepted.Find(state.SlotOut) is { } next;)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (next.Slot >= chosenBelow && next.Ballot < _saved.Acceptor.Ballot) doubtful ??= next.Slot;
+            try
+            {
+                state.Execute(next.Value, (_, _) => { });
+            }
+            catch (Exception e) when (e is not UnsupportedVersionException && !e.IsOutOfMemory())
+            {
+                state.ThrowIfStorageFault(e);
+                throw new StateMachineException(next.Slot, e);
+            }
+            if (!verifies || !digests.TryGetValue(state.SlotOut, out var recorded) || recorded.Matches(state.Checksums().Digest)) continue;
+            var differs = $"executing its journal up to slot {next.Slot} gives other results than the old node had";
+            if (doubtful is null)
+                throw Failure($"{differs}; {options.WrongClassAdvice} (akkapaxos.verify-replay = off would accept the new results)");
+            warnings.Add($"{Subject}: {differs}, perhaps because another value was chosen in slot {doubtful} or later");
+            verifies = false;
+        }
+        WarnOfSlotsAfterGap(state.SlotOut);
+    }
+
+    private void WarnOfSlotsAfterGap(long slotOut)
+    {
+        if (_saved.Acceptor.Accepted.Page(slotOut, long.MaxValue).PValues.Count is > 0 and var skipped)
+            warnings.Add($"{Subject}: {skipped} accepted slots follow the missing slot {slotOut}, and were skipped");
+    }
+
+    // Clients may have seen later revisions than the state has. The key-value store is in a package above this one.
+    private long? RaiseRevision(IStateMachine application)
+    {
+        var type = application.GetType();
+        if (options.RevisionIncrement == 0 || type.FullName != "AkkaPaxos.Kv.KvStateMachine") return null;
+        type.GetMethod("GoOnAbove")!.Invoke(application, [options.RevisionIncrement]);
+        return (long)type.GetProperty("Revision")!.GetValue(application)!;
+    }
+
+    /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>
+    private (RestoredGroup, NewCluster) CopyUndecoded()
+    {
+        if (_saved.Parts is null || _saved.StateFolder is not null || _saved.Acceptor.Accepted.Find(_saved.SnapshotSlot) is not null
+            || _saved.SnapshotSlot < _saved.Acceptor.TruncatedBelow)
+            throw BackupException.Usage($"{Subject} cannot be recovered without its state machine's class, which this program lacks, "
+                + $"because no snapshot holds its latest state; {options.WrongClassAdvice}");
+        var original = _saved.Parts.First().ToArray();
+        _state!.Restore(original); // refuses a format that this release does not know
+        var first = State.Parser.ParseFrom(original);
+        var cluster = NewClusterAt(first.SlotOut, first.AnswersFrom > 0 ? first.StableChecksum : first.Checksum, first.Epoch);
+        var empty = State.Parser.ParseFrom(NewState(cluster.Members).Snapshot()().First().Span);
+        first.Configurations.Clear();
+        first.Configurations.Add(empty.Configurations);
+        (first.ConfigurationsChecksum, first.Epoch) = (empty.ConfigurationsChecksum, cluster.Promised.Epoch);
+        (first.Checksum, first.StableChecksum) = (0, 0); // they cover the members and the epoch; 0 means that there is none to compare
+        WriteSnapshot(first.SlotOut, _saved.Parts.Skip(1).Prepend(first.ToByteArray()));
+        WarnOfSlotsAfterGap(first.SlotOut);
+        warnings.Add($"{Subject} is intact, but this program lacks its state machine's class, and so could not check that the class loads "
+            + "it; start the node with the release that saved it");
+        return (new RestoredGroup(group.Group, first.SlotOut, 0, 0, null), cluster);
+    }
+
+    private NewCluster NewClusterAt(long slotOut, ulong checksum, long epoch)
+    {
+        var (led, promised) = (Ballot.OfEpoch(epoch), _saved.Acceptor.Ballot);
+        return new NewCluster(group, options, source.Survivor, (slotOut, checksum), led > promised ? led : promised);
+    }
+
+    private void WriteSnapshot(long slotOut, IEnumerable<ReadOnlyMemory<byte>>? parts) =>
+        target.Stores.WriteSnapshot(_replica, slotOut, parts, (int)Math.Min(group.Protocol.PageBytes, Array.MaxLength));
+
+    /// <summary>Proves that the node can start from what was written, and that it can send the state to its peers.</summary>
+    /// <returns>The size of the state.</returns>
+    private long ReadBack(long slotOut, NewCluster cluster)
+    {
+        var (state, snapshot) = (NewState(cluster.Members), target.Stores.FindSnapshot(_replica));
+        var parts = target.Stores.ReadParts(_replica, snapshot);
+        if (state.Application is MissingStateMachine)
+        {
+            _ = parts.Count();
+            return snapshot.Size;
+        }
+        if (_files is null) RestoreParts(state, parts);
+        else state.Open(_files);
+        if (state.SlotOut != slotOut || !state.Configurations.Latest.Equals(cluster.Members))
+            throw Failure($"{state.Application.GetType()} does not load the state that it has saved");
+        var bytes = snapshot.Size;
+        foreach (var part in _files is null ? [] : state.Snapshot()())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            bytes += part.Length;
+        }
+        state.Checkpoint()?.Invoke();
+        CloseState();
+        return bytes;
+    }
+
+    private static void RestoreParts(ReplicatedState state, IEnumerable<ReadOnlyMemory<byte>> parts)
+    {
+        foreach (var part in parts) state.Restore(part);
+        state.Restored();
+    }
+
+    /// <summary>Replaces the current state with an empty one.</summary>
+    private ReplicatedState NewState(Consensus.Configuration? founding)
+    {
+        CloseState();
+        return _state = new ReplicatedState(group.NewStateMachine(), group.Protocol.Sessions,
+            new ConfigurationHistory(founding ?? group.Membership.Latest));
+    }
+
+    private void CloseState()
+    {
+        var state = _state;
+        _state = null;
+        state?.Close();
+    }
+
+    private BackupException Failure(string why) =>
+        new($"{Subject} cannot be {(source.Survivor is null ? "restored" : "recovered")}: {why}");
+}

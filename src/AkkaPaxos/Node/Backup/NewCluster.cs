@@ -1,0 +1,76 @@
+using System.IO.Hashing;
+using System.Text;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>The identity with which a restored group starts: its initial members, and the ballot that its acceptors promise.</summary>
+/// <remarks>
+/// The disk ids are a hash of the state, the options and the members. So nodes that are restored separately agree on them, and every other
+/// disk, of the old cluster or of another restore, belongs to a different cluster and does not vote (M2).
+/// <para>
+/// A recovery makes one member the only voter, and the others learners that are promoted once they have caught up, as after a lost disk.
+/// That voter depends on the source and never on the node that runs the recovery, or recovering each node would create several clusters.
+/// </para>
+/// </remarks>
+internal sealed class NewCluster
+{
+    private const long RoundsLeftForElections = 10_000_000;
+
+    private readonly PaxosSettings _group;
+
+    /// <param name="group">The group's new settings.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="survivor">The node whose disk is recovered; null for a backup.</param>
+    /// <param name="state">The slot and checksum of the old cluster's state.</param>
+    /// <param name="highest">The highest ballot that the source knows of.</param>
+    /// <exception cref="BackupException">Too few epochs would be left, or no node could lead.</exception>
+    public NewCluster(PaxosSettings group, RestoreOptions options, NodeId? survivor, (long SlotOut, ulong Checksum) state, Ballot highest)
+    {
+        _group = group;
+        var max = Math.Max(1, Ballot.MaxRound - RoundsLeftForElections - highest.Round);
+        if (options.EpochIncrement > max)
+            throw BackupException.Usage(
+                $"--bump-epoch {options.EpochIncrement} leaves too few epochs for later leaders: use at most {max}");
+        Promised = new Ballot(highest.Round + options.EpochIncrement, NodeId.None);
+
+        var configured = group.Membership.Latest;
+        var mayJoin = group.Recovers && group.Roles.Contains("admission") && configured.Quorums.Equals(QuorumSystem.Majority);
+        var seed = survivor is { } node && mayJoin ? configured.Find(node) ?? configured.Members[0] : null;
+        if (seed?.Id == group.NodeId && group.Protocol.LeaderPriority == 0)
+            throw BackupException.Usage($"node {group.NodeId} must lead group {group.Group} until the others have joined: set "
+                + "akkapaxos.leader.priority above 0 for now");
+        var origin = FormattableString.Invariant($"{group.Group} {state.SlotOut} {state.Checksum} {Promised.Round} ")
+            + FormattableString.Invariant($"{options.RevisionIncrement} {seed?.Id} {string.Join(' ', configured.Members)}");
+        Members = new Configuration(configured.Members.Select(member => member with
+        {
+            Disk = new DiskId(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(origin), member.Id.Value) | 1),
+            Votes = seed is null || member == seed,
+            Returns = seed is not null && member != seed,
+        }), window: configured.Window, quorums: configured.Quorums);
+    }
+
+    public Configuration Members { get; }
+
+    /// <summary>Every leader of the new cluster has a higher ballot, and so a higher epoch.</summary>
+    public Ballot Promised { get; }
+
+    /// <summary>This node's disk.</summary>
+    public DiskId Disk => Members.Find(_group.NodeId)!.Disk;
+
+    /// <summary>
+    /// Journals a disk that has bootstrapped this cluster, and an acceptor that has forgotten every slot of the snapshot, which must be
+    /// saved already. If all voters start so, no lower slot is ever decided again.
+    /// </summary>
+    public void WriteJournals(OfflineStores stores, long slotOut)
+    {
+        var start = new DiskStart(Disk, 1, NodeDisk.Draw());
+        stores.Append(IdOf("acceptor"), new AcceptorTruncated(slotOut, Promised));
+        stores.Save(IdOf("disk-mark"), start.Number, new DiskMark(start));
+        stores.Append(IdOf("disk"),
+            new DiskStarted(start, IsAdopted: false), new DiskMarked(start.Number), new FoundingRecorded(Members), new ClusterFounded());
+    }
+
+    private string IdOf(string role) => RoleContext.PersistenceId(_group.Group, _group.NodeId, role);
+}

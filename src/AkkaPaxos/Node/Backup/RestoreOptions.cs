@@ -1,0 +1,65 @@
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos;
+
+/// <summary>Options of a restore or recovery. Use the same values for every node: nodes with different ones refuse each other.</summary>
+public sealed record RestoreOptions
+{
+    /// <summary>Creates the state machines; null to call their parameterless constructors.</summary>
+    public StateMachineSetup? StateMachines { get; init; }
+
+    /// <summary>
+    /// The configured groups to restore; null for all. The others start empty. For a file that does not record its group, name that group.
+    /// </summary>
+    public IReadOnlyCollection<string>? Groups { get; init; }
+
+    /// <summary>
+    /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
+    /// if a cluster has already been started from the same state.
+    /// </summary>
+    public long EpochIncrement { get; init; } = 1_000_000;
+
+    /// <summary>How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both.</summary>
+    public long RevisionIncrement { get; init; } = 1_000_000_000;
+
+    /// <summary>Verifies the node's stores, and returns the setup that their plugins need; null if they need none.</summary>
+    internal Func<Config, NodeSettings, ActorSystemSetup>? OpenStores { get; init; }
+
+    /// <summary>What to do if a state does not fit the configured class, as the end of a message.</summary>
+    internal string WrongClassAdvice { get; init; } = "use the classes, release and settings that the old cluster ran with";
+}
+
+/// <summary>What a restore or recovery has written.</summary>
+/// <param name="DataDirectory">The full path of the node's data directory.</param>
+/// <param name="Node">The node.</param>
+/// <param name="Groups">The groups that the directory now holds.</param>
+/// <param name="RequiredNodes">
+/// The nodes whose directories must be filled from the same source. Any other member starts with an empty directory, and joins.
+/// </param>
+/// <param name="Warnings">What was left out or could not be verified, one line each.</param>
+public sealed record RestoreResult(string DataDirectory, NodeId Node, IReadOnlyList<RestoredGroup> Groups,
+    IReadOnlyList<NodeId> RequiredNodes, IReadOnlyList<string> Warnings)
+{
+    /// <summary>The full path of the file or the surviving directory.</summary>
+    internal string Source { get; init; } = "";
+
+    /// <summary>Whether the source is a surviving directory.</summary>
+    internal bool IsRecovery { get; init; }
+
+    /// <summary>The members of all restored groups.</summary>
+    internal IReadOnlyList<NodeId> Members { get; init; } = [];
+
+    /// <summary>Lines about what the node needs in order to find and open its data.</summary>
+    internal IReadOnlyList<string> Notes { get; init; } = [];
+}
+
+/// <summary>One group that was restored or recovered.</summary>
+/// <param name="Name">Its name in the new cluster.</param>
+/// <param name="SlotOut">The state includes every slot below this one.</param>
+/// <param name="Bytes">The size of the state.</param>
+/// <param name="ReplayedSlots">How many accepted slots a recovery has executed from the source's journal.</param>
+/// <param name="Revision">The revision at which a key-value store continues, if it was raised; otherwise null.</param>
+public sealed record RestoredGroup(string Name, long SlotOut, long Bytes, long ReplayedSlots, long? Revision);

@@ -1,0 +1,99 @@
+using Akka.Configuration;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Fills one node of a new cluster from a source: matches its groups with the configured ones, and restores each.</summary>
+internal sealed class Restorer
+{
+    private readonly Config _config;
+    private readonly RestoreOptions _options;
+    private readonly CancellationToken _cancellationToken;
+    private readonly List<string> _warnings = [];
+
+    /// <exception cref="ConfigurationException">A setting is missing or invalid.</exception>
+    public Restorer(Config config, RestoreOptions options, CancellationToken cancellationToken)
+    {
+        if (options.EpochIncrement < 1) throw BackupException.Usage("--bump-epoch must be at least 1");
+        if (options.RevisionIncrement is < 0 or > long.MaxValue / 2)
+            throw BackupException.Usage("--bump-revision must be a non-negative number below 2^62");
+        (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
+        Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
+    }
+
+    /// <summary>The new node.</summary>
+    public NodeSettings Node { get; }
+
+    public RestoreResult Run(IStateSource source)
+    {
+        _warnings.AddRange(source.Warnings);
+        var plan = Match(source);
+        using var target = new RestoreTarget(_config, Node, _options, _cancellationToken);
+        try
+        {
+            target.RequireEmpty();
+            var restored = plan.ConvertAll(step =>
+                new GroupRestorer(source, step.Name, step.Group, target, _options, _warnings, _cancellationToken).Run());
+            var notes = target.Commit([.. plan.Select(step => step.Group.Group)]);
+            return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
+                [.. restored.SelectMany(group => group.Cluster.Members.Voters).Distinct().Order()], _warnings)
+            {
+                Source = source.Location,
+                IsRecovery = source.Survivor is not null,
+                Members = [.. restored.SelectMany(group => group.Cluster.Members.Ids).Distinct().Order()],
+                Notes = notes,
+            };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupException($"{target.Folder} cannot be restored: {e.OneLine()}; fix that, and run the command again");
+        }
+    }
+
+    /// <returns>Each group to restore, with its name in the source.</returns>
+    private List<(string Name, PaxosSettings Group)> Match(IStateSource source)
+    {
+        var wanted = Wanted();
+        var plan = wanted.Where(group => source.Groups.Contains(group.Group)).Select(group => (Name: group.Group, Group: group)).ToList();
+        // A new cluster may rename a group, if it is clear which one is meant.
+        if (plan.Count == 0 && source.Groups is [var only] && wanted is [var renamed]
+            && (only == "" || (renamed.PartOf is null && Node.Groups.All(group => group.Group != only))))
+        {
+            plan.Add((only, renamed));
+            if (only != "") _warnings.Add($"group {only} of {source.Location} is now named {renamed.Group}");
+        }
+        if (plan.Count == 0)
+            throw BackupException.Usage(source.Groups is [""]
+                ? $"{source.Location} does not record its group: name one of {Names(wanted)} with --group"
+                : $"{source.Location} has {Plural(source.Groups)}, but not {Names(wanted)}: configure the groups under their old names");
+        if (_options.Groups is { Count: > 0 } && wanted.Except(plan.Select(step => step.Group)).ToList() is [_, ..] absent)
+            throw BackupException.Usage($"{source.Location} has {Plural(source.Groups)}, but not {Names(absent)}");
+
+        var skipped = source.Groups.Except(plan.Select(step => step.Name)).ToList();
+        foreach (var entities in plan.Select(step => step.Group.PartOf).OfType<string>().Distinct())
+            if (skipped.Where(name => Node.Groups.All(group => group.Group != name)).Max(name => PartNumber(name, entities)) is { } count)
+                throw BackupException.Usage($"{source.Location} has group {entities}-{count}, whose entities would be lost: set "
+                    + $"akkapaxos.groups.{entities}.count to {count}");
+        if (skipped.Count > 0)
+            _warnings.Add($"left out because not configured or not selected: {Plural(skipped)}; keep {source.Location} for that data");
+        if (Node.Groups.Except(plan.Select(step => step.Group)).Select(group => group.Group).ToList() is [_, ..] empty)
+            _warnings.Add($"not restored, and so starting empty once all members are up: {Plural(empty)}");
+        return plan;
+    }
+
+    private List<PaxosSettings> Wanted()
+    {
+        if (_options.Groups is not { Count: > 0 } names) return [.. Node.Groups];
+        if (names.FirstOrDefault(name => !Node.Groups.Any(group => group.Group == name || group.PartOf == name)) is { } unknown)
+            throw BackupException.Usage($"the configuration has no group \"{unknown}\": it has {Names(Node.Groups)}");
+        return [.. Node.Groups.Where(group => names.Any(name => group.Group == name || group.PartOf == name))];
+    }
+
+    private static int? PartNumber(string group, string entities) =>
+        group.StartsWith($"{entities}-", StringComparison.Ordinal) && int.TryParse(group.AsSpan(entities.Length + 1), out var number)
+            ? number : null;
+
+    private static string Names(IEnumerable<PaxosSettings> groups) => string.Join(", ", groups.Select(group => group.Group));
+
+    private static string Plural(IReadOnlyList<string> groups) => $"group{(groups.Count > 1 ? "s" : "")} {string.Join(", ", groups)}";
+}

@@ -1,0 +1,242 @@
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Journal;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Storage;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>The data directory of a node whose cluster has lost its majority. It is locked while it is read, and never changed.</summary>
+/// <remarks>
+/// The journal and the snapshots are read from a temporary copy. Opening them repairs the log's tail and checkpoints SQLite, which must not
+/// happen to the last surviving disk, and cannot happen on a read-only mount.
+/// </remarks>
+internal sealed class SurvivingDisk : IStateSource, IDisposable
+{
+    private const string SqlJournal = "journal.db";
+    private const int LockAttempts = 30;
+    private static readonly TimeSpan LockInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly CancellationToken _cancellationToken;
+    private readonly List<OfflineStores> _opened = [];
+    private readonly List<string> _warnings = [];
+    private OfflineStores _stores = null!; // Open sets it
+    private FileStream? _lock;
+    private string? _copy;
+    private NodeId _owner;
+
+    private SurvivingDisk(string folder, CancellationToken cancellationToken) =>
+        (Location, _cancellationToken) = (folder, cancellationToken);
+
+    public string Location { get; }
+
+    public IReadOnlyList<string> Groups { get; private set; } = [];
+
+    public NodeId? Survivor => _owner;
+
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>Locks a data directory, and finds the groups that have data in it.</summary>
+    /// <param name="folder">The directory.</param>
+    /// <param name="node">The new node.</param>
+    /// <param name="cancellationToken">Stops this and later reads.</param>
+    /// <exception cref="BackupException">It is not a node's data directory, is in use, or cannot be read.</exception>
+    public static SurvivingDisk Open(string folder, NodeSettings node, CancellationToken cancellationToken)
+    {
+        if (folder == "") throw BackupException.Usage("--from: the path is empty");
+        folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder));
+        if (!Directory.Exists(folder)) throw BackupException.Usage($"--from: directory {folder} does not exist");
+        if (File.Exists(Path.Combine(folder, DataFolder.RestoreMarkName)))
+            throw BackupException.Usage($"--from: {folder} holds an unfinished restore; use the source of that restore");
+        var disk = new SurvivingDisk(folder, cancellationToken);
+        try
+        {
+            disk.CopyStores();
+            // Earlier releases listed only their first group.
+            var candidates = disk.ReadOwner().Union(node.Groups.Select(group => group.Group)).ToList();
+            disk.RequireOutside(node.Shared.DataDirectory);
+            disk.OpenJournal(candidates);
+            return disk;
+        }
+        catch (Exception e)
+        {
+            disk.Dispose();
+            if (e is IOException or UnauthorizedAccessException or ConfigurationException) throw disk.Unreadable(e);
+            throw;
+        }
+    }
+
+    /// <summary>Copies a file or a directory. The copy is writable and synced, whatever the original's mode.</summary>
+    public static void Copy(FileSystemInfo entry, string target, CancellationToken cancellationToken)
+    {
+        if (entry is DirectoryInfo directory)
+        {
+            PrivateFiles.CreateDirectory(target);
+            foreach (var inner in directory.EnumerateFileSystemInfos()) Copy(inner, Path.Combine(target, inner.Name), cancellationToken);
+            DiskSync.SyncDirectory(target);
+            return;
+        }
+        using var from = File.OpenRead(entry.FullName);
+        using var to = PrivateFiles.CreateNew(target);
+        from.CopyToAsync(to, cancellationToken).GetAwaiter().GetResult();
+        DiskSync.SyncFile(to);
+    }
+
+    private void CopyStores()
+    {
+        try
+        {
+            _lock = Lock();
+            _copy = Directory.CreateTempSubdirectory("akkapaxos-recover-").FullName;
+            foreach (var entry in new DirectoryInfo(Location).EnumerateFileSystemInfos())
+            {
+                var target = Path.Combine(_copy, entry.Name);
+                if (entry.FullName == _lock?.Name) // a locked file cannot be opened again
+                {
+                    using var to = File.Create(target);
+                    _lock.CopyTo(to);
+                }
+                else if (DataFolder.IsOwnEntry(entry.Name) && !entry.Name.StartsWith(DataFolder.StateName, StringComparison.Ordinal))
+                    Copy(entry, target, _cancellationToken);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw BackupException.Usage($"--from: cannot copy {Location} to the temporary directory (TMPDIR) for reading: {e.OneLine()}");
+        }
+    }
+
+    // A node in this process unlocks its directory shortly after its actor system has reported its termination.
+    private FileStream? Lock()
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return DataFolder.LockForReading(Location);
+            }
+            catch (IOException) when (attempt < LockAttempts)
+            {
+                Task.Delay(LockInterval, _cancellationToken).GetAwaiter().GetResult();
+            }
+        }
+    }
+
+    private IReadOnlyList<string> ReadOwner()
+    {
+        using var folder = DataFolder.Take(_copy!, null);
+        if ((_owner = folder.Owner) != NodeId.None) return folder.Groups;
+        throw Directory.GetDirectories(Location, "node-*") is [var inner, ..]
+            ? BackupException.Usage($"--from: {Location} is not a node's data directory; did you mean {inner}?")
+            : new BackupException($"cannot tell which node owned {Location}: node.lock is missing; create it with the text "
+                + "\"node N of group G\"");
+    }
+
+    private void RequireOutside(string target)
+    {
+        target = Path.TrimEndingDirectorySeparator(Path.GetFullPath(target));
+        if ($"{target}{Path.DirectorySeparatorChar}".StartsWith($"{Location}{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
+            throw BackupException.Usage($"akkapaxos.data-directory {target} is the source, or is inside it: rename {Location}, and pass "
+                + "the new name to --from");
+    }
+
+    private void OpenJournal(List<string> candidates)
+    {
+        var (log, sql) = (StoreFiles.LogIn(_copy!), Path.Combine(_copy!, SqlJournal));
+        // A conversion was interrupted after it had moved the old journal away.
+        foreach (var journal in (string[])[log, sql])
+            if (!Path.Exists(log) && !Path.Exists(sql) && Path.Exists($"{journal}.ready")) Directory.Move($"{journal}.ready", journal);
+        foreach (var database in (string[])[SqlJournal, "snapshots.db"])
+            if (SqliteWal.FindBroken(Path.Combine(_copy!, $"{database}-wal")) is { } offset)
+                _warnings.Add($"{Path.Combine(Location, database)}-wal is corrupt at offset {offset}, so its later commits are missing");
+
+        var stores = NodeStorage.WithOwnStores(PaxosSettings.DefaultConfig(), _copy!);
+        if (DiskFolder.HasSegments(log)) UseIfNotEmpty(stores, candidates);
+        if (File.Exists(sql)) UseIfNotEmpty(SqlJournalIn(_copy!).WithFallback(stores), candidates);
+        if (Groups.Count == 0)
+            throw new BackupException($"{Location} has no journal with data of node {_owner}; a journal in a database server or in your "
+                + "own plugin cannot be recovered, so restore a backup instead");
+    }
+
+    private void UseIfNotEmpty(Config config, List<string> candidates)
+    {
+        var stores = new OfflineStores(config, ActorSystemSetup.Empty, _cancellationToken);
+        _opened.Add(stores);
+        var found = candidates.FindAll(group => stores.HasEntries(IdOf(group, "disk")) || stores.HasEntries(IdOf(group, "acceptor")));
+        if (found.Count == 0) return;
+        if (Groups.Count > 0)
+            throw new BackupException($"{Location} has journals in both formats, log and {SqlJournal}: only one of them is current; "
+                + "recover from a copy that has only the one that the node last used");
+        (_stores, Groups) = (stores, found);
+    }
+
+    private static Config SqlJournalIn(string folder) => ConfigurationFactory.ParseString($$"""
+        akka.persistence.journal {
+          plugin = "akka.persistence.journal.sql"
+          sql {
+            class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
+            provider-name = "SQLite.MS"
+            connection-string = {{HoconText.Quote(StoreFiles.Sqlite(folder, SqlJournal))}}
+            auto-initialize = on
+            replay-filter.mode = fail
+          }
+        }
+        """);
+
+    public SourceGroup Read(string group)
+    {
+        try
+        {
+            var (disk, acceptor, replica) = (DiskMemory.Empty, new DurableAcceptorState(_owner), IdOf(group, "replica"));
+            _stores.Replay(IdOf(group, "disk"), (record, _) => disk = disk.With(record));
+            _stores.Replay(IdOf(group, "acceptor"), acceptor.Replay);
+            var snapshot = _stores.FindSnapshot(replica);
+            var files = Path.Combine(Location, $"{DataFolder.StateName}{disk.Own?.Disk}");
+            return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
+            {
+                Acceptor = acceptor,
+                StateFolder = Directory.Exists(files) ? files : null,
+                Founding = disk.Founding ?? disk.Configurations?.Entries.Select(e => e.Configuration).FirstOrDefault(c => c.Version == 0),
+            };
+        }
+        catch (IOException e)
+        {
+            throw Unreadable(e, group);
+        }
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> ReadParts(string replica, SavedSnapshot snapshot)
+    {
+        using var parts = _stores.ReadParts(replica, snapshot).GetEnumerator();
+        while (MoveNext()) yield return parts.Current;
+
+        bool MoveNext()
+        {
+            try
+            {
+                return parts.MoveNext();
+            }
+            catch (Exception e) when (e is IOException or FormatException)
+            {
+                throw Unreadable(e);
+            }
+        }
+    }
+
+    private string IdOf(string group, string role) => RoleContext.PersistenceId(group, _owner, role);
+
+    private BackupException Unreadable(Exception cause, string? group = null) =>
+        new($"{(group is null ? "" : $"group {group} of ")}{Location} cannot be read: "
+            + $"{cause.OneLine().Replace(_copy ?? Location, Location, StringComparison.Ordinal)}; keep the directory, and try another disk "
+            + "or a backup");
+
+    /// <summary>Deletes the copy, and unlocks the directory.</summary>
+    public void Dispose()
+    {
+        using var held = _lock;
+        foreach (var stores in _opened) stores.Dispose();
+        if (_copy is not null) Directory.Delete(_copy, recursive: true);
+    }
+}

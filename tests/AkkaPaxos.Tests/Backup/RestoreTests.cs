@@ -1,0 +1,254 @@
+using System.Security.Cryptography;
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
+using Microsoft.Data.Sqlite;
+using static AkkaPaxos.Tests.Typed.TypedNodeTests;
+
+namespace AkkaPaxos.Tests.Backup;
+
+public sealed class RestoreTests : RestoreTestBase
+{
+    private static readonly string Lists = Group<ListMachine>("a") + Group<ListMachine>("b");
+    private static readonly string EveryKind = Group<ListMachine>("a") + Group<Sum>("sum") + Group<AccountOnDisk>("accounts", "count = 2");
+    private static readonly CommandOptions Once = new() { IdempotencyKey = "request" };
+
+    private static IReplicated<Sum> SumOf(ActorSystem node) => Replicated.Get<Sum>(Paxos.Get(node, "sum"));
+
+    private static IReplicatedEntities<Account> AccountsOf(ActorSystem node) => Replicated.GetEntities<Account>(node, "accounts");
+
+    private static async Task<long> EpochOf(ActorSystem node) =>
+        (await Paxos.Get(node, "a").QueryWithEpoch("all"u8.ToArray(), cancellation: Soon)).Epoch;
+
+    private static async Task Fill(ActorSystem node)
+    {
+        await Add(node, "a", "apple");
+        await AccountsOf(node)["0"].SubmitAsync(new Deposit(1));
+        await Task.WhenAll(Paxos.GetAll(node).Select(group => group.SaveSnapshotAsync(Soon)));
+        await Add(node, "a", "avocado");
+        await SumOf(node).SubmitAsync(new Deposit(5), Once);
+        await Task.WhenAll(Enumerable.Range(1, 8).Select(n => AccountsOf(node)[$"{n}"].SubmitAsync(new Deposit(n))));
+        await SumOf(node).SubmitAsync(new DepositLater(100, TimeSpan.FromSeconds(2)));
+    }
+
+    private static async Task AssertFilled(ActorSystem node)
+    {
+        Assert.Equal("apple,avocado", await Words(node, "a"));
+        await Eventually.Holds(async () => await SumOf(node).QueryAsync(new Total()) == 105);
+        Assert.Equal(5, await SumOf(node).SubmitAsync(new Deposit(5), Once));
+        Assert.Equal(105, await SumOf(node).QueryAsync(new Total()));
+        for (var n = 0; n <= 8; n++) Assert.Equal(Math.Max(1, n) + 1, await AccountsOf(node)[$"{n}"].SubmitAsync(new Deposit(1)));
+        Assert.InRange(Ballot.OfEpoch(await EpochOf(node)).Round, 1_000_001, 1_001_000);
+    }
+
+    private static Task AllVote(params ActorSystem[] nodes) => Task.WhenAll(nodes.SelectMany(Paxos.GetAll).Select(group =>
+        group.Until(status => status.Problem is null && status.Peers.All(peer => peer.Votes)
+            && status.Peers.Single(peer => peer.NodeId == status.NodeId).Disk == status.Disk)));
+
+    private async Task SaveLists()
+    {
+        var node = Start(Cluster("old", 1, Lists)[0]);
+        await Add(node, "a", "apple");
+        await Add(node, "b", "banana");
+        await PaxosBackup.SaveToFileAsync(node, BackupPath, cancellationToken: Soon);
+        await using (var file = File.Create($"{BackupPath}.b"))
+            foreach (var chunk in (await Paxos.Get(node, "b").Snapshot(Soon)).Chunks) file.Write(chunk.Span);
+        await Add(node, "a", "apricot"); // its journal entry records what the earlier slots produced
+        await Kill(node);
+    }
+
+    private string[] Fingerprint(string name) =>
+    [
+        .. Directory.GetFiles(Data(name), "*", SearchOption.AllDirectories).Order().Select(path =>
+            $"{path} {File.GetLastWriteTimeUtc(path).Ticks} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)))}"),
+    ];
+
+    [Fact]
+    public async Task A_backup_and_a_killed_disk_both_bring_back_every_kind_of_state_machine()
+    {
+        var old = Start(Cluster("old", 1, EveryKind)[0]);
+        await Fill(old);
+        await PaxosBackup.SaveToFileAsync(old, BackupPath, cancellationToken: Soon);
+        // The backup has checkpointed the entities' files, so only the journal has these.
+        await Task.WhenAll(Enumerable.Range(11, 8).Select(n => AccountsOf(old)[$"{n}"].SubmitAsync(new Deposit(n))));
+        await Kill(old);
+
+        var (restored, recovered) = (Cluster("restored", 1, EveryKind)[0], Cluster("recovered", 1, EveryKind)[0]);
+        var result = await PaxosBackup.RestoreAsync(BackupPath, restored, cancellationToken: Soon);
+        Assert.Equal(["a", "accounts-1", "accounts-2", "sum"], result.Groups.Select(group => group.Name));
+        Assert.Empty(result.Warnings);
+        var before = Fingerprint("old-1");
+        result = await PaxosBackup.RecoverAsync(Data("old-1"), recovered, cancellationToken: Soon);
+        Assert.Empty(result.Warnings);
+        Assert.All(result.Groups, group => Assert.True(group.ReplayedSlots > 0, $"{group}"));
+        Assert.Equal(before, Fingerprint("old-1"));
+        await AssertFilled(Start(restored));
+        var node = Start(recovered);
+        await AssertFilled(node);
+        Assert.Equal(18, await AccountsOf(node)["18"].QueryAsync(new Total()));
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task A_backup_starts_a_larger_cluster_in_which_a_minority_may_start_empty()
+    {
+        var old = Start(Cluster("old", 1, EveryKind)[0]);
+        await Fill(old);
+        await PaxosBackup.SaveToFileAsync(old, BackupPath, cancellationToken: Soon);
+        await Kill(old);
+        var configs = Cluster("new", 3, EveryKind);
+        await PaxosBackup.RestoreAsync(BackupPath, configs[0], cancellationToken: Soon);
+        // A node that was restored without the classes must agree with one that had them.
+        await PaxosBackup.RestoreAsync(BackupPath, configs[1],
+            new() { StateMachines = new StateMachineSetup(_ => new MissingStateMachine()) }, Soon);
+        ActorSystem[] nodes = [.. configs.Select(Start)];
+        await AllVote(nodes);
+        await Kill(nodes[0]);
+        await AssertFilled(nodes[2]);
+    }
+
+    [Theory, Trait("Circle", "outer")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Empty_or_recovered_nodes_join_the_survivor_and_an_old_disk_does_not_count(bool recoversAll)
+    {
+        var ports = Ports.Free(3);
+        var (oldConfigs, configs) = (Cluster("old", 3, EveryKind, ports), Cluster("new", 3, EveryKind, ports));
+        ActorSystem[] old = [.. oldConfigs.Select(Start)];
+        await AllVote(old);
+        await Kill(old[0]); // so that node 3 must accept every write
+        await Fill(old[2]);
+        await Task.WhenAll(old[1..].Select(Kill));
+
+        foreach (var config in recoversAll ? configs : configs[2..])
+            Assert.Equal([new NodeId(3)], (await PaxosBackup.RecoverAsync(Data("old-3"), config, cancellationToken: Soon)).RequiredNodes);
+        ActorSystem[] nodes = [.. configs.Select(Start)];
+        await AllVote(nodes);
+        await Add(nodes[0], "a", "new");
+        Assert.Equal("apple,avocado,new", await Words(nodes[1], "a"));
+
+        await Kill(nodes[1]);
+        nodes[1] = Start(oldConfigs[1]);
+        await Eventually.Holds(() => Task.FromResult(Directory.GetDirectories(Data("old-2"), "set-aside-*").Length == 1));
+        await AllVote(nodes);
+        await Kill(nodes[2]);
+        Assert.Equal("apple,avocado,new", await Words(nodes[1], "a"));
+        Assert.Equal(9, await AccountsOf(nodes[1])["8"].SubmitAsync(new Deposit(1)));
+        Assert.InRange(Ballot.OfEpoch(await EpochOf(nodes[1])).Round, 1_000_001, 1_001_000);
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Nodes_that_were_restored_differently_form_no_majority()
+    {
+        await SaveLists();
+        var configs = Cluster("new", 2, Lists);
+        await PaxosBackup.RestoreAsync(BackupPath, configs[0], cancellationToken: Soon);
+        await PaxosBackup.RestoreAsync(BackupPath, configs[1], new() { EpochIncrement = 5 }, Soon);
+        Start(configs[1]);
+        await Paxos.Get(Start(configs[0]), "a").Until(status => status.Problem?.Contains("belongs to another cluster") == true);
+    }
+
+    [Fact]
+    public async Task Groups_that_do_not_match_are_reported_or_refused()
+    {
+        await SaveLists();
+        var config = Cluster("new", 1, Group<ListMachine>("b") + Group<ListMachine>("c"))[0];
+        Assert.EndsWith("has groups a, b, but not c",
+            await Refusal(PaxosBackup.RestoreAsync(BackupPath, config, new() { Groups = ["b", "c"] })));
+        Assert.EndsWith("has groups a, b, but not x: configure the groups under their old names",
+            await Refusal(PaxosBackup.RestoreAsync(BackupPath, Cluster("new", 1, Group<ListMachine>("x"))[0])));
+        Assert.Contains($"group a of {BackupPath} cannot be restored: ",
+            await Refusal(PaxosBackup.RestoreAsync(BackupPath, Cluster("new", 1, Group<Sum>("a"))[0])));
+        Assert.Contains("gives other results than the old node had",
+            await Refusal(PaxosBackup.RecoverAsync(Data("old-1"), Cluster("new", 1, Group<Counting>("a"))[0])));
+        Assert.False(Directory.Exists(Data("new-1")));
+
+        Assert.Equal(
+            [
+                $"left out because not configured or not selected: group a; keep {BackupPath} for that data",
+                "not restored, and so starting empty once all members are up: group c",
+            ],
+            (await PaxosBackup.RestoreAsync(BackupPath, config)).Warnings);
+        var before = Fingerprint("new-1");
+        Assert.Contains("is not empty", await Refusal(PaxosBackup.RestoreAsync(BackupPath, config)));
+        Assert.Contains("is the source", await Refusal(PaxosBackup.RecoverAsync(Data("new-1"), config)));
+        Assert.Equal(before, Fingerprint("new-1"));
+
+        // The bytes of Paxos.Snapshot name their group.
+        config = Cluster("raw", 1, Lists)[0];
+        Assert.Equal("b", Assert.Single((await PaxosBackup.RestoreAsync($"{BackupPath}.b", config)).Groups).Name);
+        var node = Start(config);
+        Assert.Equal(("", "banana"), (await Words(node, "a"), await Words(node, "b")));
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Damaged_state_files_are_rebuilt_only_if_the_journal_has_every_slot()
+    {
+        var accounts = Group<AccountOnDisk>("accounts", "count = 2");
+        var old = Start(Cluster("old", 1, accounts)[0]);
+        await AccountsOf(old)["1"].SubmitAsync(new Deposit(7));
+        await Kill(old);
+        Assert.EndsWith("whose entities would be lost: set akkapaxos.groups.accounts.count to 2",
+            await Refusal(PaxosBackup.RecoverAsync(Data("old-1"), Cluster("new", 1, Group<AccountOnDisk>("accounts", "count = 1"))[0])));
+        DamageStateFiles("old-1");
+        var config = Cluster("new", 1, accounts)[0];
+        await PaxosBackup.RecoverAsync(Data("old-1"), config);
+        var node = Start(config);
+        Assert.Equal(7, await AccountsOf(node)["1"].QueryAsync(new Total()));
+        await Kill(node);
+
+        DamageStateFiles("new-1"); // its journal begins after the recovered slots
+        Assert.Contains($"are missing from its snapshot, state files and journal ({Data("new-1")}/state-",
+            await Refusal(PaxosBackup.RecoverAsync(Data("new-1"), Cluster("third", 1, accounts)[0])));
+
+        void DamageStateFiles(string name)
+        {
+            foreach (var file in Directory.GetFiles(Data(name), "state.db*", SearchOption.AllDirectories))
+                File.WriteAllBytes(file, [.. Enumerable.Repeat((byte)7, 8192)]);
+        }
+    }
+
+    [Fact]
+    public async Task After_a_disk_failure_nodes_refuse_the_directory_until_a_restore_succeeds()
+    {
+        await SaveLists();
+        var config = Cluster("new", 1, Lists)[0];
+        var created = 0;
+        // The third instance is for the second group, so the first one is on disk by then.
+        var failing = new StateMachineSetup(_ =>
+        {
+            if (++created == 3)
+                using (var database = new SqliteConnection($"Data Source={Data("new-1")}/snapshots.db;Pooling=false"))
+                {
+                    database.Open();
+                    StoreFiles.Ask(database,
+                        "CREATE TRIGGER fail BEFORE INSERT ON snapshot BEGIN SELECT RAISE(ABORT, 'disk is full'); END");
+                }
+            return new ListMachine();
+        });
+        Assert.Matches("new-1 cannot be restored: the snapshot store failed: .*disk is full.*; fix that, and run the command again$",
+            await Refusal(PaxosBackup.RestoreAsync(BackupPath, config, new() { StateMachines = failing })));
+        var refused = Assert.ThrowsAny<ConfigurationException>(() => DataFolder.Take(Data("new-1"), null));
+        Assert.Contains("holds an unfinished restore", refused.Message);
+        Assert.Contains("holds an unfinished restore", await Refusal(PaxosBackup.RecoverAsync(Data("new-1"), Cluster("x", 1, Lists)[0])));
+
+        await PaxosBackup.RestoreAsync(BackupPath, config);
+        var node = Start(config);
+        Assert.Equal(("apple", "banana"), (await Words(node, "a"), await Words(node, "b")));
+    }
+
+    /// <summary>Accepts any operation, and so cannot tell that a log is another state machine's.</summary>
+    public sealed class Counting : IStateMachine
+    {
+        public ulong Checksum { get; private set; }
+
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => BitConverter.GetBytes(++Checksum);
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => default;
+
+        public Func<byte[]> Snapshot() => BitConverter.GetBytes(Checksum).ToArray;
+
+        public void Restore(ReadOnlyMemory<byte> part) => Checksum = BitConverter.ToUInt64(part.Span);
+    }
+}
