@@ -1,5 +1,4 @@
 using System.Text;
-using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Tests;
