@@ -174,7 +174,7 @@ public sealed class Paxos : IExtension
     /// </summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
-    /// <summary>Like <see cref="Failed"/>, but not if only the replica has stopped, because it may resume. The task never changes.</summary>
+    /// <summary>Like <see cref="Failed"/>, but not for a stopped replica, which may resume. The task never changes.</summary>
     internal Task<NodeFailedException> Ended => _ended.Task;
 
     /// <summary>Completes when any group of this node has stopped in a way that a restart heals, even after its replica has.</summary>
