@@ -187,6 +187,9 @@ public sealed class Paxos : IExtension
     /// <summary>Whether the node has been removed from this group.</summary>
     internal bool IsRemoved => Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
 
+    /// <summary>The wall clock with which this node's leader stamps the log.</summary>
+    internal DateTimeOffset Now => _system.Scheduler.Now;
+
     /// <summary>The node's log.</summary>
     internal ILoggingAdapter Logger => Logging.GetLogger(_system, typeof(Paxos));
 

@@ -29,7 +29,7 @@ internal sealed class TimerService : IAsyncDisposable
         _running = Task.WhenAll(Task.Run(() => RepeatAsync(WatchAsync)), Task.Run(() => RepeatAsync(FireWhenDueAsync)));
     }
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private long Now => _group.Now.ToUnixTimeMilliseconds();
 
     public async ValueTask DisposeAsync()
     {
