@@ -9,7 +9,7 @@ public sealed class ReplacementTests : WebServiceTestBase, IProgress<Replacement
 {
     private readonly ConcurrentQueue<ReplacementProgress> _steps = [];
 
-    public void Report(ReplacementProgress value) => _steps.Enqueue(value);
+    void IProgress<ReplacementProgress>.Report(ReplacementProgress value) => _steps.Enqueue(value);
 
     private async Task StartThreeAndLoseOne()
     {

@@ -172,10 +172,10 @@ internal static class NodeCommand
                 log.Info("listening at {0} for peers", settings.Address);
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);
-                List<Task> ends = [serving, paxos.RestartNeeded, paxos.Failed, system.WhenTerminated, WhenCancelled(cancel)];
-                var first = await Task.WhenAny(ends);
                 // If only the replica has stopped, the acceptor keeps voting.
-                while (first == serving || (first == paxos.Failed && (await paxos.Failed).ReplicaFailure is not null))
+                List<Task> ends = [serving, paxos.RestartNeeded, paxos.Ended, system.WhenTerminated, WhenCancelled(cancel)];
+                var first = await Task.WhenAny(ends);
+                if (first == serving)
                 {
                     await first; // it may have failed
                     ends.Remove(first);
@@ -183,7 +183,7 @@ internal static class NodeCommand
                 }
                 await ended.CancelAsync();
                 await serving;
-                if (first == paxos.Failed || first == paxos.RestartNeeded)
+                if (first == paxos.Ended || first == paxos.RestartNeeded)
                 {
                     var failed = await (Task<NodeFailedException>)first;
                     if (failed.IsRemoved) return Next.Exit;

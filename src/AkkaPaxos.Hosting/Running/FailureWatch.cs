@@ -12,13 +12,13 @@ internal static class FailureWatch
     public static async Task StopHostWithNodeAsync(IReadOnlyList<Paxos> groups, IServiceProvider services)
     {
         var (host, log) = (services.GetRequiredService<IHostApplicationLifetime>(), services.GetRequiredService<ILogger<Paxos>>());
-        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Failed), false);
+        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Ended), false);
+        foreach (var group in groups) _ = LogReplicaFailureAsync(group, log);
         await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
         {
             if (host.ApplicationStopping.IsCancellationRequested) return;
             var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
-            // A restart would not cure a stopped replica, and the node's acceptor still votes.
-            if (why.ReplicaFailure is null) running.Remove(failed);
+            running.Remove(failed);
             hasFailed |= !why.IsRemoved;
             if (running.Count > 0 && !why.StartAgain)
             {
@@ -33,5 +33,13 @@ internal static class FailureWatch
             host.StopApplication();
             return;
         }
+    }
+
+    // A restart would not cure a stopped replica, and the node's acceptor still votes.
+    private static async Task LogReplicaFailureAsync(Paxos group, ILogger log)
+    {
+        if (await group.Failed.ConfigureAwait(false) is { ReplicaFailure: not null } why)
+            log.LogError("node {Node} can no longer participate in group {Group}: {Reason}", group.Settings.NodeId, group.Settings.Group,
+                why.Message);
     }
 }

@@ -120,6 +120,9 @@ internal sealed class MemberChanges
     {
         if (change.Kind is not (MemberChangeKind.Add or MemberChangeKind.Update)) return change;
         var own = Address.Parse(like);
+        if (own.Host is null && change.Address.Contains('@'))
+            throw new ArgumentException("this node has no network address, so no other node can reach it; restart it with "
+                + "AkkaPaxos:NodeId and AkkaPaxos:Members first");
         return Address.TryParse(change.Address, out var address)
             && (address.Protocol, address.System) == (own.Protocol, own.System) && address is { Host.Length: > 0, Port: > 0 }
             ? change with { Address = RemotingAddress.Canonical(address).ToString() }
