@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
+using System.Text.Json.Nodes;
 
 namespace AkkaPaxos.Cli.Tests;
 
@@ -26,11 +25,11 @@ public sealed class InstallTests : IDisposable
         await NewProject("web", "my-app", "AkkaPaxos.Hosting --prerelease");
         await Example("src/AkkaPaxos.Hosting/README.md", "my-app/Program.cs");
         await Run("dotnet", "build", "my-app", "-o", "built");
-        await CountsThoughOneIsKilled("built/my-app.dll");
+        await ServesThoughOneIsKilled("built/my-app.dll", () => "");
 
         await NewProject("xunit", "my-tests", "AkkaPaxos.TestKit --prerelease", "Akka.TestKit.Xunit2");
         await Example("docs/lab/testing.md", "my-tests/CommanderTests.cs");
-        await Example("src/AkkaPaxos.TestKit/README.md", "my-tests/CounterTests.cs");
+        await Example("src/AkkaPaxos.TestKit/README.md", "my-tests/CounterTests.cs", index: 1);
         var counter = await Code("src/AkkaPaxos/README.md");
         await File.WriteAllTextAsync(Path.Combine(_folder, "my-tests/Counter.cs"),
             $"using AkkaPaxos.StateMachine;\n{counter[counter.IndexOf("/// <summary>", StringComparison.Ordinal)..]}");
@@ -44,15 +43,14 @@ public sealed class InstallTests : IDisposable
         await Run("dotnet", "new", "install", Assert.Single(Directory.GetFiles(packages, "AkkaPaxos.Templates.*.nupkg")));
         await Run("dotnet", "new", "akkapaxos-service", "--output", "Shop.Orders");
         await Run("dotnet", "new", "akkapaxos-tests", "--output", "Shop.Orders.Tests");
-        // The templates begin with what the packages' readmes show.
-        Assert.Equal(await Code("src/AkkaPaxos.Hosting/README.md"), await Text("Shop.Orders/Program.cs"));
-        Assert.Equal(await Code("src/AkkaPaxos.TestKit/README.md"), await Text("Shop.Orders.Tests/CounterTests.cs"));
-        Assert.EndsWith((await Text("Shop.Orders.Tests/Counter.cs")).Split("/// <summary>")[1], await Code("src/AkkaPaxos/README.md"));
         await Run("dotnet", "build", "Shop.Orders", "-o", "built");
-        await CountsThoughOneIsKilled("built/Shop.Orders.dll");
-        Assert.Contains("Passed:     1", await Run("dotnet", "test", "Shop.Orders.Tests"));
+        await ServesThoughOneIsKilled("built/Shop.Orders.dll", () => $"seats/{Guid.NewGuid()}/reserve?who=ann");
+        Assert.Contains("Passed:     2", await Run("dotnet", "test", "Shop.Orders.Tests"));
 
-        Task<string> Text(string file) => File.ReadAllTextAsync(Path.Combine(_folder, file));
+        // The analyzer reaches a project that references only AkkaPaxos.AspNetCore.
+        var seats = Path.Combine(_folder, "Shop.Orders/Seats.cs");
+        await File.WriteAllTextAsync(seats, (await File.ReadAllTextAsync(seats)).Replace("context.Time", "DateTimeOffset.UtcNow"));
+        Assert.Contains("warning PAXOS001", await Run("dotnet", "build", "Shop.Orders", "-o", "built"));
     }
 
     /// <summary>Makes the packages, and has the user's folder take them.</summary>
@@ -64,16 +62,12 @@ public sealed class InstallTests : IDisposable
         return packages;
     }
 
-    private async Task CountsThoughOneIsKilled(string program)
+    private async Task ServesThoughOneIsKilled(string program, Func<string> path)
     {
-        // The readme's example has fixed ports: nobody else's service is to be asked.
-        foreach (var port in Enumerable.Range(8081, 3))
-        {
-            using var isFree = new TcpListener(IPAddress.Loopback, port);
-            isFree.Start();
-        }
+        string[] urls = [.. Ports.Free(3).Select(port => $"http://127.0.0.1:{port}")];
+        var members = string.Join(' ', Ports.Free(3).Select((port, i) => $"--AkkaPaxos:Members:{i + 1}=127.0.0.1:{port}"));
         var services = Enumerable.Range(1, 3).Select(number => Process.Start(new ProcessStartInfo("/bin/sh",
-            ["-c", $"exec dotnet {program} {number} > {number}.log"])
+            ["-c", $"exec dotnet {program} {members} --AkkaPaxos:NodeId={number} --urls={urls[number - 1]} > {number}.log"])
         { WorkingDirectory = _folder })!).ToList();
         try
         {
@@ -87,10 +81,11 @@ public sealed class InstallTests : IDisposable
             {
                 try
                 {
-                    using var answer = await http.PostAsync($"http://127.0.0.1:{8080 + service}", null);
-                    return long.Parse(await answer.Content.ReadAsStringAsync());
+                    using var answer = await http.PostAsync($"{urls[service - 1]}/{path()}", null);
+                    var json = JsonNode.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
+                    return (long)(json is JsonObject booking ? booking["number"]! : json);
                 }
-                catch (Exception e) when (e is HttpRequestException or FormatException)
+                catch (HttpRequestException)
                 {
                     return 0; // it is starting
                 }
@@ -113,11 +108,12 @@ public sealed class InstallTests : IDisposable
         foreach (var package in packages) await Run(["dotnet", "add", name, "package", .. package.Split(' ')]);
     }
 
-    private async Task Example(string page, string file) => await File.WriteAllTextAsync(Path.Combine(_folder, file), await Code(page));
+    private async Task Example(string page, string file, int index = 0) =>
+        await File.WriteAllTextAsync(Path.Combine(_folder, file), await Code(page, index));
 
-    /// <summary>The first example on a page.</summary>
-    private static async Task<string> Code(string page) =>
-        (await File.ReadAllTextAsync(Repository.PathOf(page))).Split("```csharp\n")[1].Split("```")[0];
+    /// <summary>An example on a page.</summary>
+    private static async Task<string> Code(string page, int index = 0) =>
+        (await File.ReadAllTextAsync(Repository.PathOf(page))).Split("```csharp\n")[index + 1].Split("```")[0];
 
     /// <summary>Runs a program in the user's folder, with a package cache and templates of the user's own. It must succeed.</summary>
     private Task<string> Run(params string[] line) =>

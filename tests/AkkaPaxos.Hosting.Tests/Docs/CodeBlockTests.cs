@@ -12,17 +12,21 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 [Trait("Circle", "outer")]
 public sealed class CodeBlockTests
 {
+    private const string Tutorial = "docs/tutorial.md";
+
     private static readonly string[] ImplicitUsings =
     [
         "System", "System.Collections.Generic", "System.IO", "System.Linq", "System.Threading", "System.Threading.Tasks",
-        "Microsoft.AspNetCore.Builder", "Microsoft.AspNetCore.Hosting", "Microsoft.Extensions.DependencyInjection",
+        "Microsoft.AspNetCore.Builder", "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Http", "Microsoft.Extensions.Configuration",
+        "Microsoft.Extensions.DependencyInjection", "Microsoft.Extensions.Hosting", "Microsoft.Extensions.Logging", "System.Net.Http",
     ];
 
     private static readonly string[] FragmentUsings =
     [
         "Akka.Actor", "Akka.Cluster.Hosting", "Akka.Cluster.Hosting.SBR", "Akka.Configuration", "Akka.Hosting", "Akka.Remote.Hosting",
         "AkkaPaxos.Client", "AkkaPaxos.Coordination", "AkkaPaxos.Hosting", "AkkaPaxos.Kv", "AkkaPaxos.Node", "AkkaPaxos.StateMachine",
-        "Google.Protobuf", "static Placeholders",
+        "AkkaPaxos", "AkkaPaxos.TestKit", "Google.Protobuf", "Microsoft.Extensions.Logging.Abstractions", "Reservations", "Xunit",
+        "static Placeholders",
     ];
 
     // What the fragments use without declaring it.
@@ -31,6 +35,9 @@ public sealed class CodeBlockTests
         public static class Placeholders
         {
             public static WebApplicationBuilder builder;
+            public static WebApplication app;
+            public static IReplicated<Bank> bank;
+            public static string requestId;
             public static ActorSystem system;
             public static Paxos paxos;
             public static CancellationToken stop;
@@ -60,6 +67,17 @@ public sealed class CodeBlockTests
             public class Orders : EntityStateMachine<Account>;
             public class Stock : EntityStateMachine<Account>;
             public class Worker : ReceiveActor;
+            public class Bank : ReplicatedStateMachine;
+            public class Bills : ReplicatedStateMachine;
+            public class Wallet : ReplicatedEntity;
+            public record Deposit(string Account, decimal Amount) : ICommand<decimal>;
+            public record Balance(string Account) : IQuery<decimal>;
+            public record CloseDay : ICommand;
+
+            public class NightlyReport : IMasterService
+            {
+                public Task RunAsync(long epoch, CancellationToken cancellationToken) => Task.CompletedTask;
+            }
         }
         """;
 
@@ -71,7 +89,8 @@ public sealed class CodeBlockTests
 
     public static TheoryData<string> Pages() => new(
     [
-        "README.md", "docs/akka.md", "docs/concepts.md", "docs/embedding.md", "docs/state-machines.md",
+        "README.md",
+        .. Directory.GetFiles(Repository.PathOf("docs"), "*.md").Select(file => $"docs/{Path.GetFileName(file)}").Except([Tutorial]),
         .. Directory.GetDirectories(Repository.PathOf("src")).Select(folder => $"src/{Path.GetFileName(folder)}/README.md")
             .Where(page => File.Exists(Repository.PathOf(page))),
     ]);
@@ -82,13 +101,20 @@ public sealed class CodeBlockTests
     {
         List<string> files = [block.StartsWith("public ", StringComparison.Ordinal) ? $"class Members {{ {block} }}" : block];
         if (!block.Contains("class Counter "))
-            files.Add(File.ReadAllText(Repository.PathOf("src/AkkaPaxos.Templates/templates/tests/Counter.cs")));
-        if (!Regex.IsMatch(block, @"^using [\w.]+;")) files.AddRange(Placeholders, GlobalUsings(FragmentUsings));
+            files.Add(File.ReadAllText(Repository.PathOf("tests/AkkaPaxos.Hosting.Tests/Docs/Counter.cs")));
+        if (!Regex.IsMatch(block, @"^using [\w.]+;")) files.AddRange(Placeholders, Sample("Seats.cs"), GlobalUsings(FragmentUsings));
         AssertCompiles(files);
     });
 
     [Fact]
-    public void Tutorial_files_compile_together() => AssertCompiles(Blocks("docs/tutorial.md"));
+    public void The_tutorial_builds_the_sample_and_the_template_tests()
+    {
+        var tests = File.ReadAllText(Repository.PathOf("src/AkkaPaxos.Templates/templates/tests/SeatsTests.cs"));
+        Assert.Equal([Sample("Seats.cs"), Sample("Program.cs"), tests], Blocks(Tutorial));
+        AssertCompiles(Blocks(Tutorial));
+    }
+
+    private static string Sample(string file) => File.ReadAllText(Repository.PathOf("samples/Seats", file));
 
     private static IEnumerable<string> Blocks(string page) => File.ReadAllText(Repository.PathOf(page)).ReplaceLineEndings("\n")
         .Split("```csharp\n").Skip(1).Select(rest => rest.Split("```")[0]);
