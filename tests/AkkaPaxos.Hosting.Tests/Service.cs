@@ -15,8 +15,12 @@ internal static class Service
     /// <summary>What a line with a sum begins with, among those of the log.</summary>
     public const string Sum = "sum ";
 
-    private static Task Main(string[] arguments) =>
-        arguments is [LedgerService.Command, var settings] ? LedgerService.RunAsync(settings) : RunAsync(arguments);
+    private static Task Main(string[] arguments) => arguments switch
+    {
+        [LedgerService.Command, var settings] => LedgerService.RunAsync(settings),
+        [Life.SeatService.Command, var release, .. var rest] => Life.SeatService.RunAsync(release, rest),
+        _ => RunAsync(arguments),
+    };
 
     private static async Task RunAsync(string[] arguments)
     {
