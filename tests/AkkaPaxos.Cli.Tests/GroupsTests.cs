@@ -40,7 +40,7 @@ public sealed class GroupsTests : NodeTestBase
             Assert.Contains("akkapaxos_leader{group=\"rooms-1\",node=\"1\"} 1", await http.GetStringAsync($"http://{Endpoint}/metrics"));
         });
 
-    [Fact]
+    [Fact, Trait("Circle", "outer")]
     public async Task Snapshot_commands_cover_all_groups_even_without_their_classes()
     {
         var (all, rooms, groups) = ($"{Folder}/all", $"{Folder}/rooms", $"akkapaxos.groups.rooms {{ {Machine}, count = 2 }}");

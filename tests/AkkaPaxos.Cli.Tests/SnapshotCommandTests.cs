@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Gateway;
 using Microsoft.Data.Sqlite;
 using static AkkaPaxos.Cli.Tests.CommandLine;
 
@@ -185,6 +186,11 @@ public sealed class SnapshotCommandTests : NodeTestBase
                 await Refused(2, "cannot be written: ", "save", Path.Combine(Folder, "no folder", "x"), "--endpoints", Endpoint);
             });
         var bytes = await File.ReadAllBytesAsync(Backup);
+        byte[] ofEtcdctl = [.. SnapshotForm.Sealed([bytes]).SelectMany(piece => piece.ToArray())];
+        await File.WriteAllBytesAsync(Backup, ofEtcdctl);
+        Assert.Contains(", revision 2, 1 keys, ", await Said("status", Backup));
+        await File.WriteAllBytesAsync(Backup, ofEtcdctl[..^1]);
+        await Refused(1, "is truncated or corrupt: ", "status", Backup);
         await File.WriteAllBytesAsync(Backup, bytes[..^3]);
         await Refused(1, "is truncated or corrupt: ", "status", Backup);
         bytes[^1] ^= 1;

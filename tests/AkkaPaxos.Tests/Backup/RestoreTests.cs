@@ -149,7 +149,7 @@ public sealed class RestoreTests : RestoreTestBase
         await Paxos.Get(Start(configs[0]), "a").Until(status => status.Problem?.Contains("belongs to another cluster") == true);
     }
 
-    [Fact]
+    [Fact, Trait("Circle", "outer")]
     public async Task Groups_that_do_not_match_are_reported_or_refused()
     {
         await SaveLists();
@@ -209,7 +209,7 @@ public sealed class RestoreTests : RestoreTestBase
         }
     }
 
-    [Fact]
+    [Fact, Trait("Circle", "outer")]
     public async Task After_a_disk_failure_nodes_refuse_the_directory_until_a_restore_succeeds()
     {
         await SaveLists();
@@ -236,6 +236,42 @@ public sealed class RestoreTests : RestoreTestBase
         await PaxosBackup.RestoreAsync(BackupPath, config);
         var node = Start(config);
         Assert.Equal(("apple", "banana"), (await Words(node, "a"), await Words(node, "b")));
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Recovery_leaves_out_an_operation_only_if_the_journal_records_its_skip()
+    {
+        var oldConfig = Cluster("old", 1, Group<WithoutSnapshots>("a"))[0];
+        var (old, config) = (Start(oldConfig), Cluster("new", 1, Group<ListMachine>("a"))[0]);
+        await Add(old, "a", "apple");
+        _ = Add(old, "a", "throw");
+        var slot = (await Paxos.Get(old, "a").Until(status => status.FailedSlot is not null)).FailedSlot!.Value;
+        await Kill(old);
+        Assert.Contains($"the state machine failed in slot {slot}: ", await Refusal(PaxosBackup.RecoverAsync(Data("old-1"), config)));
+
+        old = Start(oldConfig);
+        await Paxos.Get(old, "a").Until(status => status.FailedSlot is not null);
+        await Paxos.Get(old, "a").SkipOperationAsync(slot, Soon);
+        await Add(old, "a", "avocado");
+        await Kill(old);
+        Assert.True((await PaxosBackup.RecoverAsync(Data("old-1"), config)).Groups[0].ReplayedSlots > slot);
+        Assert.Equal("apple,avocado", await Words(Start(config), "a"));
+    }
+
+    /// <summary>A <see cref="ListMachine"/> whose whole history stays in the journal.</summary>
+    public sealed class WithoutSnapshots : IStateMachine
+    {
+        private readonly ListMachine _list = new();
+
+        public ulong Checksum => _list.Checksum;
+
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => _list.Apply(operation);
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _list.Query(query);
+
+        public Func<byte[]> Snapshot() => throw new NotSupportedException();
+
+        public void Restore(ReadOnlyMemory<byte> part) => throw new NotSupportedException();
     }
 
     /// <summary>Accepts any operation, and so cannot tell that a log is another state machine's.</summary>

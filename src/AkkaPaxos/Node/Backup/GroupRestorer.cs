@@ -2,9 +2,9 @@ using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
-using AkkaPaxos.StateMachine.Proto;
 using AkkaPaxos.Storage;
 using Google.Protobuf;
+using State = AkkaPaxos.StateMachine.Proto.State;
 
 namespace AkkaPaxos.Node;
 
@@ -94,8 +94,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
 
     private ReplicatedState RequireNoGap(ReplicatedState state, string damage)
     {
-        var end = state.SlotOut;
-        while (_saved.Acceptor.Accepted.Find(end) is not null) end++;
+        var end = state.SlotOut + AcceptedFrom(state.SlotOut).Count;
         var executed = Math.Max(_saved.SnapshotSlot, _saved.Acceptor.TruncatedBelow);
         if (end >= executed) return state;
         throw Failure(_saved.StateFolder is not null && !state.HasFiles
@@ -104,23 +103,32 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
                 + "a backup");
     }
 
+    /// <summary>The accepted values from a slot on, up to the first missing one.</summary>
+    private List<PValue> AcceptedFrom(long slot) =>
+        [.. _saved.Acceptor.Accepted.Page(slot, long.MaxValue).PValues.TakeWhile((pvalue, index) => pvalue.Slot == slot + index)];
+
     private void ExecuteAccepted(ReplicatedState state)
     {
         var (accepted, digests) = (_saved.Acceptor.Accepted, _saved.Acceptor.Executions.Digests);
         var chosenBelow = state.SlotOut + accepted.Decisions(state.SlotOut, long.MaxValue).Count;
         long? doubtful = null; // a later leader may have chosen another value in this slot, which would explain a different digest
-        for (var verifies = group.Protocol.VerifyReplay; accepted.Find(state.SlotOut) is { } next;)
+        var slots = AcceptedFrom(state.SlotOut);
+        // The record of a skip follows the operation. Only records that will be executed count, so no skip stays provisional.
+        var skips = slots.SelectMany(pvalue => Skip.In(pvalue.Value)).ToLookup(skip => skip.Slot);
+        var verifies = group.Protocol.VerifyReplay;
+        foreach (var next in slots)
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (next.Slot >= chosenBelow && next.Ballot < _saved.Acceptor.Ballot) doubtful ??= next.Slot;
             try
             {
-                state.Execute(next.Value, (_, _) => { });
+                state.Execute(next.Value, (_, _) => { }, [.. skips[next.Slot]]);
             }
             catch (Exception e) when (e is not UnsupportedVersionException && !e.IsOutOfMemory())
             {
                 state.ThrowIfStorageFault(e);
-                throw new StateMachineException(next.Slot, e);
+                throw Failure($"{new StateMachineException(next.Slot, e).OneLine()}; {options.WrongClassAdvice}, or a release that can "
+                    + "apply that operation");
             }
             if (!verifies || !digests.TryGetValue(state.SlotOut, out var recorded) || recorded.Matches(state.Checksums().Digest)) continue;
             var differs = $"executing its journal up to slot {next.Slot} gives other results than the old node had";
@@ -212,7 +220,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     }
 
     /// <summary>Replaces the current state with an empty one.</summary>
-    private ReplicatedState NewState(Consensus.Configuration? founding)
+    private ReplicatedState NewState(Configuration? founding)
     {
         CloseState();
         return _state = new ReplicatedState(group.NewStateMachine(), group.Protocol.Sessions,

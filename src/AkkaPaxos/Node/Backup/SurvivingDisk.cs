@@ -201,7 +201,7 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
                 Founding = disk.Founding ?? disk.Configurations?.Entries.Select(e => e.Configuration).FirstOrDefault(c => c.Version == 0),
             };
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or FormatException)
         {
             throw Unreadable(e, group);
         }
