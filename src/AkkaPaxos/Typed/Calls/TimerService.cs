@@ -11,6 +11,7 @@ namespace AkkaPaxos.Typed;
 /// <remarks>The replica pushes the earliest due time, so a group with distant timers can stay idle.</remarks>
 internal sealed class TimerService : IAsyncDisposable
 {
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(1);
     // Limits the delay if the wall clock jumps or the machine is suspended.
@@ -58,10 +59,13 @@ internal sealed class TimerService : IAsyncDisposable
     // The subscription ends whenever the replica replaces its state.
     private async Task WatchAsync()
     {
-        await foreach (var due in _group.Subscribe(default, _stop.Token).ConfigureAwait(false))
+        await foreach (var answer in _group.Subscribe(default, _stop.Token).ConfigureAwait(false))
         {
-            Volatile.Write(ref _nextDue, BinaryPrimitives.ReadInt64LittleEndian(due.Span));
+            var due = BinaryPrimitives.ReadInt64LittleEndian(answer.Span);
+            Volatile.Write(ref _nextDue, due);
             _wakeUps.Writer.TryWrite(true);
+            // Under load the earliest timer changes with every slot. The replica sends nothing while this loop waits.
+            if (due > Now + MaxSleep.TotalMilliseconds) await Task.Delay(WatchInterval, _stop.Token).ConfigureAwait(false);
         }
     }
 

@@ -9,6 +9,7 @@ namespace AkkaPaxos.Typed;
 internal sealed class CollectionRows(Transaction transaction, IStateSerializer serializer, string name, int since)
 {
     private readonly byte[] _name = Keys.Text(name);
+    private (byte[]? EntityKey, byte[] HeaderKey) _cached = (null, []);
 
     public string Name => name;
 
@@ -55,5 +56,10 @@ internal sealed class CollectionRows(Transaction transaction, IStateSerializer s
     public T Decode<T>(ReadOnlyMemory<byte> row) =>
         serializer.Deserialize<T>(row.Span[0] == 0 ? row.Span[1..] : row.Span, transaction.At.Version);
 
-    private byte[] KeyOf(ReadOnlySpan<byte> key) => [.. Keys.Collections, .. transaction.EntityKey, .. _name, .. key];
+    private byte[] KeyOf(ReadOnlySpan<byte> key)
+    {
+        if (_cached.EntityKey != transaction.EntityKey)
+            _cached = (transaction.EntityKey, Keys.Join(Keys.Collections, transaction.EntityKey, _name));
+        return key.IsEmpty ? _cached.HeaderKey : Keys.Join(_cached.HeaderKey, key);
+    }
 }

@@ -27,15 +27,15 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         for (var i = 0; i < ExpiriesPerKey && transaction.After(Keys.RepliesByExpiry, Keys.RepliesByExpiry) is { } oldest; i++)
         {
             if (Keys.TimeOf(oldest) > now) break;
-            transaction.Replace(oldest.Value.ToArray(), default);
-            transaction.Replace(oldest.Key.ToArray(), default);
+            transaction.Replace(oldest.Value, default);
+            transaction.Replace(oldest.Key, default);
         }
         // An exception's message and stack trace differ between releases, so they must stay out of the state.
         var stable = new Proto.Reply { Status = reply.Status, Result = reply.Result, ExceptionType = reply.ExceptionType };
         var key = KeyOf(call);
         transaction.Replace(key, new Proto.KeptReply { Name = call.Name, Reply = stable }.ToByteArray());
-        transaction.Replace([.. Keys.RepliesByExpiry, .. Keys.Number(now + call.KeyLifetimeMs), .. key.AsSpan(1)], key);
+        transaction.Replace(Keys.Join(Keys.RepliesByExpiry, Keys.Number(now + call.KeyLifetimeMs), key.AsSpan(1)), key);
     }
 
-    private byte[] KeyOf(Proto.Call call) => [.. Keys.Replies, .. transaction.EntityKey, .. Keys.Text(call.IdempotencyKey)];
+    private byte[] KeyOf(Proto.Call call) => Keys.Join(Keys.Replies, transaction.EntityKey, Keys.Text(call.IdempotencyKey));
 }

@@ -40,7 +40,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
         var key = KeyByDueTime(call);
-        if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced.ToArray(), default);
+        if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
         transaction.Replace(key, operation);
         _changes++;
     }
@@ -49,7 +49,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     {
         var key = transaction.Replace(KeyByName(name), default);
         if (key.IsEmpty) return false;
-        transaction.Replace(key.ToArray(), default);
+        transaction.Replace(key, default);
         _changes++;
         return true;
     }
@@ -88,8 +88,8 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private Row? First() => store.After(Keys.TimersByDueTime, Keys.TimersByDueTime);
 
-    private byte[] KeyByName(string name) => [.. Keys.TimersByName, .. transaction.EntityKey, .. Keys.Text(name)];
+    private byte[] KeyByName(string name) => Keys.Join(Keys.TimersByName, transaction.EntityKey, Keys.Text(name));
 
     private byte[] KeyByDueTime(Proto.Call call) =>
-        [.. Keys.TimersByDueTime, .. Keys.Number(call.DueMs), .. transaction.EntityKey, .. Keys.Text(call.Timer)];
+        Keys.Join(Keys.TimersByDueTime, Keys.Number(call.DueMs), transaction.EntityKey, Keys.Text(call.Timer));
 }

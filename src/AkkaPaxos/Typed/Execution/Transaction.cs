@@ -8,7 +8,7 @@ internal sealed class Transaction(StateStore store)
     private const int NoThread = -1;
     private const int RetainedUndoCapacity = 1024;
 
-    private readonly List<(byte[] Key, ReadOnlyMemory<byte> Previous)> _undo = [];
+    private readonly List<(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Previous)> _undo = [];
     private int _thread = NoThread;
     private bool _isReadOnly;
 
@@ -43,7 +43,7 @@ internal sealed class Transaction(StateStore store)
 
     public void Rollback()
     {
-        for (var i = _undo.Count - 1; i >= 0; i--) store.Replace(_undo[i].Key, _undo[i].Previous);
+        for (var i = _undo.Count - 1; i >= 0; i--) store.Replace(_undo[i].Key.Span, _undo[i].Previous);
         Commit();
     }
 
@@ -59,11 +59,11 @@ internal sealed class Transaction(StateStore store)
     public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) => Store.After(key, prefix);
 
     /// <inheritdoc cref="IRows.Replace"/>
-    public ReadOnlyMemory<byte> Replace(byte[] key, ReadOnlyMemory<byte> value)
+    public ReadOnlyMemory<byte> Replace(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         var rows = Store;
         if (_isReadOnly) throw new InvalidOperationException("a query must not change the state; use a command");
-        var previous = rows.Replace(key, value);
+        var previous = rows.Replace(key.Span, value);
         _undo.Add((key, previous));
         return previous;
     }

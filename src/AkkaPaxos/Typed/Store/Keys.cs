@@ -32,6 +32,17 @@ internal static class Keys
 
     public static ReadOnlySpan<byte> RepliesByExpiry => "x"u8;
 
+    /// <summary>Concatenates parts with one allocation. A collection expression of four spreads would grow a list.</summary>
+    public static byte[] Join(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b, ReadOnlySpan<byte> c = default, ReadOnlySpan<byte> d = default)
+    {
+        var key = new byte[a.Length + b.Length + c.Length + d.Length];
+        a.CopyTo(key);
+        b.CopyTo(key.AsSpan(a.Length));
+        c.CopyTo(key.AsSpan(a.Length + b.Length));
+        d.CopyTo(key.AsSpan(key.Length - d.Length));
+        return key;
+    }
+
     /// <exception cref="ArgumentException">The text has an unpaired surrogate.</exception>
     public static byte[] Text(string text)
     {

@@ -102,8 +102,11 @@ internal sealed class MemoryRows : IRows
     private bool Seek(ReadOnlySpan<byte> key, out (int Leaf, int Index) at)
     {
         at = _lastSeek;
-        if (at.Leaf < _leaves.Count && at.Index < _leaves[at.Leaf].Rows.Count && KeyOf(_leaves[at.Leaf].Rows[at.Index]).SequenceEqual(key))
-            return true;
+        if (at.Leaf < _leaves.Count && _leaves[at.Leaf].Rows is var near && at.Index < near.Count)
+        {
+            var order = KeyOf(near[at.Index]).SequenceCompareTo(key);
+            if (order == 0 || (order > 0 && at.Index > 0 && KeyOf(near[at.Index - 1]).SequenceCompareTo(key) < 0)) return order == 0;
+        }
         at = default;
         if (_leaves.Count == 0) return false;
         for (var high = _leaves.Count - 1; at.Leaf < high;)
