@@ -15,7 +15,7 @@ namespace AkkaPaxos.Kv;
 /// records its create revision, last modified revision and number of writes. Clients can read a key at any revision since the last
 /// compaction.
 /// </summary>
-public sealed class KvStateMachine : IStateMachine, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
+public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;

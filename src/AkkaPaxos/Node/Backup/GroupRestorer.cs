@@ -146,13 +146,11 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
             warnings.Add($"{Subject}: {skipped} accepted slots follow the missing slot {slotOut}, and were skipped");
     }
 
-    // Clients may have seen later revisions than the state has. The key-value store is in a package above this one.
     private long? RaiseRevision(IStateMachine application)
     {
-        var type = application.GetType();
-        if (options.RevisionIncrement == 0 || type.FullName != "AkkaPaxos.Kv.KvStateMachine") return null;
-        type.GetMethod("GoOnAbove")!.Invoke(application, [options.RevisionIncrement]);
-        return (long)type.GetProperty("Revision")!.GetValue(application)!;
+        if (options.RevisionIncrement == 0 || application is not IHasRevision store) return null;
+        store.GoOnAbove(options.RevisionIncrement);
+        return store.Revision;
     }
 
     /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>
