@@ -76,7 +76,8 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
         SortedDictionary<string, string> pending = new(_pending, StringComparer.Ordinal);
         var reasons = pending.GroupBy(group => group.Value, group => group.Key).Select(same => $"{string.Join(", ", same)}: {same.Key}");
         return new($"node {fresh} has not replaced node {old} in every group{(timeout is { } t ? $" after {t.TotalSeconds:0.###} s" : "")}"
-            + $"; run the replacement again to continue; {string.Join("; ", reasons)}", pending) { IsTimeout = timeout is not null };
+            + $"; run the replacement again to continue; {string.Join("; ", reasons)}", pending)
+        { IsTimeout = timeout is not null };
     }
 
     // Leaves the group in _pending unless it finishes.
