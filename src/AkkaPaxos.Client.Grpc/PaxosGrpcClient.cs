@@ -92,12 +92,12 @@ public sealed class PaxosGrpcClient : IDistributedLockProvider, IDisposable
     /// <param name="key">The key.</param>
     /// <param name="fromRevision">The first revision to return; 0 starts at the node's next revision once the enumeration begins.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
-    /// <exception cref="RevisionCompactedException">Changes that the watch has not returned were compacted.</exception>
+    /// <exception cref="RevisionCompactedException">Revisions that the watch has not seen were compacted.</exception>
     public IAsyncEnumerable<StoreChange> WatchAsync(string key, long fromRevision = 0, CancellationToken cancellationToken = default) =>
         WatchAsync(KeySpan.Single(key), fromRevision, cancellationToken);
 
     /// <summary>Like <see cref="WatchAsync(string, long, CancellationToken)"/>, for all keys with a prefix.</summary>
-    /// <exception cref="RevisionCompactedException">Changes that the watch has not returned were compacted.</exception>
+    /// <exception cref="RevisionCompactedException">Revisions that the watch has not seen were compacted.</exception>
     public IAsyncEnumerable<StoreChange> WatchPrefixAsync(
         string prefix, long fromRevision = 0, CancellationToken cancellationToken = default) =>
         WatchAsync(KeySpan.Prefix(prefix), fromRevision, cancellationToken);
@@ -119,6 +119,7 @@ public sealed class PaxosGrpcClient : IDistributedLockProvider, IDisposable
     /// <param name="timeout">How long to wait for other holders; null waits until cancellation.</param>
     /// <param name="cancellationToken">Cancels the wait, and leaves the queue.</param>
     /// <exception cref="TimeoutException">The lock was still held by another client after the timeout.</exception>
+    /// <exception cref="StoreException">No node answered within the timeout, or within three seconds if it is shorter.</exception>
     public async Task<HeldLock> AcquireLockAsync(string name, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         await TryAcquireLockAsync(name, timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
             ?? throw new TimeoutException($"the lock \"{name}\" was not acquired within {timeout?.TotalSeconds:0.###} s");
@@ -127,6 +128,7 @@ public sealed class PaxosGrpcClient : IDistributedLockProvider, IDisposable
     /// <param name="name">The lock's name, as for <c>etcdctl lock</c>.</param>
     /// <param name="timeout">How long to wait for other holders; by default, not at all.</param>
     /// <param name="cancellationToken">Cancels the wait, and leaves the queue.</param>
+    /// <exception cref="StoreException">No node answered within the timeout, or within three seconds if it is shorter.</exception>
     public async Task<HeldLock?> TryAcquireLockAsync(
         string name, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         await new WaitQueue(_nodes, name).AcquireAsync(default, _lockTimeToLive, timeout, cancellationToken).ConfigureAwait(false)

@@ -50,8 +50,11 @@ public sealed class StoreLease : IAsyncDisposable
     internal CancellationToken Ended => _ended.Token;
 
     /// <summary>Revokes the lease. It waits at most five seconds and never throws: a lease that cannot be revoked expires.</summary>
-    public async ValueTask DisposeAsync() =>
-        await _revocation.Value.WaitAsync(MaxDisposalTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    public ValueTask DisposeAsync() => RevokeAsync(MaxDisposalTime);
+
+    /// <summary>Revokes the lease, and continues in the background if that takes longer than the caller can wait.</summary>
+    internal async ValueTask RevokeAsync(TimeSpan maxWait) =>
+        await _revocation.Value.WaitAsync(maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // A lost lease is not revoked until it is disposed, so that its holder has the rest of the TTL to stop.
     internal void Lose(string reason)

@@ -1,6 +1,9 @@
+using System.Diagnostics;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using AkkaPaxos.Kv;
 using Grpc.Core;
+using static AkkaPaxos.Kv.Compare.Types;
 using static AkkaPaxos.Kv.RangeRequest.Types;
 
 namespace AkkaPaxos.Client.Grpc;
@@ -17,6 +20,12 @@ internal sealed record Ticket(string Key, long Revision, StoreLease Lease)
 /// </summary>
 internal sealed class WaitQueue
 {
+    // Timers cannot wait much longer, so a longer timeout is infinite.
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(49);
+
+    // A healthy cluster removes the key in this time, so that the caller's next attempt does not find it. Otherwise that happens later.
+    private static readonly TimeSpan MaxLeavingTime = TimeSpan.FromMilliseconds(250);
+
     private readonly Failover _nodes;
     private readonly string _prefix;
 
@@ -26,34 +35,35 @@ internal sealed class WaitQueue
         (_nodes, _prefix) = (nodes, $"{name}/");
     }
 
-    /// <summary>Waits to be first; null if others are still ahead after the timeout, which does not interrupt requests.</summary>
+    /// <summary>Waits to be first; null if others are still ahead after the timeout.</summary>
+    /// <exception cref="StoreException">The cluster did not report in time whether others are ahead.</exception>
     public async Task<Ticket?> AcquireAsync(
         ReadOnlyMemory<byte> value, TimeSpan timeToLive, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var timedOut = new CancellationTokenSource(timeout);
-        while (true)
+        if (timeout != Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        var isLimited = timeout != Timeout.InfiniteTimeSpan && timeout <= MaxTimeout;
+        var (startedAt, isContended) = (Stopwatch.GetTimestamp(), false);
+        // Even a zero timeout must acquire a free lock, so the timeout applies exactly only once another key is known to be ahead.
+        var answerTimeout = timeout > _nodes.MinAnswerTime ? timeout : _nodes.MinAnswerTime;
+        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (isLimited) giveUp.CancelAfter(answerTimeout);
+        try
         {
-            var lease = new StoreLease(_nodes, await _nodes.GrantAsync(timeToLive, cancellationToken).ConfigureAwait(false));
-            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Ended);
-            Ticket? held = null;
-            try
-            {
-                var ticket = await EnterAsync(lease, value, stop.Token).ConfigureAwait(false);
-                if (await WaitAsync(ticket, timedOut.Token, stop.Token).ConfigureAwait(false) is not { } revision) return null;
-                lease.LostToken.ThrowIfCancellationRequested();
-                _ = MonitorAsync(ticket, revision);
-                return held = ticket;
-            }
-            catch (Exception e) when (e is OperationCanceledException or StoreException { StatusCode: StatusCode.NotFound })
-            {
-                // A waiter that lost its lease or its key joins the queue again.
-                cancellationToken.ThrowIfCancellationRequested();
-                if (timedOut.IsCancellationRequested) return null;
-            }
-            finally
-            {
-                if (held is null) await lease.DisposeAsync().ConfigureAwait(false);
-            }
+            return await QueueAsync(value, timeToLive, OnContended, giveUp.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return isContended ? null : throw new StoreException(StatusCode.Unavailable, $"the lock \"{_prefix[..^1]}\" was not acquired: "
+                + $"no node served it within {answerTimeout.TotalSeconds:0.###} s; check the endpoints and the cluster");
+        }
+
+        void OnContended()
+        {
+            isContended = true;
+            if (!isLimited) return;
+            if (timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left) giveUp.CancelAfter(left);
+            else giveUp.Cancel();
         }
     }
 
@@ -104,10 +114,45 @@ internal sealed class WaitQueue
         }
     }
 
-    private StoreEntry? First(IEnumerable<StoreEntry> entries) => entries.Where(e => IsMember(e.Key)).MinBy(e => e.CreateRevision);
+    private StoreEntry? First(IEnumerable<StoreEntry> entries) => entries.Where(IsMember).MinBy(entry => entry.CreateRevision);
 
-    // The keys of the lock "a/b" also have the prefix of the lock "a".
-    private bool IsMember(string key) => key.IndexOf('/', _prefix.Length) < 0;
+    // Ordinary keys and the keys of the lock "a/b" also have the prefix of the lock "a". A member is named after its lease: in hexadecimal,
+    // which Go writes with a sign, or in decimal by the elections of Node.js's etcd3.
+    private bool IsMember(StoreEntry? entry)
+    {
+        if (entry is not { LeaseId: not 0 and var lease }) return false;
+        var name = entry.Key[_prefix.Length..].TrimStart('0');
+        return name.Equals($"{lease:x}", StringComparison.OrdinalIgnoreCase) || (lease < 0 && name == $"-{unchecked(-lease):x}")
+            || name == lease.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private async Task<Ticket> QueueAsync(
+        ReadOnlyMemory<byte> value, TimeSpan timeToLive, Action onContended, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var lease = new StoreLease(_nodes, await _nodes.GrantAsync(timeToLive, cancellationToken).ConfigureAwait(false));
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Ended);
+            Ticket? held = null;
+            try
+            {
+                var ticket = await EnterAsync(lease, value, stop.Token).ConfigureAwait(false);
+                var revision = await WaitAsync(ticket, onContended, stop.Token).ConfigureAwait(false);
+                lease.LostToken.ThrowIfCancellationRequested();
+                _ = MonitorAsync(ticket, revision);
+                return held = ticket;
+            }
+            catch (Exception e) when (e is OperationCanceledException or StoreException { StatusCode: StatusCode.NotFound })
+            {
+                // A waiter that lost its lease or its key joins the queue again.
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+            finally
+            {
+                if (held is null) await lease.RevokeAsync(MaxLeavingTime).ConfigureAwait(false);
+            }
+        }
+    }
 
     private async Task<Ticket> EnterAsync(StoreLease lease, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
     {
@@ -123,28 +168,23 @@ internal sealed class WaitQueue
         return new(key, entered.Succeeded ? entered.Revision : entered.Entries[0].CreateRevision, lease);
     }
 
-    /// <summary>Returns a revision at which the ticket was first; null after the timeout.</summary>
-    private async Task<long?> WaitAsync(Ticket ticket, CancellationToken timedOut, CancellationToken cancellationToken)
+    /// <summary>Returns a revision at which the ticket was first.</summary>
+    private async Task<long> WaitAsync(Ticket ticket, Action onContended, CancellationToken cancellationToken)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(timedOut, cancellationToken);
         while (true)
         {
             var (predecessor, revision) = await FindPredecessorAsync(ticket, cancellationToken).ConfigureAwait(false);
             if (predecessor is null) return revision;
-            try
-            {
-                await WaitForDeletionAsync(predecessor, revision, waiting.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-            {
-                return null;
-            }
+            onContended();
+            await WaitForDepartureAsync(predecessor, revision, cancellationToken).ConfigureAwait(false);
         }
     }
 
     private async Task<(string? Key, long Revision)> FindPredecessorAsync(Ticket ticket, CancellationToken cancellationToken)
     {
         var keys = KeySpan.Prefix(_prefix);
+        // Others ignore a key that was detached from its lease, so it must not win.
+        var isAttached = new Compare { Key = ticket.Exists.Compare.Key, Target = CompareTarget.Lease, Lease = ticket.Lease.Id };
         for (var limit = 1L; ; limit *= 16)
         {
             var older = new RangeRequest
@@ -158,22 +198,22 @@ internal sealed class WaitQueue
                 Limit = limit,
             };
             var read = await _nodes.IdempotentTxnAsync(
-                new() { Compare = { ticket.Exists.Compare }, Success = { new RequestOp { RequestRange = older } } }, cancellationToken)
-                .ConfigureAwait(false);
+                new() { Compare = { ticket.Exists.Compare, isAttached }, Success = { new RequestOp { RequestRange = older } } },
+                cancellationToken).ConfigureAwait(false);
             if (!read.Succeeded) throw new StoreException(StatusCode.NotFound, $"the key {ticket.Key} was deleted");
             var found = read.Responses[0].ResponseRange;
-            var predecessor = found.Kvs.Select(kv => kv.Key.ToStringUtf8()).FirstOrDefault(IsMember);
+            var predecessor = found.Kvs.Select(StoreEntry.From).FirstOrDefault(IsMember)?.Key;
             if (predecessor is not null || !found.More) return (predecessor, read.Header.Revision);
         }
     }
 
-    /// <summary>Returns when the key is deleted after a revision, or when a compaction hides whether it was.</summary>
-    private async Task WaitForDeletionAsync(string key, long revision, CancellationToken cancellationToken)
+    /// <summary>Returns when the key leaves the queue after a revision, or when a compaction hides whether it did.</summary>
+    private async Task WaitForDepartureAsync(string key, long revision, CancellationToken cancellationToken)
     {
         try
         {
             await foreach (var changes in _nodes.WatchAsync(KeySpan.Single(key), revision + 1, cancellationToken).ConfigureAwait(false))
-                if (changes.Any(change => change.Entry is null)) return;
+                if (changes.Any(change => !IsMember(change.Entry))) return;
         }
         catch (RevisionCompactedException)
         {

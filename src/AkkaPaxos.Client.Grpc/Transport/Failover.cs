@@ -26,6 +26,9 @@ internal sealed class Failover(ClientSettings settings) : IDisposable
 
     public CancellationToken Disposed => _disposed.Token;
 
+    /// <summary>The time to allow for a few requests: enough to leave one silent node, and more with a long request timeout.</summary>
+    public TimeSpan MinAnswerTime { get; } = TimeSpan.FromSeconds(Math.Max(3, settings.RequestTimeout.TotalSeconds / 5));
+
     /// <summary>Makes a request that may be executed more than once.</summary>
     public Task<T> RetryAsync<T>(string name, Func<Attempt, Task<T>> send, CancellationToken cancellationToken) =>
         RetryAsync(name, send, AttemptTimeout, cancellationToken);

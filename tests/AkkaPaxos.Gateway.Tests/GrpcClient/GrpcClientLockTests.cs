@@ -97,6 +97,75 @@ public sealed class GrpcClientLockTests : GrpcClientTestBase
     }
 
     [Fact]
+    public async Task Ordinary_keys_neither_hold_a_lock_nor_lead_an_election()
+    {
+        await Other.PutAsync("config/color", "blue");
+        await Other.PutAsync("config/0", "zero");
+        await Other.PutAsync("config/cafe", "leased", await Other.GrantLeaseAsync(TimeSpan.FromHours(1)));
+        Assert.Null(await Client.GetLeaderAsync("config"));
+        await using var held = await Client.AcquireLockAsync("config", TimeSpan.MaxValue, Deadline);
+        await Other.PutAsync("config/size", "9");
+        Assert.Null(await Other.TryAcquireLockAsync("config"));
+        Assert.Equal(held.Key, (await Other.GetLeaderAsync("config"))!.Key);
+    }
+
+    [Theory]
+    [InlineData("x")]
+    [InlineData("X20")]
+    [InlineData("d")]
+    public async Task Keys_that_other_clients_name_after_their_lease_hold_the_lock(string format)
+    {
+        var lease = await Other.GrantLeaseAsync(TimeSpan.FromHours(1));
+        await Other.PutAsync($"job/{lease.ToString(format, null)}", "", lease);
+        Assert.Null(await Client.TryAcquireLockAsync("job"));
+    }
+
+    [Fact]
+    public async Task Keys_that_were_detached_from_their_lease_leave_the_queue()
+    {
+        await using var first = await Other.AcquireLockAsync("job");
+        var waiting = Client.AcquireLockAsync("job", null, Deadline);
+        await UntilKeys("job/", 2);
+        var detached = (await Other.GetPrefixAsync("job/")).Entries.Single(entry => entry.Key != first.Key).Key;
+        await Other.PutAsync(detached, "");
+        await Other.PutAsync(first.Key, "");
+        await using var held = await waiting;
+        await UntilCancelled(first.LostToken);
+        Assert.NotEqual(detached, held.Key);
+        Assert.Null(await Other.TryAcquireLockAsync("job"));
+    }
+
+    [Fact]
+    public Task A_negative_timeout_is_rejected() =>
+        Assert.ThrowsAsync<ArgumentOutOfRangeException>("timeout", () => Client.AcquireLockAsync("job", TimeSpan.FromSeconds(-1)));
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_silent_cluster_fails_an_acquisition_before_the_request_timeout()
+    {
+        First.IsBlackhole = true;
+        var client = Connect(new() { Endpoints = [Url(First)], RequestTimeout = TimeSpan.FromSeconds(20) });
+        var error = await Assert.ThrowsAsync<StoreException>(() => client.TryAcquireLockAsync("job"));
+        Assert.Equal(StatusCode.Unavailable, error.StatusCode);
+        Assert.StartsWith("the lock \"job\" was not acquired: no node served it within 4 s", error.Message);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_waiter_that_is_cancelled_during_an_outage_leaves_the_queue_afterwards()
+    {
+        await using var held = await Other.AcquireLockAsync("job");
+        using var stop = new CancellationTokenSource();
+        var waiting = Client.AcquireLockAsync("job", null, stop.Token);
+        await UntilKeys("job/", 2);
+        First.IsBlackhole = Second.IsBlackhole = true;
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        Second.IsBlackhole = false;
+        await UntilKeys("job/", 1);
+    }
+
+    [Fact]
     public async Task The_DistributedLock_interfaces_use_the_same_locks()
     {
         IDistributedLockProvider provider = Client;
