@@ -14,7 +14,10 @@ public sealed class DeterminismAnalyzer : DiagnosticAnalyzer
 {
     /// <inheritdoc/>
     public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics { get; } =
-        [Rules.Clock, Rules.Guid, Rules.Random, Rules.InputOutput, Rules.Threads, Rules.Configuration, Rules.Hash, Rules.State];
+    [
+        Rules.Clock, Rules.Guid, Rules.Random, Rules.InputOutput, Rules.Threads, Rules.Configuration, Rules.Hash, Rules.State, Rules.Order,
+        Rules.LostWrite,
+    ];
 
     /// <inheritdoc/>
     public override void Initialize(AnalysisContext context)

@@ -80,21 +80,40 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
             var isCache = method.Name == "GetOrAdd" && collection.Symbol() is { IsStatic: true };
             if (!isCache) Report(Rules.State, collection, Quote(collection));
         }
+        else if (operation is IInvocationOperation { Instance: { } text, TargetMethod.Name: var name }
+            && text.Type.Is("System.Text.StringBuilder") && name.StartsWith("Append", StringComparison.Ordinal))
+        {
+            var builder = text.Unwrap();
+            if (frame.IsSharedVariable(builder) && builder.Symbol() is { } variable && !IsScratchBuffer(variable)
+                && !_telemetry.IsMetric(variable))
+                Report(Rules.State, builder, Quote(builder));
+        }
         else if (operation.AssignedValue() is { } value && frame.IsSharedVariable(operation) && !IsHarmlessWrite(operation, value))
         {
             if (!_telemetry.IsMetric(operation.Symbol())) Report(Rules.State, operation, Quote(operation));
         }
     }
 
-    // The lazy initialization of a constant, or a counter for another thread to read.
+    // A StringBuilder that is cleared may be reused only to save allocations.
+    private bool IsScratchBuffer(ISymbol builder) =>
+        builder.ContainingType.GetMembers().SelectMany(source.BodiesOf).SelectMany(body => body.Descendants()).Any(use =>
+            (use.Symbol()?.Name is "Clear" || use.Symbol()?.Name is "Length" && use.AssignedValue() is not null)
+            && use.Receiver()?.Symbol().IsSame(builder) == true);
+
+    // The lazy initialization of a constant, or an instance's counter for another thread to read.
     private static bool IsHarmlessWrite(IOperation target, IOperation value) => target.Parent is ICoalesceAssignmentOperation
         ? !value.Evaluated().Any(part => part is ILocalReferenceOperation or IParameterReferenceOperation)
-        : value is IInvocationOperation { Parent: IExpressionStatementOperation, TargetMethod: { Name: "Increment" or "Add" } method }
-            && method.ContainingType.Is("System.Threading.Interlocked");
+        : target.IsOnlyCounted() && target.Symbol() is not { IsStatic: true };
 
     private void CheckDeterminism(IOperation operation, Frame frame)
     {
-        if (KnownApis.RuleFor(operation) is { } rule)
+        if (ReplicatedCopies.ChangedBy(operation) is { } copy) Report(Rules.LostWrite, copy, Quote(copy));
+        if (HashOrder.ObservedBy(operation) is { } collection && !_telemetry.IsOnlyRecorded(operation))
+            Report(Rules.Order, collection, Quote(collection));
+        if (LocalTimeZone.IsAssumedBy(operation))
+            ReportUnlessRecorded(Rules.Clock, operation,
+                operation is IConversionOperation { IsImplicit: true } ? $"{Quote(operation)} as a DateTimeOffset" : Quote(operation));
+        else if (KnownApis.RuleFor(operation) is { } rule)
         {
             var member = operation.Symbol()!;
             var owner = member is IMethodSymbol { IsExtensionMethod: true } ? operation.Receiver()?.Type : member.ContainingType;

@@ -100,6 +100,11 @@ internal static class Symbols
     public static IEnumerable<IOperation> Evaluated(this IOperation root) =>
         root.Traverse(operation => operation is not (IAnonymousFunctionOperation or ILocalFunctionOperation or INameOfOperation));
 
+    /// <summary>Whether the operation is the counter of an <c>Interlocked</c> addition whose result is discarded.</summary>
+    public static bool IsOnlyCounted(this IOperation target) =>
+        target.AssignedValue() is IInvocationOperation { Parent: IExpressionStatementOperation, TargetMethod: var method }
+        && method.Name is "Increment" or "Add" && method.ContainingType.Is("System.Threading.Interlocked");
+
     /// <summary>The expression that provides the new value, if the operation is assigned to; otherwise null.</summary>
     public static IOperation? AssignedValue(this IOperation target) => target.Parent switch
     {

@@ -31,6 +31,7 @@ internal sealed class Telemetry(SourceCode source)
     /// <summary>Whether the value of an expression reaches only telemetry, directly or through local variables.</summary>
     public bool IsOnlyRecorded(IOperation value)
     {
+        if (value is IForEachLoopOperation loop) return OnlyRecords(loop.Body);
         foreach (var user in value.Ancestors())
         {
             if (IsCall(user)) return true;
@@ -55,7 +56,7 @@ internal sealed class Telemetry(SourceCode source)
         if (variable is null) return false;
         if (IsOfTelemetryType(variable)) return true;
         var reads = variable.ContainingType.GetMembers().SelectMany(source.BodiesOf).SelectMany(body => body.Descendants())
-            .Where(use => use.Symbol().IsSame(variable))
+            .Where(use => use.Symbol().IsSame(variable) && !use.IsOnlyCounted())
             .Where(use => use.AssignedValue() is null || use.Parent?.Parent is not IExpressionStatementOperation).ToList();
         return reads.Count > 0 && reads.All(read => read.Ancestors().Any(IsCall));
     }

@@ -20,6 +20,7 @@ public sealed class DeterminismAnalyzerTests
     [InlineData("Calls.txt")]
     [InlineData("Configuration.txt")]
     [InlineData("State.txt")]
+    [InlineData("Values.txt")]
     [InlineData("Harmless.txt")]
     public async Task Exactly_the_marked_lines_get_warnings(string file)
     {
