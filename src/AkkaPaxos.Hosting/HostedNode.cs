@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
@@ -13,6 +14,9 @@ namespace AkkaPaxos.Hosting;
 /// <summary>The node of a host, whether it was added by <c>AddPaxos</c> on the host's builder or by <c>WithPaxos</c>.</summary>
 internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services)
 {
+    // Akka.Hosting does not publish the setups of a builder.
+    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, NodeHostSetup> Setups = [];
+
     private readonly Lock _configuring = new();
     private AkkaConfigurationBuilder? _ownAkka;
     private HostSettings? _settings;
@@ -38,6 +42,13 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             HealthStatus.Unhealthy, PaxosHealthCheck.Tags));
     }
 
+    /// <summary>Adds a node's setup to a builder. A <see cref="StateMachineSetup"/> of the user takes precedence over it.</summary>
+    public static void AddSetup(AkkaConfigurationBuilder akka, NodeHostSetup setup)
+    {
+        Setups.AddOrUpdate(akka, setup);
+        akka.AddSetup(setup);
+    }
+
     // NodeService starts and stops this system. A later AddAkka must not find its hosted service taken, or its health checks doubled.
     private static void AddActorSystem(IServiceCollection services)
     {
@@ -58,9 +69,9 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
     {
         var akka = services.GetService<AkkaConfigurationBuilder>();
         if (services.GetService<HostedNode>() is { } node) node.Configure(akka!);
-        else if (akka?.Setups.OfType<NodeHostSetup>().Any() != true)
+        else if (akka is null || !Setups.TryGetValue(akka, out _))
             throw new ConfigurationException("this host has no Paxos node; call AddPaxos on its builder");
-        return (akka!.Configuration.Value, akka.Setups.OfType<StateMachineSetup>().LastOrDefault() ?? StateMachineFactory.For(services));
+        return (akka!.Configuration.Value, StateMachineFactory.For(services));
     }
 
     /// <summary>Starts a host's node unless it is running, and returns its actor system.</summary>
@@ -79,12 +90,14 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         {
             // Mistakes are found before anything is opened.
             var groups = PaxosSettings.OfGroups(config, factory);
-            foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
+            if (OwnsActorSystem) CreateStateMachines(groups);
             ClusterOfOne.RefuseIfDataIsElsewhere(groups[0], config);
             var system = CreateActorSystem(groups[0]);
-            if (!system.Settings.Setup.Get<StateMachineSetup>().HasValue)
+            if (!system.Settings.Setup.Get<NodeHostSetup>().HasValue)
                 throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
                     + "AddPaxos, or resolve ActorSystem after the host has started");
+            // Only the user's running actor system shows whether it has a factory of its own.
+            if (!OwnsActorSystem && !system.Settings.Setup.Get<StateMachineSetup>().HasValue) CreateStateMachines(groups);
             Paxos.GetAll(system);
             return _system = system;
         }
@@ -92,6 +105,11 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         {
             throw _settings!.Explain(e);
         }
+    }
+
+    private static void CreateStateMachines(IEnumerable<PaxosSettings> groups)
+    {
+        foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
     }
 
     private ActorSystem CreateActorSystem(PaxosSettings node)
@@ -119,11 +137,11 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         lock (_configuring)
         {
             if (_settings is not null) return akka;
-            if (akka.Setups.OfType<NodeHostSetup>().Any())
+            if (Setups.TryGetValue(akka, out _))
                 throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
                     + "move its options to the configuration section AkkaPaxos");
             _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
-            if (!akka.Setups.OfType<StateMachineSetup>().Any()) akka.AddSetup(StateMachineFactory.For(services));
+            AddSetup(akka, new NodeHostSetup(_ => StateMachineFactory.For(services)));
             HostLogger.AddTo(akka, services, OwnsActorSystem);
             return akka;
         }

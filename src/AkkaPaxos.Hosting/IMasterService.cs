@@ -9,7 +9,7 @@ public interface IMasterService
     /// </summary>
     /// <param name="epoch">
     /// Later masters have higher epochs. A paused process sees the cancellation late, so use the epoch as a fencing token, for example in
-    /// <see cref="CommandOptions.Epoch"/>.
+    /// <see cref="CommandOptions.Epoch"/>. Consecutive runs on one instance can have the same epoch.
     /// </param>
     /// <param name="cancellationToken">Cancelled when this instance is no longer the master, or the host stops.</param>
     Task RunAsync(long epoch, CancellationToken cancellationToken);

@@ -58,7 +58,7 @@ public static class PaxosHosting
     public static AkkaConfigurationBuilder WithPaxos(this AkkaConfigurationBuilder akka, PaxosOptions? options = null)
     {
         NodeConfiguration.Apply(akka, options);
-        akka.AddSetup(new NodeHostSetup(system =>
+        HostedNode.AddSetup(akka, new NodeHostSetup(system =>
         {
             UnknownKeys.Refuse(system.Settings.Config, UnknownKeys.Policy.AllowOwnSections); // HOCON may have been added since
             return StateMachineFactory.For(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());

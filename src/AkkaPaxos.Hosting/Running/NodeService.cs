@@ -29,6 +29,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        MasterRunner.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
         var groups = Paxos.GetAll(system);
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
@@ -14,15 +13,16 @@ namespace AkkaPaxos.Hosting;
 /// service. It records an address when it first starts with one, and can then be joined.
 /// </summary>
 /// <remarks>A node that was meant to be one of several must never run like this, because it would accept writes on its own.</remarks>
-internal static partial class ClusterOfOne
+internal static class ClusterOfOne
 {
     private const string NodeId = "akkapaxos.node-id";
     private const string Members = "akkapaxos.members";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly string[] NeededRoles = ["acceptor", "leader", "replica"];
 
     /// <summary>The settings that make the node a cluster of one; empty if the configuration describes a cluster.</summary>
     /// <exception cref="ConfigurationException">The configuration describes a cluster only in part.</exception>
-    public static Config Settings(Config config, HostSettings user, IEnumerable<ConfigurationEntry> entries, string system)
+    public static Config Settings(Config config, HostSettings user, IReadOnlyList<ConfigurationEntry> entries, string system)
     {
         var hasId = user.Has(NodeId) || config.GetString(NodeId) is not (null or "0");
         var hasMembers = config.GetValue(Members) is { } members && members.Values.Any(part => part is not HoconArray { Count: 0 });
@@ -32,8 +32,7 @@ internal static partial class ClusterOfOne
             throw new SettingException(Members, $"{NodeId} is set, but {Members} is not; list every node, like "
                 + "AkkaPaxos:Members:1 = 10.0.0.1:4053, or remove both for a cluster of one");
         if (hasId || hasMembers || hasGroupMembers || user.Has(Members)) return Config.Empty;
-        if (entries.FirstOrDefault(entry => !entry.IsIn(ConfigurationEntry.Section) && ClusterKey().IsMatch(KnownKeys.Fold(entry.Name)))
-            is { } stray)
+        if (StrayKeys.OfCluster(entries) is { } stray)
             throw new ConfigurationException($"{stray.Name}: nothing reads this key, so the node would run as a cluster of one; set "
                 + $"{NodeId} and {Members}, or remove it");
         return $$"""akkapaxos { node-id = 1, members = [{ id = 1, address = "akka://{{system}}" }] }""";
@@ -41,6 +40,16 @@ internal static partial class ClusterOfOne
 
     /// <summary>Whether a node has no network address.</summary>
     public static bool Is(PaxosSettings node) => !HasHost(node.Address);
+
+    /// <summary>Refuses settings that leave work to other nodes, because a cluster of one has none.</summary>
+    public static void RequireSelfSufficient(PaxosSettings group)
+    {
+        if (!Is(group)) return;
+        if (NeededRoles.Except(group.Roles).FirstOrDefault() is { } missing)
+            throw group.Wrong("roles", $" lacks {missing}, which a cluster of one needs; remove the setting");
+        if (group.Protocol.LeaderPriority == 0)
+            throw group.Wrong("leader.priority", " is 0, so a cluster of one would have no leader; remove the setting");
+    }
 
     /// <summary>Refuses to start an empty cluster of one next to the data of a node whose settings have probably gone missing.</summary>
     public static void RefuseIfDataIsElsewhere(PaxosSettings node, Config config)
@@ -91,8 +100,4 @@ internal static partial class ClusterOfOne
     }
 
     private static bool HasHost(string address) => Address.Parse(address).Host is not null;
-
-    // Such as Paxos:NodeId or AKKAPAXOS_NODE_ID.
-    [GeneratedRegex(@"pax[a-z]{0,3}(nodeid|members\d*(id|address)?)$")]
-    private static partial Regex ClusterKey();
 }

@@ -40,14 +40,13 @@ internal sealed record ConfigurationEntry(string Name, string[] Path, string? Va
     private static IEnumerable<ConfigurationEntry> Below(IConfigurationProvider provider, string? parent)
     {
         var isEnvironment = provider.GetType().Name == "EnvironmentVariablesConfigurationProvider";
-        foreach (var child in provider.GetChildKeys([], parent).Distinct(StringComparer.OrdinalIgnoreCase))
+        foreach (var child in provider.GetChildKeys([], parent).GroupBy(name => name, StringComparer.OrdinalIgnoreCase))
         {
-            var key = parent is null ? child : $"{parent}:{child}";
+            var key = parent is null ? child.Key : $"{parent}:{child.Key}";
             if (provider.TryGet(key, out var value))
                 yield return new(isEnvironment ? key.Replace(":", "__", StringComparison.Ordinal) : key, Split(key), value);
-            // Listing children costs a pass over all keys, so unrelated sections are skipped.
-            if (!key.Contains("akka", StringComparison.OrdinalIgnoreCase) && !key.Contains("pax", StringComparison.OrdinalIgnoreCase))
-                continue;
+            // Listing children costs a pass over all keys, so it is skipped for the values of others. A name is listed once per key.
+            if (value is not null && child.Count() == 1 && !key.Contains("akka", StringComparison.OrdinalIgnoreCase)) continue;
             foreach (var entry in Below(provider, key)) yield return entry;
         }
     }

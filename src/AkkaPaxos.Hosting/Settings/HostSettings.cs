@@ -39,10 +39,15 @@ internal sealed partial class HostSettings
             throw new ConfigurationException(InUsersSpelling(e.Message));
         }
         // A mistyped name would add a group that inherits the default state machine.
-        foreach (var group in _groups.Except(groups).Select(name => $"{Ours}.groups.{HoconText.Key(name)}"))
-            if (Config.HasPath(group) && !Config.HasPath($"{group}.state-machine"))
-                throw new ConfigurationException($"{EntryOf(group)!.Name}: there is no such group; "
-                    + (groups.Length == 0 ? "this service has no named groups" : $"the named groups are {string.Join(", ", groups)}"));
+        foreach (var name in _groups.Except(groups))
+        {
+            var group = $"{Ours}.groups.{HoconText.Key(name)}";
+            if (!Config.HasPath(group) || Config.HasPath($"{group}.state-machine")) continue;
+            throw new ConfigurationException($"{EntryOf(group)!.Name}: " + (KnownKeys.Fold(name) == "default"
+                ? "put the default group's settings directly under AkkaPaxos; named groups inherit them"
+                : "there is no such group; "
+                    + (groups.Length == 0 ? "this service has no named groups" : $"the named groups are {string.Join(", ", groups)}")));
+        }
     }
 
     public Config Config { get; }
@@ -61,7 +66,10 @@ internal sealed partial class HostSettings
         if (error is UnknownKeyException unknown)
             return _written.TryGetValue(unknown.Key, out var entry)
                 ? new(UnknownKeyException.Describe(entry.Name, Spell(unknown.Nearest, entry))) : error;
-        return InUsersSpelling(error.Message) is var message && message == error.Message ? error : new(message, error.InnerException);
+        var message = InUsersSpelling(error.Message);
+        if (IsCauseOf(error))
+            message = message.Replace(TextMistakes.VariableAdvice, "variables are not expanded here", StringComparison.Ordinal);
+        return message == error.Message ? error : new(message, error.InnerException);
     }
 
     /// <summary>Whether an error is about a value from this configuration.</summary>
@@ -176,7 +184,16 @@ internal sealed partial class HostSettings
     private static string Scalar(string key, string value) =>
         Clock().IsMatch(value) && TimeSpan.TryParse(value, CultureInfo.InvariantCulture, out var duration)
             ? FormattableString.Invariant($"{duration.TotalMilliseconds:0.####}ms")
-            : Choices.Contains(key[(key.LastIndexOf('.') + 1)..]) && value.All(char.IsAsciiLetter) ? value.ToLowerInvariant() : value;
+            : Choices.Contains(key[(key.LastIndexOf('.') + 1)..]) && value.All(char.IsAsciiLetter) ? value.ToLowerInvariant()
+            : IsHocon(key, value.Trim()) ? value : HoconText.Quote(value.Trim());
+
+    // A value is literal, unless it is a quoted string, or a list or section for a key that can have one.
+    private static bool IsHocon(string key, string value) => value switch
+    {
+        ['"', .. var text, '"'] => !text.Contains('"'),
+        ['[' or '{', ..] => UnknownKeys.Known.DefaultOf(key) is null || key == $"{Ours}.groups",
+        _ => false,
+    };
 
     [GeneratedRegex(@"^(\d+\.)?\d\d?:\d\d:\d\d(\.\d+)?$")]
     private static partial Regex Clock();

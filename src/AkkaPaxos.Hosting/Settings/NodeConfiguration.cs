@@ -23,7 +23,7 @@ internal static class NodeConfiguration
         }
         """;
 
-    /// <summary>For <c>AddPaxos</c>: the host's configuration overrides the builder, which overrides HOCON.</summary>
+    /// <summary>For <c>AddPaxos</c>: the host's configuration and the builder override HOCON.</summary>
     public static HostSettings Apply(AkkaConfigurationBuilder akka, PaxosBuilder builder, bool ownsActorSystem)
     {
         var declared = ConfigurationFactory.ParseString($"akkapaxos {{\n{string.Join('\n', builder.Groups.Select(Hocon))}\n}}")
@@ -37,9 +37,12 @@ internal static class NodeConfiguration
             UnknownKeys.Refuse(config, UnknownKeys.Policy.RefuseAll);
             if (GroupNames(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
                 throw new ConfigurationException("the node has no state machine; call AddStateMachine or AddEntities after AddPaxos");
+            RefuseOtherStateMachines(builder, settings);
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
+            StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
-            Complete(akka, ownsActorSystem ? config.WithFallback(OwnRemoting) : config);
+            foreach (var group in Complete(akka, ownsActorSystem ? config.WithFallback(OwnRemoting) : config).Groups)
+                ClusterOfOne.RequireSelfSufficient(group);
             return settings;
         }
         catch (ConfigurationException e)
@@ -58,7 +61,7 @@ internal static class NodeConfiguration
         {
             var config = code.WithFallback(variables.Config).WithFallback(hocon);
             UnknownKeys.Refuse(config, UnknownKeys.Policy.AllowOwnSections);
-            RefuseMovedData(Complete(akka, config), code.WithFallback(hocon));
+            RefuseMovedData(Complete(akka, config).Shared, code.WithFallback(hocon));
         }
         catch (ConfigurationException e) when (variables.IsCauseOf(e))
         {
@@ -70,9 +73,18 @@ internal static class NodeConfiguration
     public static IReadOnlyList<string> GroupNames(Config config) =>
         config.HasPath("akkapaxos.groups") ? Section.Of(config, "akkapaxos.groups").Names() : [];
 
+    private static void RefuseOtherStateMachines(PaxosBuilder builder, HostSettings settings)
+    {
+        foreach (var (name, stateMachine, _) in builder.Groups)
+            if ($"akkapaxos.{PrefixOf(name)}state-machine" is var key && settings.Config.HasPath(key))
+                throw new ConfigurationException($"{key}: the code already adds {stateMachine.Name} to this group; remove the setting");
+    }
+
+    private static string PrefixOf(string? group) => group is null ? "" : $"groups.{HoconText.Key(group)}.";
+
     private static string Hocon((string? Name, Type StateMachine, int? Count) group)
     {
-        var prefix = group.Name is null ? "" : $"groups.{HoconText.Key(group.Name)}.";
+        var prefix = PrefixOf(group.Name);
         return $"{prefix}state-machine = {HoconText.Quote(group.StateMachine.AssemblyQualifiedName!)}"
             + (group.Count is { } count ? $"\n{prefix}count = {count}" : "");
     }
@@ -82,7 +94,7 @@ internal static class NodeConfiguration
         .GetField("ActorSystemName", BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)?.GetValue(akka) as string
         ?? HostSettings.DefaultSystemName;
 
-    private static PaxosSettings Complete(AkkaConfigurationBuilder akka, Config config)
+    private static NodeSettings Complete(AkkaConfigurationBuilder akka, Config config)
     {
         // Akka's own hook would stop the actor system at SIGTERM, while the host still has requests in flight. The host stops it later.
         config = config.WithFallback(PaxosSettings.DefaultConfig())
@@ -96,7 +108,7 @@ internal static class NodeConfiguration
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);
         }
         akka.AddHocon(config, HoconAddMode.Prepend);
-        return node.Shared;
+        return node;
     }
 
     // Earlier releases ignored variables in a host, so a node may have run without this one. It must not start empty somewhere else.

@@ -15,10 +15,11 @@ internal static partial class TextMistakes
 
     public const string BackslashAdvice = "a backslash in double quotes starts an escape such as \\t or \\n; use / or \\\\ in a path";
 
+    public const string VariableAdvice = "a variable is substituted only if it is written as ${NAME}, outside quotes";
+
     public static string? OfQuotes(string text) => text.Length > 0 && FalseQuotes.Contains(text[0]) ? QuoteAdvice : null;
 
-    public static string? OfVariable(string text) => Variable().IsMatch(text)
-        ? "a variable is substituted only if it is written as ${NAME}, outside quotes" : null;
+    public static string? OfVariable(string text) => Variable().IsMatch(text) ? VariableAdvice : null;
 
     public static string? OfPath(string path) => path switch
     {

@@ -79,7 +79,35 @@ public sealed class ConfigurationTests : BuilderTestBase
     [InlineData("AkkaPaxos:Members:1=127.0.0.1:1", "AkkaPaxos:NodeId is not set; set it to the id that this node has in AkkaPaxos:Members")]
     [InlineData("AkkaPaxos:Members=", "AkkaPaxos:NodeId is not set")]
     [InlineData("Paxos:NodeId=2", "Paxos:NodeId: nothing reads this key, so the node would run as a cluster of one")]
+    [InlineData("MyApp:AkkaPaxos:NodeId=2", "MyApp:AkkaPaxos:NodeId: nothing reads this key, so the node would run as a cluster of one")]
+    [InlineData("Logging:AkkaPaxos:Tls:Key=k", "Logging:AkkaPaxos:Tls:Key: nothing reads this key; set AkkaPaxos:Tls at the top level")]
+    [InlineData("Paxos:DataDirectory=d", "Paxos:DataDirectory: nothing reads this key; set AkkaPaxos:DataDirectory")]
+    [InlineData("AKKAPAXOS_DATA_DIRECTORY=d", "AKKAPAXOS_DATA_DIRECTORY: nothing reads this key; set AkkaPaxos:DataDirectory")]
+    [InlineData("AkkaPaxos:DataDirectory=C#/${HOME}/a", "AkkaPaxos:DataDirectory = \"C#/${HOME}/a\": variables are not expanded here")]
+    [InlineData("AkkaPaxos:StateMachine=Other, App", "AkkaPaxos:StateMachine: the code already adds Counter to this group")]
+    [InlineData("AkkaPaxos:Groups:Open_orders:StateMachine=Other, App", "AkkaPaxos:Groups:Open_orders:StateMachine: the code already")]
+    [InlineData("AkkaPaxos:Groups:default:Window=1", "AkkaPaxos:Groups:default:Window: put the default group's settings directly under")]
+    [InlineData("AkkaPaxos:Leader:Priority=0", "AkkaPaxos:Leader:Priority is 0, so a cluster of one would have no leader")]
+    [InlineData("AkkaPaxos:Roles:0=acceptor", "AkkaPaxos:Roles lacks leader, which a cluster of one needs")]
     public void A_mistake_is_named_as_it_was_written(string setting, string message) => Assert.StartsWith(message, Refusal(Shop(setting)));
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("MyApp:Cluster:")]
+    public void A_node_id_with_member_addresses_in_another_section_is_refused(string section) => Assert.StartsWith(
+        $"{section}NodeId: nothing reads this key", Refusal(Shop($"{section}NodeId=1", $"{section}Members:1=127.0.0.1:4053")));
+
+    [Fact]
+    public void Unrelated_settings_are_accepted() => Assert.Equal("akka://akkapaxos", Describe(Shop("NodeId=7", "Members:0=alice",
+        "Cache:Members:0=127.0.0.1:6379", "Logging:LogLevel:AkkaPaxos=Debug", "Logging:LogLevel:AkkaPaxos.Gateway=Debug",
+        "Services:akkapaxos:http:0=x", "AKKAPAXOS_ENDPOINTS=127.0.0.1:1", "DataDirectory=files"))["default"].Address);
+
+    [Theory]
+    [InlineData("C#/a,b//c", "C#/a,b//c")]
+    [InlineData("[prod]/orders", "[prod]/orders")]
+    [InlineData("\"a b\"", "a b")]
+    public void Values_are_literal(string value, string directory) =>
+        Assert.Equal(directory, Describe(Shop($"AkkaPaxos:DataDirectory={value}"))["default"].DataDirectory);
 
     [Fact]
     public void A_mistyped_variable_gets_a_variable_as_suggestion()

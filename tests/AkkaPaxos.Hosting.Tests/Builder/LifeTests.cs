@@ -125,6 +125,15 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
+    public async Task A_master_service_with_a_missing_dependency_fails_the_start()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null); // as in production, the container does not validate itself
+        builder.AddPaxos().AddStateMachine<NoState>().AddMasterService<Job>();
+        var error = await Assert.ThrowsAsync<ConfigurationException>(() => Start(builder));
+        Assert.Equal($"cannot create the master service Job: it needs {typeof(Runs)}; register that service", error.Message);
+    }
+
+    [Fact]
     public async Task A_port_in_use_fails_the_start_with_one_line()
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);

@@ -72,7 +72,7 @@ public sealed class CodeBlockTests
             public class Wallet : ReplicatedEntity;
             public record Deposit(string Account, decimal Amount) : ICommand<decimal>;
             public record Balance(string Account) : IQuery<decimal>;
-            public record CloseDay : ICommand;
+            public record CloseDay(DateOnly Day) : ICommand;
 
             public class NightlyReport : IMasterService
             {
