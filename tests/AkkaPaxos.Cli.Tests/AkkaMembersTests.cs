@@ -44,7 +44,9 @@ public sealed class AkkaMembersTests
     [MemberData(nameof(Assemblies))]
     public void No_periodic_timer_is_started(string file) =>
         Assert.DoesNotContain(Used(file), m => m.Name is "Akka.Actor.ITimerScheduler.StartPeriodicTimer"
-            || m.Name.StartsWith("Akka.Actor.ITellScheduler.ScheduleTellRepeatedly", StringComparison.Ordinal));
+            // The test cluster's scheduler forwards Akka's own periodic timers.
+            || (m.Name.StartsWith("Akka.Actor.ITellScheduler.ScheduleTellRepeatedly", StringComparison.Ordinal)
+                && file != "AkkaPaxos.TestKit.dll"));
 
     [Fact]
     public void Every_exception_is_needed()

@@ -22,6 +22,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
 
+    public string? WhyUnreadable() => Inner.WhyUnreadable();
+
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, default);
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)

@@ -2,10 +2,15 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.StateMachine;
 
-/// <summary>The group's state needs a higher version of the state machine than this node runs. Nothing is wrong with its data.</summary>
-internal sealed class UnsupportedVersionException(int needed, int supported) : PaxosException(
-    $"the group needs version {needed} of its state machine, but this release supports only version {supported}; the data is intact, so "
-    + $"deploy a release with version {needed} or higher");
+/// <summary>The group's state needs another release of the state machine than this node runs. Nothing is wrong with its data.</summary>
+internal sealed class UnsupportedVersionException(string message) : PaxosException(message)
+{
+    public UnsupportedVersionException(int needed, int supported)
+        : this($"the group needs version {needed} of its state machine, but this release supports only version {supported}; the data is "
+            + $"intact, so deploy a release with version {needed} or higher")
+    {
+    }
+}
 
 /// <summary>The part of the replicated state that upgrade records change (<see cref="IVersionedStateMachine"/>).</summary>
 /// <remarks>

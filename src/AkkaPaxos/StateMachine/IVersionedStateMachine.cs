@@ -29,4 +29,7 @@ internal interface IHasContract : IVersionedStateMachine
 {
     /// <summary>A hash of the commands, results and collections that exist at a version, up to the supported one.</summary>
     ulong ContractAt(int version);
+
+    /// <summary>Why this release would misread the state that it has just loaded; null if it would not.</summary>
+    string? WhyUnreadable();
 }

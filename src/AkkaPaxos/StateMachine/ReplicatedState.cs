@@ -232,7 +232,22 @@ public class ReplicatedState
             throw new StateFilesException($"the state machine's files in {folder} are corrupt: their state before slot "
                 + $"{SlotOut} has checksum {RestoredChecksum:x16}, expected {_saved?.Checksum:x16}", isDamage: true);
         _saved = null;
+        RequireReadable();
         return true;
+    }
+
+    /// <exception cref="UnsupportedVersionException">The application would misread the state that it has loaded.</exception>
+    private void RequireReadable()
+    {
+        try
+        {
+            if ((_application as IHasContract)?.WhyUnreadable() is { } why) throw new UnsupportedVersionException(why);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            ThrowIfStorageFault(e);
+            throw;
+        }
     }
 
     /// <summary>Begins with an empty state, whatever the application's own files hold: a snapshot takes its place.</summary>
@@ -376,6 +391,7 @@ public class ReplicatedState
             throw new FormatException($"a replica's snapshot at slot {SlotOut} restores to checksum {RestoredChecksum:x16}, but was saved "
                 + $"with {_saved?.Checksum:x16}");
         _saved = null;
+        RequireReadable();
         Checkpoint(); // it need not outlive the machine yet: the snapshot does
     }
 

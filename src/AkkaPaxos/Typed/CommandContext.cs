@@ -41,7 +41,11 @@ public sealed class CommandContext : QueryContext
     /// <param name="name">The timer's name.</param>
     /// <param name="delay">The time from <see cref="QueryContext.Time"/>.</param>
     /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, that is logged and not retried.</param>
-    public void Schedule(string name, TimeSpan delay, ICommand command) => Schedule(name, Time + delay, command);
+    public void Schedule(string name, TimeSpan delay, ICommand command)
+    {
+        ArgumentOutOfRangeException.ThrowIfEqual(delay, Timeout.InfiniteTimeSpan); // it is negative, and would fire at once
+        Schedule(name, Time + delay, command);
+    }
 
     /// <inheritdoc cref="Schedule(string, TimeSpan, ICommand)"/>
     /// <param name="name">The timer's name.</param>

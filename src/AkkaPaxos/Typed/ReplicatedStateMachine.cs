@@ -38,29 +38,31 @@ public abstract class ReplicatedStateMachine
     /// <summary>Declares a single value, which is the default of its type until it is set.</summary>
     /// <param name="name">The name under which it is stored, which must never change.</param>
     /// <param name="since">The version that added it.</param>
-    protected ReplicatedValue<T> Value<T>(string name, int since = 1) => new(Declare(name, since, "value", typeof(T)));
+    /// <param name="until">The version that removed it. Its data is deleted after that version's upgrade step.</param>
+    protected ReplicatedValue<T> Value<T>(string name, int since = 1, int? until = null) =>
+        new(Declare(name, since, until, "value", typeof(T)));
 
     /// <summary>Declares a map that is ordered by key.</summary>
     /// <typeparam name="TKey">A string, integer, enum, Guid, DateTimeOffset or DateOnly, or a value tuple of these.</typeparam>
     /// <typeparam name="TValue">The values.</typeparam>
     /// <param name="name">The name under which it is stored, which must never change.</param>
     /// <param name="since">The version that added it.</param>
-    protected ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1) where TKey : notnull
+    /// <param name="until">The version that removed it. Its data is deleted after that version's upgrade step.</param>
+    protected ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1, int? until = null) where TKey : notnull
     {
         var keys = KeyCodec.For(typeof(TKey));
-        return new(Declare(name, since, $"map by {keys.Shape}", typeof(TValue)), keys);
+        return new(Declare(name, since, until, $"map by {keys.Shape}", typeof(TValue)), keys);
     }
 
     /// <summary>Declares a first-in, first-out queue.</summary>
     /// <param name="name">The name under which it is stored, which must never change.</param>
     /// <param name="since">The version that added it.</param>
-    protected ReplicatedQueue<T> Queue<T>(string name, int since = 1) => new(Declare(name, since, "queue", typeof(T)));
+    /// <param name="until">The version that removed it. Its data is deleted after that version's upgrade step.</param>
+    protected ReplicatedQueue<T> Queue<T>(string name, int since = 1, int? until = null) =>
+        new(Declare(name, since, until, "queue", typeof(T)));
 
-    private CollectionRows Declare(string name, int since, string kind, Type values)
-    {
-        Contract.AddCollection(name, since, kind, values);
-        return new CollectionRows(Executor.Transaction, Contract.Serializer, name, since);
-    }
+    private CollectionRows Declare(string name, int since, int? until, string kind, Type values) =>
+        Executor.AddCollection(name, Contract.AddCollection(name, new VersionRange(since, until ?? long.MaxValue), kind, values));
 
     /// <summary>Registers the handler of a command with a result.</summary>
     protected void Command<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler) where TCommand : ICommand<TResult> =>
@@ -96,6 +98,8 @@ public abstract class ReplicatedStateMachine
     bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
 
     ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
+
+    string? IHasContract.WhyUnreadable() => Executor.WhyUnreadable();
 
     void IVersionedStateMachine.Upgrade(int fromVersion, AppliedAt at) => Executor.Upgrade(fromVersion, at);
 

@@ -109,13 +109,14 @@ public sealed class CollectionTests : IDisposable
             Assert.True(value.HasValue);
             Assert.True(queue.TryDequeue(out var first));
             Assert.Equal((3, 2, "1 2"), (first, queue.Count, string.Join(' ', queue)));
+            foreach (var item in queue) queue.Enqueue(item);
+            Assert.Equal("1 2 1 2", string.Join(' ', queue));
             foreach (var key in map.Keys) map.Remove(key);
             queue.Clear();
             value.Clear();
             Assert.False(queue.TryDequeue(out first));
         });
-        Assert.Equal(Start().Snapshot(), driver.Snapshot());
-        Assert.Equal(0UL, driver.Raw.Checksum);
+        Assert.Null(driver.Machine.Store.After(AkkaPaxos.Typed.Keys.Collections, AkkaPaxos.Typed.Keys.Collections));
     }
 
     [Fact]

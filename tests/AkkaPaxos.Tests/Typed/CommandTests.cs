@@ -160,6 +160,10 @@ public sealed class CommandTests
     }
 
     [Fact]
+    public void An_infinite_delay_is_refused() => Assert.Throws<ArgumentOutOfRangeException>(
+        () => _driver.Run(context => context.Schedule("never", Timeout.InfiniteTimeSpan, new Add(1))));
+
+    [Fact]
     public void A_timer_that_throws_is_not_retried()
     {
         _driver.Submit(new Add(1));

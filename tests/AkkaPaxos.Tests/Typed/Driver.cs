@@ -44,6 +44,7 @@ internal sealed class Driver<T>(T machine) where T : ReplicatedStateMachine
     public Driver<TOther> RestoredInto<TOther>(TOther other) where TOther : ReplicatedStateMachine
     {
         foreach (var part in Snapshot()) ((IStateMachine)other).Restore(part);
+        if (((IHasContract)other).WhyUnreadable() is { } why) throw new UnsupportedVersionException(why);
         return new Driver<TOther>(other) { At = At, Entity = Entity };
     }
 
@@ -77,12 +78,11 @@ internal class Open : ReplicatedStateMachine
 
     public Action<QueryContext> OnLook { get; set; } = _ => { };
 
-    public new ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1) where TKey : notnull =>
-        base.Map<TKey, TValue>(name, since);
+    public ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name) where TKey : notnull => base.Map<TKey, TValue>(name);
 
-    public new ReplicatedValue<T> Value<T>(string name, int since = 1) => base.Value<T>(name, since);
+    public new ReplicatedValue<T> Value<T>(string name, int since = 1, int? until = null) => base.Value<T>(name, since, until);
 
-    public new ReplicatedQueue<T> Queue<T>(string name, int since = 1) => base.Queue<T>(name, since);
+    public ReplicatedQueue<T> Queue<T>(string name) => base.Queue<T>(name);
 
     public void Handle<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand => Command(handler);
 

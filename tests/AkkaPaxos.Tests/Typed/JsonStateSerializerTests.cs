@@ -48,6 +48,11 @@ public sealed class JsonStateSerializerTests
 
     private sealed record Holder<T>(T Value);
 
+    private sealed class NamedList : List<int>
+    {
+        public string Name { get; set; } = "";
+    }
+
     private static readonly JsonStateSerializer Json = new();
 
     private static string RoundTrip<T>(T value)
@@ -64,6 +69,18 @@ public sealed class JsonStateSerializerTests
     public void Recursion_polymorphism_tuples_and_NaN_survive() => Assert.Equal(
         """{"At":{"Item1":1,"Item2":2},"Children":{},"Days":[1],"Shape":{"$type":"circle","Radius":"NaN"}}""",
         RoundTrip(new Tree(new Circle(double.NaN), (1, 2), [], [DayOfWeek.Monday])));
+
+    [Fact]
+    public void An_unordered_collection_behind_an_interface_is_refused_when_it_is_written() => Assert.Contains("order is not preserved",
+        Assert.Throws<NotSupportedException>(() => RoundTrip<IReadOnlyCollection<string>>(ImmutableHashSet.Create("a"))).Message);
+
+    [Fact]
+    public void A_local_time_is_stored_in_UTC()
+    {
+        var now = DateTime.Now;
+        var read = Json.Deserialize<DateTime>(Json.Serialize(now, 1), 1);
+        Assert.Equal((DateTimeKind.Utc, now.ToUniversalTime()), (read.Kind, read));
+    }
 
     [Fact]
     public void Common_library_types_are_accepted()
@@ -85,6 +102,11 @@ public sealed class JsonStateSerializerTests
     [InlineData(typeof(Holder<IComparable>), "[JsonDerivedType]")]
     [InlineData(typeof(Holder<ImmutableDictionary<string, int>>), "order is not preserved")]
     [InlineData(typeof(List<Stack<int>>), "order is not preserved")]
+    [InlineData(typeof(Holder<IReadOnlySet<string>>), "cannot read it")]
+    [InlineData(typeof(System.Collections.ObjectModel.ReadOnlyCollection<int>), "cannot read it")]
+    [InlineData(typeof(Dictionary<(int, int), int>), "its key must be")]
+    [InlineData(typeof(int[,]), "several dimensions")]
+    [InlineData(typeof(NamedList), "only its items")]
     public void A_type_that_would_lose_data_or_differ_between_nodes_is_refused(Type type, string reason) =>
         Assert.Contains(reason, Assert.Throws<NotSupportedException>(() => Json.Describe(type, 1)).Message);
 

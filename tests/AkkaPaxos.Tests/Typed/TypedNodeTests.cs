@@ -41,6 +41,10 @@ public sealed class TypedNodeTests : GroupsTestBase
 
     public sealed class AccountOnDisk : Account, IStoredOnDisk;
 
+    public class Forgetful : ReplicatedEntity;
+
+    public sealed class ForgetfulOnDisk : Forgetful, IStoredOnDisk;
+
     private static string Group(Type machine, string more = "") => $"g {{ state-machine = \"{machine.AssemblyQualifiedName}\"\n{more} }}";
 
     private static IReplicated<Sum> SumOf(ActorSystem system) => Replicated.Get<Sum>(Paxos.Get(system, "g"));
@@ -79,6 +83,24 @@ public sealed class TypedNodeTests : GroupsTestBase
         Assert.False((await Assert.ThrowsAsync<DeadlineExceededException>(
             () => survivor.QueryAsync(new Total(), new QueryOptions { Timeout = briefly }))).IsOutcomeUnknown);
         Assert.Equal(111, await survivor.QueryAsync(new Total(), new QueryOptions { Consistency = ReadConsistency.Local }));
+    }
+
+    [Theory, Trait("Circle", "outer")]
+    [InlineData(typeof(Account), typeof(Forgetful))]
+    [InlineData(typeof(AccountOnDisk), typeof(ForgetfulOnDisk))]
+    public async Task A_single_node_refuses_a_release_that_would_lose_data_and_keeps_it(Type first, Type second)
+    {
+        ActorSystem Run(Type entity) => Start(1, 1, Group(entity, "count = 1, call-timeout = 60s"), InFolder);
+        var node = Run(first);
+        await Replicated.GetEntities<Account>(node, "g")["ann"].SubmitAsync(new Deposit(5));
+        await Paxos.GetAll(node)[0].SaveSnapshotAsync(Soon);
+        await node.Terminate();
+
+        node = Run(second);
+        Assert.Contains("the state has collection \"total\"", (await Paxos.GetAll(node)[0].Failed.WaitAsync(Soon)).Message);
+        await node.Terminate();
+
+        Assert.Equal(5, await Replicated.GetEntities<Account>(Run(first), "g")["ann"].QueryAsync(new Total()));
     }
 
     [Theory]

@@ -74,6 +74,8 @@ public sealed class VersionTests
     public void A_new_command_is_refused_until_the_upgrade()
     {
         Assert.Contains("needs version 2", Assert.Throws<CommandRefusedException>(() => _new.Submit(new Release2.Forget())).Message);
+        _old.Apply(_new.Encode(new Release2.Forget())); // it is in the log of nodes that do not know it
+        Assert.True(_old.WasRejected);
         _new.Upgrade(2);
         _new.Submit(new Release2.Forget());
     }
@@ -127,7 +129,7 @@ public sealed class VersionTests
     {
         var driver = new Driver<Open>(new Open(version: 2));
         var added = driver.Machine.Value<int>("added", since: 2);
-        Assert.Contains("since version 2", Assert.Throws<InvalidOperationException>(() => driver.Run(_ => added.Value = 1)).Message);
+        Assert.Contains("does not exist at", Assert.Throws<InvalidOperationException>(() => driver.Run(_ => added.Value = 1)).Message);
         Assert.Equal(ContractOf(new Open(), 1), ContractOf(driver.Machine, 1));
     }
 }

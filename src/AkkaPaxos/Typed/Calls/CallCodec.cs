@@ -43,6 +43,12 @@ internal sealed class CallCodec(Contract contract)
     private Proto.Call CallOf(object message, int version)
     {
         var handler = contract.HandlerOf(message);
-        return new Proto.Call { Name = handler.Name, Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(message, version)) };
+        return new Proto.Call
+        {
+            Name = handler.Name,
+            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(message, version)),
+            Since = handler.Versions.Since > 1 ? handler.Versions.Since : 0,
+            Until = handler.Versions.Until <= int.MaxValue ? (int)handler.Versions.Until : 0,
+        };
     }
 }

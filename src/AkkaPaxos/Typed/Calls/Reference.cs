@@ -8,8 +8,18 @@ namespace AkkaPaxos.Typed;
 internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) : IReplicated<T> where T : ReplicatedStateMachine
 {
     public async Task<TResult> SubmitAsync<TResult>(
-        ICommand<TResult> command, CommandOptions? options, CancellationToken cancellationToken) =>
-        codec.Result<TResult>(await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false));
+        ICommand<TResult> command, CommandOptions? options, CancellationToken cancellationToken)
+    {
+        var reply = await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return codec.Result<TResult>(reply);
+        }
+        catch (Exception e) when (reply.Status == Proto.Status.Ok) // any other exception would mean that it was rolled back
+        {
+            throw new OutcomeUnknownException($"{command.GetType().Name} was executed, but its result cannot be deserialized: {e.Message}");
+        }
+    }
 
     public async Task SubmitAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
         CallCodec.Succeeded(await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false));

@@ -6,12 +6,15 @@ namespace AkkaPaxos.Typed;
 /// The rows of one collection, for the entity of the running handler. Items have non-empty keys. The row with the empty key is the header,
 /// and exists only while the collection has content.
 /// </summary>
-internal sealed class CollectionRows(Transaction transaction, IStateSerializer serializer, string name, int since)
+internal sealed class CollectionRows(
+    Transaction transaction, StoredFormats formats, IStateSerializer serializer, string name, Format format)
 {
     private readonly byte[] _name = Keys.Text(name);
     private (byte[]? EntityKey, byte[] HeaderKey) _cached = (null, []);
 
     public string Name => name;
+
+    public Format Format => format;
 
     /// <summary>The header of a map (0 and the count) or queue (the numbers of the first item, and of the next to be added).</summary>
     public (long Start, long End) Extent
@@ -30,10 +33,15 @@ internal sealed class CollectionRows(Transaction transaction, IStateSerializer s
     public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => transaction.Find(KeyOf(key));
 
     /// <summary>Stores a value, or deletes the row if the value is empty. Returns the previous value.</summary>
-    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
-        transaction.At.Version >= since ? transaction.Replace(KeyOf(key), value)
-            : throw new InvalidOperationException($"collection \"{name}\" exists since version {since}, but the group is at version "
-                + $"{transaction.At.Version}; check context.Version before you change it");
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
+    {
+        if (value.IsEmpty) return transaction.Replace(KeyOf(key), value);
+        if (!format.Versions.Contains(transaction.At.Version))
+            throw new InvalidOperationException($"{format.Subject} does not exist at the group's version {transaction.At.Version}; check "
+                + "context.Version before you change it");
+        formats.Record(format);
+        return transaction.Replace(KeyOf(key), value);
+    }
 
     /// <summary>The items after a key. Each step seeks anew, so the caller may change the collection meanwhile.</summary>
     public IEnumerable<Row> After(byte[] key)

@@ -49,8 +49,8 @@ public sealed class ReplicatedQueue<T> : IReadOnlyCollection<T>
     /// <summary>Removes all items.</summary>
     public void Clear() => _rows.Clear();
 
-    /// <summary>Enumerates the items from the first to the last.</summary>
-    public IEnumerator<T> GetEnumerator() => _rows.After([]).Select(row => _rows.Decode<T>(row.Value)).GetEnumerator();
+    /// <summary>Enumerates the items from the first to the last, without those that are added meanwhile.</summary>
+    public IEnumerator<T> GetEnumerator() => _rows.After([]).Take(Count).Select(row => _rows.Decode<T>(row.Value)).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }

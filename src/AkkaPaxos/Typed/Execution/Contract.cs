@@ -10,7 +10,8 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
     private readonly Dictionary<string, Handler> _byName = [];
     private readonly Dictionary<Type, Handler> _byType = [];
     private readonly Dictionary<int, Action<CommandContext>> _upgrades = [];
-    private readonly Dictionary<string, Func<int, string?>> _shapes = []; // by version; null if it does not exist in that version
+    private readonly Dictionary<Handler, Format> _commandFormats = [];
+    private readonly SortedDictionary<string, Format> _formats = new(StringComparer.Ordinal);
     private bool _isInUse;
 
     public Type Machine => machine;
@@ -22,11 +23,16 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
 
     public IStateSerializer Serializer => serializer;
 
-    public void AddCollection(string name, int since, string kind, Type values)
+    public IEnumerable<Format> Formats => _formats.Values;
+
+    public static string CommandSubject(string name) => $"command {name}";
+
+    public Format AddCollection(string name, VersionRange versions, string kind, Type values)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(since);
-        AddShape($"collection \"{name}\"", at => at < since ? null : $"{kind} of {serializer.Describe(values, at)}");
+        if (versions.Since < 1 || versions.Until <= versions.Since)
+            throw new ArgumentException($"collection \"{name}\" exists in no version: since must be at least 1, and below until");
+        return AddFormat(new($"collection \"{name}\"", versions, at => serializer.Describe(values, at).Prepend(kind)));
     }
 
     public void Add(Handler handler)
@@ -38,8 +44,12 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
                 : $"{other.Message} and {handler.Message} are both named \"{handler.Name}\"; give the newer one a [WireName]");
         // A query runs only on the node that sends it, so its format is free to change.
         if (handler.IsCommand)
-            AddShape($"command {handler.Name}", at => !handler.Versions.Contains(at) ? null
-                : $"{serializer.Describe(handler.Message, at)} to {(handler.Result is { } result ? serializer.Describe(result, at) : "")}");
+        {
+            var subject = CommandSubject(handler.Name);
+            _commandFormats.Add(handler, AddFormat(new(subject, handler.Versions, at => serializer.Describe(handler.Message, at))));
+            if (handler.Result is { } result)
+                AddFormat(new($"the result of {subject}", handler.Versions, at => serializer.Describe(result, at)));
+        }
         _byName.Add(handler.Name, handler);
         _byType.Add(handler.Message, handler);
     }
@@ -57,6 +67,8 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
 
     public Action<CommandContext>? UpgradeTo(int to) => _upgrades.GetValueOrDefault(to);
 
+    public Format FormatOf(Handler command) => _commandFormats[command];
+
     /// <summary>The handler of a wire name; null if there is none.</summary>
     public Handler? Find(string name)
     {
@@ -69,25 +81,24 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
         ?? throw new ArgumentException($"{machine} has no handler for {message.GetType()}; register one in its constructor");
 
     /// <summary>Why a command cannot be used at a version; null if it can.</summary>
-    public static string? WhyUnavailable(Handler command, int at) => command.Versions.Contains(at) ? null
-        : at < command.Versions.Since
-        ? $"command {command.Name} needs version {command.Versions.Since}, but the group is at version {at}; deploy it to every member"
-        : $"command {command.Name} was removed in version {command.Versions.Until}, and the group is at version {at}";
+    public static string? WhyUnavailable(string command, VersionRange versions, int at) => versions.Contains(at) ? null
+        : at < versions.Since
+        ? $"command {command} needs version {versions.Since}, but the group is at version {at}; deploy it to every member"
+        : $"command {command} was removed in version {versions.Until}, and the group is at version {at}";
 
     /// <inheritdoc cref="StateMachine.IHasContract.ContractAt"/>
-    public ulong HashAt(int at) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(string.Join('\n',
-        from shape in _shapes.OrderBy(shape => shape.Key, StringComparer.Ordinal)
-        let text = shape.Value(at)
-        where text is not null
-        select $"{shape.Key}: {text}")));
+    public ulong HashAt(int at) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(string.Join('\n', Formats.SelectMany(f => Lines(f, at)))));
 
-    private void AddShape(string subject, Func<int, string?> shape)
+    private static IEnumerable<string> Lines(Format format, int at) =>
+        format.Versions.Contains(at) ? format.Describe(at).Prepend(format.Subject) : [];
+
+    private Format AddFormat(Format format)
     {
         ThrowIfInUse();
-        if (shape(version) != shape(int.MaxValue))
-            throw new ArgumentException($"{subject} refers to a version above {version}, which {machine} declares; raise the version, "
-                + "which is the first argument of the base constructor");
-        if (!_shapes.TryAdd(subject, shape)) throw new ArgumentException($"{machine} declares {subject} twice");
+        if (!Lines(format, version).SequenceEqual(Lines(format, int.MaxValue)))
+            throw new ArgumentException($"{format.Subject} refers to a version above {version}, which {machine} declares; raise the "
+                + "version, which is the first argument of the base constructor");
+        return _formats.TryAdd(format.Subject, format) ? format : throw new ArgumentException($"{machine} declares {format.Subject} twice");
     }
 
     private void ThrowIfInUse()

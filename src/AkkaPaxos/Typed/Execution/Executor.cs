@@ -14,6 +14,8 @@ internal sealed class Executor
     private readonly Contract _contract;
     private readonly StateStore _store;
     private readonly IdempotencyKeys _idempotencyKeys;
+    private readonly StoredFormats _formats;
+    private readonly List<CollectionRows> _collections = [];
     private long _slot;
     private int _ordinal; // of the current operation in its slot
 
@@ -21,7 +23,8 @@ internal sealed class Executor
     {
         (_contract, _store) = (contract, store);
         Transaction = new Transaction(store);
-        Timers = new Timers(contract, store, Transaction);
+        _formats = new StoredFormats(contract, store, Transaction);
+        Timers = new Timers(contract, store, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(Transaction);
     }
 
@@ -32,12 +35,23 @@ internal sealed class Executor
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
 
+    public CollectionRows AddCollection(string name, Format format)
+    {
+        _collections.Add(new CollectionRows(Transaction, _formats, _contract.Serializer, name, format));
+        return _collections[^1];
+    }
+
+    /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
+    public string? WhyUnreadable() => _formats.WhyUnreadable(Timers.PendingCommands());
+
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
         (WasLastRejected, _ordinal, _slot) = (true, at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
         var call = Parse(operation);
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
         if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
+        if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
+            return Replies.Refusal(why).ToByteArray();
         // Other nodes may know the command, so no reply would be safe.
         if (_contract.Find(call.Name) is not { IsCommand: true } handler)
             throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "
@@ -62,7 +76,6 @@ internal sealed class Executor
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
             Transaction.Commit(); // a timer that throws has still fired
         }
-        else if (Contract.WhyUnavailable(handler, Transaction.At.Version) is { } why) return Replies.Refusal(why);
         var reply = Run(handler, call, new CommandContext(Transaction, Timers, operation, _ordinal), Transaction.At.Version);
         if (hasKey) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
@@ -93,23 +106,28 @@ internal sealed class Executor
         Transaction.Begin(at, "", isReadOnly: false);
         try
         {
-            for (var version = fromVersion + 1; version <= at.Version; version++)
-            {
-                if (_contract.UpgradeTo(version) is not { } step) continue;
-                foreach (var entity in _contract.IsEntity ? EntitiesWithState() : [""])
-                {
-                    (Transaction.At, Transaction.Entity) = (at with { Version = version }, entity);
-                    var context = new CommandContext(Transaction, Timers, operation: default, ordinal: -version);
-                    if (Attempt((step, context), static run => run.step(run.context)) is not { } failure) continue;
-                    throw new UpgradeRolledBackException($"the upgrade to version {version} threw {failure.GetType().Name}"
-                        + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
-                }
-            }
+            for (var version = fromVersion + 1; version <= at.Version; version++) UpgradeOneStep(at with { Version = version });
         }
         finally
         {
             Transaction.End();
         }
+    }
+
+    private void UpgradeOneStep(AppliedAt at)
+    {
+        Transaction.At = at;
+        var (step, removed) = (_contract.UpgradeTo(at.Version), _collections.FindAll(rows => rows.Format.Versions.Until == at.Version));
+        foreach (var entity in step is null && removed.Count == 0 ? [] : _contract.IsEntity ? EntitiesWithState() : [""])
+        {
+            Transaction.Entity = entity;
+            if (step is not null && Attempt(new CommandContext(Transaction, Timers, default, ordinal: -at.Version), step) is { } failure)
+                throw new UpgradeRolledBackException($"the upgrade to version {at.Version} threw {failure.GetType().Name}"
+                    + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
+            removed.ForEach(rows => rows.Clear());
+        }
+        removed.ForEach(rows => _formats.Forget(rows.Format));
+        _formats.Upgrade();
     }
 
     private IEnumerable<string> EntitiesWithState()

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Typed;
 /// Invariant: such an operation runs only if it is still stored and the log's time has reached it, and running deletes it. So a timer fires
 /// once, however often it is submitted.
 /// </remarks>
-internal sealed class Timers(Contract contract, StateStore store, Transaction transaction)
+internal sealed class Timers(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
 {
     /// <summary>The due time that stands for "no timer".</summary>
     public const long Never = long.MaxValue;
@@ -24,7 +24,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     public void Schedule(string name, DateTimeOffset dueTime, ICommand command)
     {
         var (handler, version) = (contract.HandlerOf(command), transaction.At.Version);
-        if (Contract.WhyUnavailable(handler, version) is { } why) throw new InvalidOperationException(why);
+        if (Contract.WhyUnavailable(handler.Name, handler.Versions, version) is { } why) throw new InvalidOperationException(why);
         var call = new Proto.Call
         {
             Entity = transaction.Entity,
@@ -39,6 +39,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         if (operation.Length > MaxOperationBytes)
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
+        formats.Record(contract.FormatOf(handler));
         var key = KeyByDueTime(call);
         if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
         transaction.Replace(key, operation);
@@ -67,6 +68,13 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
             yield return UnsafeByteOperations.UnsafeWrap(timer.Value);
             (row, bytes) = (store.After(timer.Key.Span, Keys.TimersByDueTime), bytes + timer.Value.Length);
         }
+    }
+
+    /// <summary>The wire name of each pending timer's command.</summary>
+    public IEnumerable<string> PendingCommands()
+    {
+        for (var row = First(); row is { } timer; row = store.After(timer.Key.Span, Keys.TimersByDueTime))
+            yield return Proto.Call.Parser.ParseFrom(timer.Value.Span).Name;
     }
 
     /// <summary>A long poll that returns the earliest due time at first, and then whenever it has changed.</summary>

@@ -31,6 +31,9 @@ internal sealed class Transaction(StateStore store)
     /// <summary><see cref="Entity"/> as a part of a key.</summary>
     public byte[] EntityKey { get; private set; } = Keys.Text("");
 
+    /// <summary>The number of rollbacks so far.</summary>
+    public long Rollbacks { get; private set; }
+
     public void Begin(AppliedAt at, string entity, bool isReadOnly) =>
         (At, Entity, _isReadOnly, _thread) = (at, entity, isReadOnly, Environment.CurrentManagedThreadId);
 
@@ -44,6 +47,7 @@ internal sealed class Transaction(StateStore store)
     public void Rollback()
     {
         for (var i = _undo.Count - 1; i >= 0; i--) store.Replace(_undo[i].Key.Span, _undo[i].Previous);
+        Rollbacks++;
         Commit();
     }
 

@@ -14,9 +14,9 @@ public interface IStateSerializer
     T Deserialize<T>(ReadOnlySpan<byte> bytes, int version);
 
     /// <summary>
-    /// Describes a type's format at a version. Nodes compare the descriptions, and refuse a node that changed a format without a new
-    /// version. The default describes nothing.
+    /// Describes a type's format at a version, with one line for each part that a reader must know, such as a property. A node refuses to
+    /// start if its lines differ from a running member's, or lack one that the stored data has. The default describes nothing.
     /// </summary>
     /// <exception cref="NotSupportedException">The type would lose data, or its bytes would differ between nodes.</exception>
-    string Describe(Type type, int version) => "";
+    IEnumerable<string> Describe(Type type, int version) => [];
 }

@@ -8,11 +8,13 @@ using System.Text.Json.Serialization.Metadata;
 namespace AkkaPaxos.Typed;
 
 /// <summary>
-/// Describes the JSON of a type at one version, without the names of user types, which may change. It refuses a type that would lose data
-/// or differ between nodes, so that the mistake shows at startup.
+/// Describes the JSON of a type at one version, as lines such as <c>$.Items[].Count: integer</c>. They omit the names of user types, which
+/// may change. It refuses a type that would lose data or differ between nodes, so that the mistake shows at startup.
 /// </summary>
 internal sealed class JsonShape(JsonSerializerOptions options, int version)
 {
+    public const string UnorderedRemedy = "its order is not preserved; use a list, a Dictionary, a HashSet or a sorted collection";
+
     private const BindingFlags DeclaredMembers =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
@@ -25,39 +27,83 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
     ];
 
     private readonly List<Type> _enclosing = [];
+    private readonly List<string> _lines = [];
 
     public static VersionRange VersionsOf(JsonPropertyInfo property) =>
         VersionRange.Of(property.AttributeProvider, property.AssociatedParameter?.AttributeProvider);
 
+    public static bool IsUnordered(Type? type) =>
+        type is not null && ((type.IsGenericType && Unordered.Contains(type.GetGenericTypeDefinition())) || IsUnordered(type.BaseType));
+
     /// <inheritdoc cref="IStateSerializer.Describe"/>
-    public string Of(Type type)
+    public List<string> Of(Type type)
     {
-        type = Nullable.GetUnderlyingType(type) ?? type;
-        if (_enclosing.IndexOf(type) is >= 0 and var depth) return $"^{depth}";
-        if (type == typeof(object)) throw Refuse(type, "it would be read back as a JsonElement; use a specific type");
-        if (type.IsGenericType && Unordered.Contains(type.GetGenericTypeDefinition()))
-            throw Refuse(type, "its order is not preserved; use a list, a Dictionary, a HashSet or a sorted collection");
-        var info = options.GetTypeInfo(type);
-        _enclosing.Add(type);
-        var shape = info.Kind switch
-        {
-            JsonTypeInfoKind.Enumerable => $"[{Of(info.ElementType!)}]",
-            JsonTypeInfoKind.Dictionary => $"[{Of(info.KeyType!)}:{Of(info.ElementType!)}]",
-            JsonTypeInfoKind.Object => OfObject(info),
-            _ => type.IsEnum ? "enum" : type.Assembly == typeof(object).Assembly ? type.Name : "converted",
-        };
-        _enclosing.RemoveAt(_enclosing.Count - 1);
-        return shape;
+        Add("$", type);
+        _lines.Sort(StringComparer.Ordinal);
+        return _lines;
     }
 
-    private string OfObject(JsonTypeInfo info)
+    private void Add(string path, Type type)
     {
-        var cases = (info.PolymorphismOptions?.DerivedTypes ?? []).Where(derived => VersionRange.Of(derived.DerivedType).Contains(version))
-            .Select(derived => $"|{derived.TypeDiscriminator}={Of(derived.DerivedType)}").Order(StringComparer.Ordinal).ToList();
-        if (cases.Count == 0 || !info.Type.IsAbstract) RequireRoundTrip(info);
-        var properties = info.Properties.Where(property => property.Get is not null && VersionsOf(property).Contains(version))
-            .Select(property => $"{property.Name}:{(property.CustomConverter is null ? Of(property.PropertyType) : "converted")}");
-        return $"{{{string.Join(',', properties)}}}{string.Concat(cases)}";
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (_enclosing.IndexOf(type) is >= 0 and var depth)
+        {
+            _lines.Add($"{path}: as at depth {depth}");
+            return;
+        }
+        if (type == typeof(object)) throw Refuse(type, "it would be read back as a JsonElement; use a specific type");
+        if (type.IsVariableBoundArray) throw Refuse(type, "it has several dimensions; use an array of arrays");
+        if (IsUnordered(type)) throw Refuse(type, UnorderedRemedy);
+        var info = options.GetTypeInfo(type);
+        _enclosing.Add(type);
+        if (info.Kind == JsonTypeInfoKind.Object) AddObject(path, info);
+        else if (info.Kind != JsonTypeInfoKind.None) AddCollection(path, info);
+        else if (type.IsEnum && !IsFromFramework(type)) AddEnum(path, type);
+        else _lines.Add($"{path}: {NameOfValue(type)}");
+        _enclosing.RemoveAt(_enclosing.Count - 1);
+    }
+
+    // All integers are written alike, so a property may be widened.
+    private static string NameOfValue(Type type) => Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.UInt64 ? "integer"
+        : IsFromFramework(type) ? type.Name : "converted";
+
+    private static bool IsFromFramework(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+
+    private void AddEnum(string path, Type type) => _lines.AddRange(
+        from member in type.GetFields(BindingFlags.Public | BindingFlags.Static)
+        where VersionRange.Of(member).Contains(version)
+        select FormattableString.Invariant($"{path}: {WireNameAttribute.Of(member)} = {member.GetRawConstantValue()}"));
+
+    private void AddCollection(string path, JsonTypeInfo info)
+    {
+        try
+        {
+            JsonSerializer.Deserialize(info.KeyType is null ? "[]" : "{}", info);
+        }
+        catch (NotSupportedException)
+        {
+            throw Refuse(info.Type, "System.Text.Json cannot read it; use an array, a List, a Dictionary or a HashSet");
+        }
+        if (!IsFromFramework(info.Type) && info.Type.GetFields(DeclaredMembers).Any(f => f.Name.EndsWith(">k__BackingField")))
+            throw Refuse(info.Type, "only its items would be stored; put the collection and the other properties in a record");
+        if (info.KeyType is { } key)
+        {
+            if (options.GetTypeInfo(key).Kind != JsonTypeInfoKind.None) throw Refuse(info.Type, "its key must be a string or a number");
+            Add($"{path}[key]", key);
+        }
+        Add($"{path}[]", info.ElementType!);
+    }
+
+    private void AddObject(string path, JsonTypeInfo info)
+    {
+        var subtypes = info.PolymorphismOptions?.DerivedTypes ?? [];
+        if (subtypes.Count == 0 || !info.Type.IsAbstract) RequireRoundTrip(info);
+        _lines.Add($"{path}: object");
+        foreach (var subtype in subtypes.Where(subtype => VersionRange.Of(subtype.DerivedType).Contains(version)))
+            Add($"{path}({subtype.TypeDiscriminator})", subtype.DerivedType);
+        foreach (var property in info.Properties.Where(property => property.Get is not null && VersionsOf(property).Contains(version)))
+            if (property.CustomConverter is null) Add($"{path}.{property.Name}", property.PropertyType);
+            else _lines.Add($"{path}.{property.Name}: converted");
     }
 
     private void RequireRoundTrip(JsonTypeInfo info)

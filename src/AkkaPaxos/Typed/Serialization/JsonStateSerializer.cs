@@ -9,7 +9,8 @@ namespace AkkaPaxos;
 
 /// <summary>
 /// The default serializer: System.Text.Json, with <see cref="SinceAttribute"/> and <see cref="UntilAttribute"/>. It stores public fields
-/// and properties, also those without a public setter, in the order of their names. It omits computed properties.
+/// and properties, also those without a public setter, in the order of their names. It omits computed properties, and
+/// converts a local <see cref="DateTime"/> to UTC.
 /// </summary>
 public sealed class JsonStateSerializer : IStateSerializer
 {
@@ -23,6 +24,7 @@ public sealed class JsonStateSerializer : IStateSerializer
         _template = options is null ? new() : new(options);
         _template.IncludeFields = true;
         _template.NumberHandling |= JsonNumberHandling.AllowNamedFloatingPointLiterals;
+        _template.Converters.Add(new UtcConverter());
     }
 
     internal static JsonStateSerializer Default { get; } = new();
@@ -34,7 +36,7 @@ public sealed class JsonStateSerializer : IStateSerializer
     public T Deserialize<T>(ReadOnlySpan<byte> bytes, int version) => JsonSerializer.Deserialize<T>(bytes, OptionsAt(version))!;
 
     /// <inheritdoc/>
-    public string Describe(Type type, int version) => new JsonShape(OptionsAt(version), version).Of(type);
+    public IEnumerable<string> Describe(Type type, int version) => new JsonShape(OptionsAt(version), version).Of(type);
 
     private JsonSerializerOptions OptionsAt(int version) => _options.GetOrAdd(version, static (version, template) => new(template)
     {
@@ -43,6 +45,9 @@ public sealed class JsonStateSerializer : IStateSerializer
 
     private static void Adapt(JsonTypeInfo type, int version)
     {
+        // An interface hides the collection's class from the check at startup. Queries, which have no version, may return any order.
+        if (type is { Type.IsInterface: true, Kind: JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary } && version < int.MaxValue)
+            type.OnSerializing += RequireOrder;
         if (type.Kind != JsonTypeInfoKind.Object) return;
         // Sorted, so that moving a declaration does not change the bytes.
         var properties = type.Properties.OrderBy(property => property.Name, StringComparer.Ordinal).ToList();
@@ -54,6 +59,12 @@ public sealed class JsonStateSerializer : IStateSerializer
             ApplyVersions(property, version);
             type.Properties.Add(property);
         }
+    }
+
+    private static void RequireOrder(object collection)
+    {
+        if (JsonShape.IsUnordered(collection.GetType()))
+            throw new NotSupportedException($"{collection.GetType()} cannot be replicated: {JsonShape.UnorderedRemedy}");
     }
 
     // Without it, System.Text.Json would write such a property and silently skip it when reading.
@@ -77,6 +88,15 @@ public sealed class JsonStateSerializer : IStateSerializer
         var absent = property.AssociatedParameter is { HasDefaultValue: true } parameter ? parameter.DefaultValue : null;
         property.CustomConverter =
             (JsonConverter)Activator.CreateInstance(typeof(SkippingConverter<>).MakeGenericType(property.PropertyType), [absent])!;
+    }
+
+    // By default a local time is read in each node's own time zone.
+    private sealed class UtcConverter : JsonConverter<DateTime>
+    {
+        public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetDateTime();
+
+        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.Kind == DateTimeKind.Local ? value.ToUniversalTime() : value);
     }
 
     private sealed class SkippingConverter<T>(object? absent) : JsonConverter<T>

@@ -13,6 +13,7 @@ namespace AkkaPaxos.Typed;
 /// d due entity name           the operation that fires a timer
 /// i entity key                the reply to an idempotency key
 /// x expiry entity key         the key of a row in i
+/// f subject                   the format of a collection, or of a timer's command
 /// </code>
 /// </remarks>
 internal static class Keys
@@ -27,6 +28,8 @@ internal static class Keys
     public static ReadOnlySpan<byte> TimersByName => "t"u8;
 
     public static ReadOnlySpan<byte> TimersByDueTime => "d"u8;
+
+    public static ReadOnlySpan<byte> Formats => "f"u8;
 
     public static ReadOnlySpan<byte> Replies => "i"u8;
 
