@@ -22,6 +22,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
 
+    public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).WithoutDetails(answer);
+
     public string? WhyUnreadable() => Inner.WhyUnreadable();
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, default);

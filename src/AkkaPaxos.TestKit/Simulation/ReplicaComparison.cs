@@ -118,6 +118,9 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
 
         public bool WasLastRejected => machine is IRejectsOperations { WasLastRejected: true };
 
+        public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) =>
+            (machine as IRejectsOperations)?.WithoutDetails(answer) ?? answer;
+
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => machine.Apply(operation);
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)

@@ -8,4 +8,9 @@ internal interface IRejectsOperations
 {
     /// <summary>Whether the latest operation was rejected.</summary>
     bool WasLastRejected { get; }
+
+    /// <summary>
+    /// An answer without what may differ between nodes. Snapshots keep this form, because a transfer may continue from another node.
+    /// </summary>
+    ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer);
 }

@@ -326,6 +326,9 @@ public class ReplicatedState
             TimeMs = _at.Time.ToUnixTimeMilliseconds(),
         };
         _sessions.Save(state);
+        if (_rejects is not null)
+            foreach (var answer in state.Sessions.SelectMany(session => session.Answers).Where(answer => !answer.EpochOver))
+                answer.Result = UnsafeByteOperations.UnsafeWrap(_rejects.WithoutDetails(answer.Result.Memory));
         GroupVersion.Save(state);
         Skips.Save(state);
         return state;

@@ -97,6 +97,8 @@ public abstract class ReplicatedStateMachine
 
     bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
 
+    ReadOnlyMemory<byte> IRejectsOperations.WithoutDetails(ReadOnlyMemory<byte> answer) => Replies.WithoutDetails(answer);
+
     ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
 
     string? IHasContract.WhyUnreadable() => Executor.WhyUnreadable();

@@ -1,4 +1,6 @@
 using System.Globalization;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Tests.Typed;
 
@@ -41,6 +43,21 @@ public sealed class CommandTests
         Assert.Contains(nameof(A_command_that_throws_is_rolled_back_with_its_timers), thrown.StackTrace);
         Assert.True(_driver.WasRejected);
         Assert.Equal(before, _driver.Snapshot());
+    }
+
+    [Fact]
+    public void Replicas_whose_exceptions_differ_have_equal_snapshots()
+    {
+        Assert.Equal(SnapshotAfter("one wording"), SnapshotAfter("another wording"));
+
+        byte[][] SnapshotAfter(string message)
+        {
+            var members = new Membership(new Configuration([new Member(new NodeId(1), "one")]));
+            var state = new ReplicatedState(new Open { OnRun = _ => throw new FormatException(message) }, sessions: 1, members.Founding);
+            Command[] commands = [new(0, 7, 0, default), new(1, 1, 1, _driver.Encode(new Open.Run()))];
+            state.Execute(Value.Batch(commands), (_, _) => { });
+            return [.. state.Snapshot()().Select(part => part.ToArray())];
+        }
     }
 
     [Fact]

@@ -1,12 +1,13 @@
 using System.Reflection;
 using System.Runtime.ExceptionServices;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>Converts between exceptions and the replies that carry them from a handler to its caller.</summary>
 internal static class Replies
 {
-    private const int MaxTextLength = 4096; // sessions keep replies, so they are in snapshots
+    private const int MaxTextLength = 4096; // sessions keep replies until they are acknowledged
 
     public static Proto.Reply Refusal(string why) => new() { Status = Proto.Status.Refused, Message = why };
 
@@ -17,6 +18,15 @@ internal static class Replies
         Message = Shorten(thrown.Message),
         StackTrace = Shorten(thrown.StackTrace),
     };
+
+    /// <inheritdoc cref="StateMachine.IRejectsOperations.WithoutDetails"/>
+    public static ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer)
+    {
+        var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
+        if (reply.Status == Proto.Status.Ok) return answer;
+        (reply.Message, reply.StackTrace) = ("the command failed and had no effect; the details were not kept in a snapshot", "");
+        return reply.ToByteArray();
+    }
 
     /// <summary>The exception for a reply that is not a result: the handler's own type, if it can be created from a message.</summary>
     public static Exception ExceptionOf(Proto.Reply reply)
