@@ -37,7 +37,7 @@ public sealed class ReplacementTests : WebServiceTestBase, IProgress<Replacement
         Assert.Contains("node 2 is already a voter", await Fails($"member replace 3 2 {Address(2)}"));
         Assert.All(AllGroups, group => Assert.Equal("1, 2, 3", Members(group)));
 
-        var replace = $"member replace 3 4 {Address(4)}";
+        var replace = $"member replace 3 4 {Address(4).Split('@')[1]}"; // a host and port are enough
         await Eventually.Holds(async () => (await Fails($"{replace} --timeout 3s")).Contains("carts-1, carts-2, orders: "));
         await Eventually.Holds(() => AllGroups.All(group => Members(group) == "1, 2, 3, learner 4"));
         await Start(4, members: 4);

@@ -120,7 +120,7 @@ public sealed class ReconfigureTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("10.0.0.4:4053")]
+    [InlineData("10.0.0.4")]
     [InlineData("akka.tcp://akkapaxos")]
     [InlineData("akka.tcp://other@10.0.0.4:4053")]
     [InlineData("akka://akkapaxos@10.0.0.4:4053")]

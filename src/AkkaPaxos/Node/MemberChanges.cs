@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Links;
@@ -13,7 +14,7 @@ public sealed class ReconfigurationRefusedException(string message) : PaxosExcep
 /// Changes of the members that a caller wants made in one step (PMMC 4.4). The node asks its own replica for them until it knows what has
 /// become of them. The leader's side is <see cref="Reconfigurations"/>.
 /// </summary>
-internal sealed class MemberChanges
+internal sealed partial class MemberChanges
 {
     // An answer takes as long as a decision, and longer where a quorum writes snapshots first. Changes asked for twice are made once.
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(5);
@@ -114,18 +115,22 @@ internal sealed class MemberChanges
         (_, var member) => member.Address == change.Address,
     };
 
-    /// <summary>The change with its address in canonical form.</summary>
+    /// <summary>The change with its address in canonical form. A bare host and port get the cluster's protocol and name.</summary>
     /// <exception cref="ArgumentException">The address is not one of the cluster that <paramref name="like"/> belongs to.</exception>
     public static MemberChange WithPlainAddress(MemberChange change, string like)
     {
         if (change.Kind is not (MemberChangeKind.Add or MemberChangeKind.Update)) return change;
         var own = Address.Parse(like);
-        if (own.Host is null && change.Address.Contains('@'))
+        var full = HostAndPort().IsMatch(change.Address) ? $"{own.Protocol}://{own.System}@{change.Address}" : change.Address;
+        if (own.Host is null && full.Contains('@'))
             throw new ArgumentException("this node has no network address, so no other node can reach it; restart it with "
                 + "AkkaPaxos:NodeId and AkkaPaxos:Members first");
-        return Address.TryParse(change.Address, out var address)
+        return Address.TryParse(full, out var address)
             && (address.Protocol, address.System) == (own.Protocol, own.System) && address is { Host.Length: > 0, Port: > 0 }
             ? change with { Address = RemotingAddress.Canonical(address).ToString() }
             : throw new ArgumentException($"\"{change.Address}\" is not an address like {own.Protocol}://{own.System}@10.0.0.4:4053");
     }
+
+    [GeneratedRegex(@"^[^/@\s]+:[0-9]+$")]
+    private static partial Regex HostAndPort();
 }

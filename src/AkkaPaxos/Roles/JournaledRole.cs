@@ -14,7 +14,9 @@ public abstract class JournaledRole : UntypedPersistentActor
         Link = new RoleLink(Context, context, role);
         Journal = new RoleJournal(Context, context);
         PersistenceId = context.PersistenceId(role);
-        JournalPluginId = PersistencePlugins.Of(Context.System).Journal;
+        // Recovery starts a snapshot store even if it loads nothing, and Akka's default one creates a directory.
+        var plugins = PersistencePlugins.Of(Context.System);
+        (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
     }
 
     /// <inheritdoc/>

@@ -82,7 +82,8 @@ internal sealed class EarlierRecords : UntypedActor
         public Reader(string id, string role)
         {
             (PersistenceId, _role) = (id, role);
-            JournalPluginId = PersistencePlugins.Of(Context.System).Journal;
+            var plugins = PersistencePlugins.Of(Context.System);
+            (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
         }
 
         public override string PersistenceId { get; }

@@ -29,8 +29,10 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
 
     /// <summary>Whether two addresses have the same host and port. Gateways also accept an address as an HTTP URL.</summary>
     public static bool IsSameAddress(string first, string second) =>
-        Uri.TryCreate(first, UriKind.Absolute, out var a) && Uri.TryCreate(second, UriKind.Absolute, out var b)
-            && a.Port == b.Port && a.Host.Equals(b.Host, StringComparison.OrdinalIgnoreCase);
+        UriOf(first) is { } a && UriOf(second) is { } b && a.Port == b.Port && a.Host.Equals(b.Host, StringComparison.OrdinalIgnoreCase);
+
+    private static Uri? UriOf(string address) =>
+        Uri.TryCreate(address.Contains('/') ? address : $"tcp://{address}", UriKind.Absolute, out var uri) ? uri : null;
 
     /// <returns>The groups in which the new node has the old one's place.</returns>
     /// <exception cref="ReconfigurationRefusedException">The replacement is not possible, and nothing was changed.</exception>
