@@ -70,6 +70,11 @@ public sealed class GroupsTests : NodeTestBase
         {
             Assert.Equal("a\n1\n", (await Run("get", "a", "--endpoints", Endpoint)).Output);
             Assert.Equal(0, (await Run("snapshot", "save", all, "--endpoints", Endpoint)).Code); // every group serves
+            Assert.False(File.Exists($"{all}.previous"));
+            Assert.StartsWith($"warning: {all} no longer has group default, so the earlier file is kept as {all}.previous",
+                (await Run("snapshot", "save", all, "--group", "rooms", "--endpoints", Endpoint)).Error);
+            Assert.Contains("group default, ", (await Run("snapshot", "status", $"{all}.previous")).Output);
+            Assert.DoesNotContain("group default, ", (await Run("snapshot", "status", all)).Output);
         });
     }
 }

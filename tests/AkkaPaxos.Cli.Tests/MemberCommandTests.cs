@@ -122,6 +122,7 @@ public sealed class MemberCommandTests : IAsyncLifetime
     {
         var adding = await Member("add", "4", At4); // an interrupted replacement has done this
         Assert.Equal(0, adding.Code);
+        Assert.Contains("run `akkapaxos member remove 4 --all-groups`", (await Member("replace", "1", "4", At4 + "5")).Error);
         foreach (var behind in (string[])["node 4 is 500 slots behind: it must catch up to be promoted",
             "node 4 is 500 slots behind: it must catch up to be promoted"])
             _node.Refusals.Enqueue(behind);
@@ -133,7 +134,8 @@ public sealed class MemberCommandTests : IAsyncLifetime
         Assert.Equal((2, 2), (_node.Members.Version, _node.Members.Voters.Count));
 
         var again = await Member("replace", "1", "4", At4);
-        Assert.Equal((0, "node 4 has replaced node 1 as a voter\n", ""), (again.Code, again.Output, again.Error));
+        Assert.Equal((0, "nothing to do: node 1 is not a member, and node 4 is already a voter\n", ""),
+            (again.Code, again.Output, again.Error));
         Assert.Equal(2, _node.Members.Version);
     }
 

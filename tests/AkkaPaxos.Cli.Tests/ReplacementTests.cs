@@ -43,7 +43,8 @@ public sealed class ReplacementTests : WebServiceTestBase, IProgress<Replacement
         await Start(4, members: 4);
         await Succeeds($"{replace} --group carts-1");
         var output = await Succeeds(replace);
-        Assert.All(AllGroups, group => Assert.Contains($"node 4 has replaced node 3 as a voter in group {group}", output));
+        Assert.Contains("node 3 is not a member, and node 4 is already a voter in group carts-1", output);
+        Assert.All(AllGroups.Except(["carts-1"]), group => Assert.Contains($"has replaced node 3 as a voter in group {group}", output));
         await AssertNode4KeepsTheMajority();
     }
 

@@ -189,6 +189,22 @@ public sealed class SkipOperationTests : ReleaseTestBase
 
     [Fact]
     [Trait("Circle", "outer")]
+    public async Task A_skip_right_after_a_member_has_died_names_the_remedy()
+    {
+        await StartAll(() => new Picky(), Unclean);
+        await Submit(3, "1");
+        var slot = await Poison(1);
+        await FailedSlot(3);
+        await Stop(3);
+        // It is pending or refused, depending on whether node 1 has noticed yet.
+        var failure = await Assert.ThrowsAnyAsync<PaxosException>(() => this[1].SkipOperationAsync(slot, Soon));
+        Assert.Matches("node 3 (has become|is) unreachable.*--absent 3", failure.Message);
+        await this[1].SkipOperationAsync(slot, [Three], Soon);
+        Assert.Equal("3", await Submit(1, "2"));
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
     public async Task A_skip_is_refused_if_a_member_executed_the_operation_and_that_member_stops_if_it_was_named_absent()
     {
         await Start(1, () => new Picky());

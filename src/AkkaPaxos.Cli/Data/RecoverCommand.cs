@@ -20,7 +20,8 @@ internal static class RecoverCommand
             first. Run it with the settings of the node that owned the disk: it fills
             that node's empty data directory with all groups. Then start all nodes, the
             others with empty data directories. All options except --from describe the
-            new node.
+            new node, and its members setting defines the new cluster. Never start a
+            node on an old data directory again.
 
             Acknowledged writes that are not on the disk are lost. Writes that the disk
             had accepted are kept, even those that were never acknowledged. If several

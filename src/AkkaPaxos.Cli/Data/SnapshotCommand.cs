@@ -50,7 +50,8 @@ internal static class SnapshotCommand
             var (path, from) = (parsed.GetRequiredValue(file), "");
             using var endpoints = endpointOptions.Open(parsed);
             var backup = await Call(() => BackupFile.CreateAsync(path,
-                async stream => from = await endpoints.Download(await RouteOf(endpoints, cancel), stream, cancel), cancel));
+                async stream => from = await endpoints.Download(await RouteOf(endpoints, cancel), stream, cancel), cancel,
+                warning => terminal.Error.WriteLine($"warning: {warning}")));
             var contents = backup.Groups is [var only] ? $"state before slot {only.SlotOut}"
                 : $"groups {string.Join(", ", backup.Groups.Select(group => group.Name))}";
             terminal.Text.WriteLine($"saved {Path.GetFullPath(path)}: {contents}, "

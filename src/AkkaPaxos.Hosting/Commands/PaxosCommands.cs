@@ -41,15 +41,12 @@ public static class PaxosCommands
     /// <param name="args">The program's arguments.</param>
     /// <returns>
     /// The exit code to return from <c>Main</c>. For a command it is 0, 1 if it failed, 2 for a wrong argument or setting, or 130 if it was
-    /// interrupted; otherwise it is <see cref="Environment.ExitCode"/>.
+    /// interrupted; otherwise it is 2 if a wrong setting or data directory keeps the node from starting, or else
+    /// <see cref="Environment.ExitCode"/>.
     /// </returns>
     public static async Task<int> RunWithPaxosCommandsAsync(this IHost host, string[] args)
     {
-        if (args is not ["paxos", .. var command])
-        {
-            await host.RunAsync().ConfigureAwait(false);
-            return Environment.ExitCode;
-        }
+        if (args is not ["paxos", .. var command]) return await RunHostAsync(host, Console.Error).ConfigureAwait(false);
         using var interrupt = new CancellationTokenSource();
         // The first signal lets the command delete its temporary files, and a second one ends the process.
         void OnSignal(PosixSignalContext signal)
@@ -65,9 +62,42 @@ public static class PaxosCommands
         }
         finally
         {
-            if (host is IAsyncDisposable disposable) await disposable.DisposeAsync().ConfigureAwait(false);
-            else host.Dispose();
+            await DisposeAsync(host).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Runs the host, and returns the exit code.</summary>
+    internal static async Task<int> RunHostAsync(IHost host, TextWriter error)
+    {
+        var hasRun = false;
+        try
+        {
+            // The host logs a stack trace for whatever fails while it starts, so what can be checked earlier is.
+            if (host.Services.GetService<HostedNode>() is not null)
+            {
+                var (config, factory) = HostedNode.Describe(host.Services);
+                if (PaxosSettings.OfGroups(config, factory)[0] is { IsInMemory: false } node)
+                    DataFolder.RequireNoUnfinishedRestore(node.DataDirectory);
+            }
+            hasRun = true;
+            await host.RunAsync().ConfigureAwait(false);
+            return Environment.ExitCode;
+        }
+        catch (ConfigurationException e)
+        {
+            error.WriteLine($"paxos: {e.Message.ReplaceLineEndings(" ")}");
+            return Misused;
+        }
+        finally
+        {
+            if (!hasRun) await DisposeAsync(host).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task DisposeAsync(IHost host)
+    {
+        if (host is IAsyncDisposable disposable) await disposable.DisposeAsync().ConfigureAwait(false);
+        else host.Dispose();
     }
 
     /// <summary>Runs the arguments after <c>paxos</c>, and returns the exit code.</summary>

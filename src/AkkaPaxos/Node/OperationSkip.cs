@@ -36,9 +36,13 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
             var silent = required.Where(node => !skips.All(s => ReportOf(agreement, node)?.AgreesTo(s) == true)).ToList();
             if (silent.Count == 0) skips.ForEach(agreement.Approve);
             isApproved |= silent.Count == 0;
-            if (!isApproved && waited.Elapsed > PromiseTimeout)
-                throw new OutcomeUnknownException($"the skip in slot {slot} is pending, because node {silent[0]} has not agreed to it; "
-                    + "check that node, and request the skip again");
+            if (!isApproved && waited.Elapsed > ReportTimeout)
+            {
+                // A member that has just died still counted as reachable when the skip was planned.
+                if (silent.Except(await ReachableAsync(cancellationToken).ConfigureAwait(false)).ToList() is [var lost, ..])
+                    throw Pending(lost, "has become unreachable");
+                if (waited.Elapsed > PromiseTimeout) throw Pending(silent[0], "has not agreed to it");
+            }
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
             ThrowIfFailedOtherwise(agreement, skip);
         }
@@ -75,21 +79,27 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
         for (var waited = Stopwatch.StartNew(); ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
         {
             if (Executed(agreement, skip) is { } executed) throw Refused(executed);
-            var introduction = paxos.Peers.Find(Self, "introduction");
-            var seen = await Paxos.Ask<Seen>(introduction, new GetSeen(), cancellationToken).ConfigureAwait(false);
-            var reachable = seen?.Nodes ?? [Self];
+            var reachable = await ReachableAsync(cancellationToken).ConfigureAwait(false);
             var required = Members.Where(node => reachable.Contains(node) || !absent.Contains(node)).ToList();
             var problem = required.Select(node =>
                     !reachable.Contains(node) ? $"node {node} is unreachable, and may have executed and acknowledged the operation; "
-                        + "start it, or name it as absent if you are sure that it has not"
+                        + $"start it, or name it as absent (--absent {node}) if you are sure that it has not"
                     : ReportOf(agreement, node) is not { EverExecutedBelow: > 0 } ? $"node {node} has not reported what it has executed; "
-                        + "retry once it has loaded its state, or stop it and name it as absent"
+                        + $"retry once it has loaded its state, or stop it and name it as absent (--absent {node})"
                     : null).FirstOrDefault(p => p is not null)
                 ?? (paxos.Settings.Membership.At(slot).IsKeptBy(required.ToHashSet()) ? null : "too few members are running to decide it");
             if (problem is null) return Executed(agreement, skip) is { } late ? throw Refused(late) : required;
             if (waited.Elapsed > ReportTimeout) throw Refused(problem);
         }
     }
+
+    private async Task<IReadOnlyList<NodeId>> ReachableAsync(CancellationToken cancellationToken) =>
+        (await Paxos.Ask<Seen>(paxos.Peers.Find(Self, "introduction"), new GetSeen(), cancellationToken).ConfigureAwait(false))?.Nodes
+            ?? [Self];
+
+    private OutcomeUnknownException Pending(NodeId node, string why) =>
+        new($"the skip in slot {slot} is pending, because node {node} {why}; request it again (--group {paxos.Settings.Group}) once that "
+            + $"node runs, or name it as absent (--absent {node}) if it is down and you are sure that it has not executed the operation");
 
     private string? Executed(SkipAgreement agreement, Skip skip) =>
         Members.Where(node => ReportOf(agreement, node)?.HasEverExecuted(skip) == true).ToList() is [var executor, ..]

@@ -68,6 +68,19 @@ public sealed class CommandTests : BuilderTestBase, IDisposable
         Assert.Equal(2, outcome.Code);
     }
 
+    [Theory]
+    [InlineData("--AkkaPaxos:NodeIdd=2", "NodeIdd")]
+    [InlineData("--name=x", "holds an unfinished restore")]
+    public async Task A_host_whose_node_cannot_start_exits_with_one_line_and_code_2(string argument, string message)
+    {
+        await File.WriteAllTextAsync($"{_folder}/restore.unfinished", "");
+        var builder = NewBuilder([In(""), argument]);
+        Declare(builder.AddPaxos());
+        using var error = new StringWriter();
+        Assert.Equal(2, await PaxosCommands.RunHostAsync(builder.Build(), error));
+        Assert.Matches($"^paxos: .*{message}.*\n$", $"{error}");
+    }
+
     [Fact]
     public async Task The_host_runs_unless_the_arguments_start_with_paxos()
     {

@@ -210,6 +210,50 @@ public sealed class RestoreTests : RestoreTestBase
     }
 
     [Fact, Trait("Circle", "outer")]
+    public async Task A_disk_that_lacks_slots_that_its_node_had_executed_is_refused_unless_the_loss_is_accepted()
+    {
+        var (list, ports) = (Group<WithoutSnapshots>("a"), Ports.Free(3));
+        var configs = Cluster("old", 3, list, ports);
+        ActorSystem[] old = [.. configs.Select(Start)];
+        await AllVote(old);
+        await Kill(old[2]);
+        await Add(old[0], "a", "apple");
+        old[2] = Start(configs[2]); // it fetches that slot, which its acceptor has missed
+        Assert.Equal("apple", await Words(old[2], "a"));
+        await Kill(old[1]);
+        foreach (var word in (string[])["apricot", "avocado", "acorn"]) await Add(old[2], "a", word);
+        await Task.WhenAll(Kill(old[0]), Kill(old[2]));
+
+        var target = Cluster("new", 3, Group<ListMachine>("a"), ports)[2];
+        Assert.Matches("cannot be recovered: the node had executed up to slot [0-9]+, but slot [0-9]+ is missing",
+            await Refusal(PaxosBackup.RecoverAsync(Data("old-3"), target)));
+        var accepting = ConfigurationFactory.ParseString("akkapaxos.verify-replay = off").WithFallback(target);
+        Assert.EndsWith("all writes from that slot on are lost", (await PaxosBackup.RecoverAsync(Data("old-3"), accepting)).Warnings[0]);
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Other_members_than_the_source_had_and_a_removed_node_are_reported()
+    {
+        var list = Group<ListMachine>("a");
+        ActorSystem[] old = [.. Cluster("old", 2, list).Select(Start)];
+        await AllVote(old);
+        await Add(old[0], "a", "apple");
+        await PaxosBackup.SaveToFileAsync(old[0], BackupPath, cancellationToken: Soon);
+        await Paxos.Get(old[0], "a").Reconfigure([new(MemberChangeKind.Remove, new NodeId(2))], force: false, Soon);
+        await Paxos.Get(old[1], "a").Failed.WaitAsync(Soon);
+        await Task.WhenAll(old.Select(Kill));
+
+        Assert.StartsWith("node 1 will be a cluster of one, which never joins other nodes, but the old cluster's members were 1, 2; ",
+            Assert.Single((await PaxosBackup.RestoreAsync(BackupPath, Cluster("alone", 1, list)[0])).Warnings));
+        Assert.Empty((await PaxosBackup.RestoreAsync(BackupPath, Cluster("same", 2, list)[0])).Warnings);
+        // A removed node may have executed slots that it was no longer asked to accept.
+        var stale = Cluster("stale", 2, $"{list}verify-replay = off")[1];
+        Assert.Collection((await PaxosBackup.RecoverAsync(Data("old-2"), stale)).Warnings.TakeLast(2),
+            warning => Assert.Contains("is the disk of node 2, which had been removed", warning),
+            warning => Assert.StartsWith("the new cluster's members are 1, 2, as configured, but the old cluster's were 1; ", warning));
+    }
+
+    [Fact, Trait("Circle", "outer")]
     public async Task After_a_disk_failure_nodes_refuse_the_directory_until_a_restore_succeeds()
     {
         await SaveLists();

@@ -72,8 +72,10 @@ internal sealed class BackupFile : IStateSource, IDisposable
     }
 
     /// <summary>Writes a private file, verifies it, and only then puts it in the place of any earlier one.</summary>
+    /// <remarks>An earlier file with groups that the new one lacks is kept as <c>PATH.previous</c>, with a warning.</remarks>
     /// <exception cref="BackupException">The file cannot be written, or what was written is not a complete backup.</exception>
-    public static async Task<BackupInfo> CreateAsync(string path, Func<Stream, Task> write, CancellationToken cancellationToken)
+    public static async Task<BackupInfo> CreateAsync(string path, Func<Stream, Task> write, CancellationToken cancellationToken,
+        Action<string>? warn = null)
     {
         path = FullPath(path);
         var building = $"{path}.part";
@@ -91,7 +93,14 @@ internal sealed class BackupFile : IStateSource, IDisposable
             }
             BackupInfo info;
             using (var written = Open(building, cancellationToken)) info = written.Info;
-            DiskSync.Replace(building, path);
+            if (GroupsIn(path).Except(info.Groups.Select(group => group.Name)).ToList() is [_, ..] lacking)
+            {
+                File.Replace(building, path, $"{path}.previous");
+                DiskSync.SyncParent(path);
+                warn?.Invoke($"{path} no longer has group {string.Join(", ", lacking)}, so the earlier file is kept as {path}.previous; "
+                    + "if that is not intended, save all groups through a node that runs them");
+            }
+            else DiskSync.Replace(building, path);
             return info;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -101,6 +110,21 @@ internal sealed class BackupFile : IStateSource, IDisposable
         finally
         {
             if (isOwn && File.Exists(building)) File.Delete(building);
+        }
+    }
+
+    /// <summary>The groups in the header of a file that is about to be replaced. Replacing a link leaves its target intact.</summary>
+    private static IEnumerable<string> GroupsIn(string path)
+    {
+        if (new FileInfo(path) is not { Exists: true, LinkTarget: null }) return [];
+        try
+        {
+            using var file = new BackupFile(File.OpenRead(path), path, CancellationToken.None);
+            return file.ReadHeader() is { } header ? header.Groups?.Select(group => group.Name) ?? [header.Group!] : [];
+        }
+        catch (Exception e) when (e is BackupException or IOException or UnauthorizedAccessException)
+        {
+            return [];
         }
     }
 

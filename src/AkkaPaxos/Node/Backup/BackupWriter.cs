@@ -122,7 +122,8 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         }
         catch (NodeFailedException e)
         {
-            throw Failure(group, $"{e.Message}; use another node");
+            throw Failure(group, $"{e.Message}; use another node, or, if the group has stopped on all of them, save the other groups "
+                + "with --group, and deploy a fix or skip the failed operation (`akkapaxos skip`)");
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {

@@ -23,6 +23,9 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     private ReplicatedState? _state;
     private string? _files; // the state machine's own, while they are built
 
+    /// <summary>After <see cref="Run"/>, the latest members of the old cluster that the source records.</summary>
+    public Configuration OldMembers { get; private set; } = null!; // NewClusterAt sets it
+
     private string Subject => name == "" ? source.Location : $"group {name} of {source.Location}";
 
     /// <exception cref="BackupException">The state does not load, or a state machine threw.</exception>
@@ -96,11 +99,28 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     {
         var end = state.SlotOut + AcceptedFrom(state.SlotOut).Count;
         var executed = Math.Max(_saved.SnapshotSlot, _saved.Acceptor.TruncatedBelow);
-        if (end >= executed) return state;
-        throw Failure(_saved.StateFolder is not null && !state.HasFiles
-            ? $"its state is in files that {state.Application.GetType()} does not read; {options.WrongClassAdvice}"
-            : $"slots {end} to {executed - 1} are missing from its snapshot, state files and journal{damage}; try another disk or "
-                + "a backup");
+        if (end < executed)
+            throw Failure(_saved.StateFolder is not null && !state.HasFiles
+                ? $"its state is in files that {state.Application.GetType()} does not read; {options.WrongClassAdvice}"
+                : $"slots {end} to {executed - 1} are missing from its snapshot, state files and journal{damage}; try another disk or "
+                    + "a backup");
+        RequireExecutedSlots(end, damage);
+        return state;
+    }
+
+    // An intact disk can fail this too: a replica fetches the slots that its acceptor missed, and only its next snapshot stores them. That
+    // disk may be the last one, so the operator can accept the loss.
+    private void RequireExecutedSlots(long end, string damage)
+    {
+        if (end >= _saved.ExecutedBelow) return;
+        var loss = $"the node had executed up to slot {_saved.ExecutedBelow - 1}, but slot {end} is missing from its snapshot, state "
+            + $"files and journal{damage}";
+        if (source.Survivor is { } node && _saved.Members is { } members && members.Find(node) is null)
+            loss = $"node {node} had been removed or had not finished joining; {loss}";
+        if (group.Protocol.VerifyReplay)
+            throw Failure($"{loss}; use a complete copy of the directory, another disk or a backup (akkapaxos.verify-replay = off would "
+                + $"accept the loss of all writes from slot {end} on)");
+        warnings.Add($"{Subject}: {loss}, so all writes from that slot on are lost");
     }
 
     /// <summary>The accepted values from a slot on, up to the first missing one.</summary>
@@ -160,6 +180,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
             || _saved.SnapshotSlot < _saved.Acceptor.TruncatedBelow)
             throw BackupException.Usage($"{Subject} cannot be recovered without its state machine's class, which this program lacks, "
                 + $"because no snapshot holds its latest state; {options.WrongClassAdvice}");
+        RequireExecutedSlots(_saved.SnapshotSlot, "");
         var original = _saved.Parts.First().ToArray();
         _state!.Restore(original); // refuses a format that this release does not know
         var first = State.Parser.ParseFrom(original);
@@ -178,6 +199,8 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
 
     private NewCluster NewClusterAt(long slotOut, ulong checksum, long epoch)
     {
+        var inState = _state!.Configurations.Latest;
+        OldMembers = _saved.Members is { } journaled && journaled.Version > inState.Version ? journaled : inState;
         var (led, promised) = (Ballot.OfEpoch(epoch), _saved.Acceptor.Ballot);
         return new NewCluster(group, options, source.Survivor, (slotOut, checksum), led > promised ? led : promised);
     }

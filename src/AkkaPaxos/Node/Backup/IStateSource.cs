@@ -35,4 +35,10 @@ internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory
 
     /// <summary>The members that the old cluster was bootstrapped with; null if they are not known.</summary>
     public Configuration? Founding { get; init; }
+
+    /// <summary>The latest members in the disk's journal; null for a backup, or if they have never changed.</summary>
+    public Configuration? Members { get; init; }
+
+    /// <summary>The journal shows that the node had executed every lower slot, even those that its acceptor lacks.</summary>
+    public long ExecutedBelow { get; init; }
 }

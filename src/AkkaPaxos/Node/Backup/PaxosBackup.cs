@@ -37,7 +37,8 @@ public static class PaxosBackup
             cancellationToken);
 
     /// <summary>
-    /// Saves a backup to a file that only its owner can read. An existing file is replaced once the new one is synced and verified.
+    /// Saves a backup to a file that only its owner can read. An existing file is replaced once the new one is synced and verified; if
+    /// it has groups that the new one lacks, it is kept with the suffix <c>.previous</c>.
     /// </summary>
     /// <param name="system">The actor system of a running node.</param>
     /// <param name="path">The file.</param>

@@ -42,10 +42,11 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="BackupException">The directory has contents other than those of an unfinished restore.</exception>
     public void RequireEmpty()
     {
-        if (!File.Exists(_mark) && Contents().Count > 0)
-            throw BackupException.Usage($"akkapaxos.data-directory {Folder} is not empty: if no node needs its contents any more, move "
-                + "them away");
+        if (!File.Exists(_mark) && Contents().Count > 0) throw NotEmpty();
     }
+
+    private BackupException NotEmpty() =>
+        BackupException.Usage($"akkapaxos.data-directory {Folder} is not empty: if no node needs its contents any more, move them away");
 
     /// <summary>The path at which a state machine's own files are built. Nothing exists there.</summary>
     public string NewStateFolder()
@@ -58,16 +59,12 @@ internal sealed class RestoreTarget : IDisposable
 
     private OfflineStores Begin()
     {
-        _lock = DataFolder.Take(Folder, null, isRestoring: true);
-        RequireEmpty();
+        var wasMarked = MarkAndLock();
         foreach (var entry in Contents().Where(entry => DataFolder.IsOwnEntry(entry.Name)))
         {
             if (entry is DirectoryInfo directory) directory.Delete(recursive: true);
             else entry.Delete();
         }
-        var wasMarked = File.Exists(_mark);
-        File.WriteAllBytes(_mark, []);
-        DiskSync.SyncDirectory(Folder);
         _stores = new OfflineStores(_config, _options.OpenStores?.Invoke(_config, _node) ?? VerifyStores(), _cancellationToken);
         if (_node.Groups.FirstOrDefault(HasData) is not { } used) return _stores;
         // These stores are outside the directory, and their node must still be able to start.
@@ -75,6 +72,30 @@ internal sealed class RestoreTarget : IDisposable
         if (!wasMarked) File.Delete(_mark);
         throw BackupException.Usage($"the journal or the snapshot store already has data of node {used.NodeId} in group {used.Group}: "
             + "configure empty stores");
+    }
+
+    /// <returns>Whether an earlier restore had left its mark.</returns>
+    private bool MarkAndLock()
+    {
+        RequireEmpty();
+        var wasMarked = File.Exists(_mark);
+        try
+        {
+            // The mark precedes the lock's files, because a node would start empty on those.
+            PrivateFiles.CreateDirectory(Folder);
+            if (!wasMarked) File.WriteAllBytes(_mark, []);
+            _lock = DataFolder.Take(Folder, null, isRestoring: true);
+            // A node or another restore may have filled the directory before this one got the lock.
+            if (!(wasMarked && File.Exists(_mark)) && Contents().Count > 0) throw NotEmpty();
+        }
+        catch (Exception e) when (!wasMarked && e is ConfigurationException or BackupException)
+        {
+            File.Delete(_mark);
+            throw;
+        }
+        File.WriteAllBytes(_mark, []); // a concurrent restore that failed to get the lock may have removed it
+        DiskSync.SyncDirectory(Folder);
+        return wasMarked;
     }
 
     private ActorSystemSetup VerifyStores()

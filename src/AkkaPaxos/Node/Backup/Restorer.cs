@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
@@ -33,7 +34,15 @@ internal sealed class Restorer
         {
             target.RequireEmpty();
             var restored = plan.ConvertAll(step =>
-                new GroupRestorer(source, step.Name, step.Group, target, _options, _warnings, _cancellationToken).Run());
+            {
+                var restorer = new GroupRestorer(source, step.Name, step.Group, target, _options, _warnings, _cancellationToken);
+                var (result, cluster) = restorer.Run();
+                return (Result: result, Cluster: cluster, restorer.OldMembers);
+            });
+            _warnings.AddRange(restored
+                .SelectMany(group => CompareMembers(source, group.OldMembers, group.Cluster.Members), (group, text) => (group.Result, text))
+                .GroupBy(warning => warning.text, warning => warning.Result.Name)
+                .Select(same => same.Count() == plan.Count ? same.Key : $"{Plural([.. same])}: {same.Key}"));
             var notes = target.Commit([.. plan.Select(step => step.Group.Group)]);
             return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
                 [.. restored.SelectMany(group => group.Cluster.Members.Voters).Distinct().Order()], _warnings)
@@ -48,6 +57,21 @@ internal sealed class Restorer
         {
             throw new BackupException($"{target.Folder} cannot be restored: {e.OneLine()}; fix that, and run the command again");
         }
+    }
+
+    /// <returns>Warnings of stale or missing settings, and of a stale disk.</returns>
+    private static IEnumerable<string> CompareMembers(IStateSource source, Configuration old, Configuration configured)
+    {
+        var (before, now) = (string.Join(", ", old.Ids.Order()), string.Join(", ", configured.Ids.Order()));
+        if (source.Survivor is { } node && old.Find(node) is null)
+            yield return $"{source.Location} is the disk of node {node}, which had been removed or had not finished joining (members: "
+                + $"{before}), so it lacks the cluster's later writes; use a member's disk or a newer backup if there is one";
+        if (before == now) yield break;
+        yield return (configured.Members.Count == 1
+                ? $"node {now} will be a cluster of one, which never joins other nodes, but the old cluster's members were {before}"
+                : $"the new cluster's members are {now}, as configured, but the old cluster's were {before}")
+            + "; if that is not intended, start no node: empty the new data directory, correct the node id and members in the "
+            + "settings, and run the command again";
     }
 
     /// <returns>Each group to restore, with its name in the source.</returns>

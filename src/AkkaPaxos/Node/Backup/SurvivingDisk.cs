@@ -191,12 +191,20 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
         {
             var (disk, acceptor, replica) = (DiskMemory.Empty, new DurableAcceptorState(_owner), IdOf(group, "replica"));
             _stores.Replay(IdOf(group, "disk"), (record, _) => disk = disk.With(record));
-            _stores.Replay(IdOf(group, "acceptor"), acceptor.Replay);
+            var executedBelow = 0L;
+            _stores.Replay(IdOf(group, "acceptor"), (record, sequenceNr) =>
+            {
+                acceptor.Replay(record, sequenceNr);
+                foreach (var run in (record as AcceptorAccepted)?.Decided ?? (record as SlotsExecuted)?.Decided ?? [])
+                    executedBelow = Math.Max(executedBelow, run.BelowSlot);
+            });
             var snapshot = _stores.FindSnapshot(replica);
             var files = Path.Combine(Location, $"{DataFolder.StateName}{disk.Own?.Disk}");
             return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
             {
                 Acceptor = acceptor,
+                ExecutedBelow = Math.Max(executedBelow, acceptor.Executions.Digests.Keys.LastOrDefault()),
+                Members = disk.Configurations?.Latest,
                 StateFolder = Directory.Exists(files) ? files : null,
                 Founding = disk.Founding ?? disk.Configurations?.Entries.Select(e => e.Configuration).FirstOrDefault(c => c.Version == 0),
             };

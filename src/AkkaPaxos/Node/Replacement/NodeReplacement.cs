@@ -68,7 +68,9 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
         ({ } replaced, _) when IsSameAddress(replaced.Address, address) =>
             $"{address} is the address of node {old}: start the new machine as node {old} with an empty data directory, and it is "
                 + "admitted automatically",
-        (_, { } known) when !IsSameAddress(known.Address, address) => $"node {fresh} is already a member, at {known.Address}",
+        (_, { } known) when !IsSameAddress(known.Address, address) => $"node {fresh} is already a member, at {known.Address}: "
+            + (known.Votes ? "choose a new ID"
+                : $"if that address is wrong, run `akkapaxos member remove {fresh} --all-groups`, and then the replacement again"),
         (_, { Votes: true }) => $"node {fresh} is already a voter: choose a new ID, or remove node {old} if you want one member less",
         _ => null,
     };
@@ -91,7 +93,10 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
             while (view.Find(old) is null && view.Problem is { } problem) view = await Wait(group, problem, cancel).ConfigureAwait(false);
             if (Objection(view) is { } objection) throw new ReconfigurationRefusedException(objection);
             if (view.Find(old) is not null) await Replace(group, view, otherGroups, cancel).ConfigureAwait(false);
-            else if (HasFresh(view)) ReportReplaced(group, view.Find(fresh)!.Votes);
+            // The members do not show whether an earlier run has replaced the old node, or its ID is mistyped.
+            else if (HasFresh(view))
+                ReportReplaced(group, $"nothing to do: node {old} is not a member, and node {fresh} is already a "
+                    + (view.Find(fresh)!.Votes ? "voter" : "learner"));
             _pending.TryRemove(group.Name, out _);
         }
         catch (PaxosException e)
@@ -120,7 +125,7 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
         var votes = view.Find(old) is not { Votes: false, Returns: false };
         await Retry(group, () => group.TryRemove(old, votes ? fresh : null, cancel),
             now => now.Find(old) is null && HasFresh(now) && (!votes || now.Find(fresh)!.Votes), cancel).ConfigureAwait(false);
-        ReportReplaced(group, votes);
+        ReportReplaced(group, $"node {fresh} has replaced node {old} as a {(votes ? "voter" : "learner")}");
     }
 
     private bool HasFresh(MembersView view) => view.Find(fresh) is { } member && IsSameAddress(member.Address, address);
@@ -148,10 +153,10 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
         return await group.Read(cancel).ConfigureAwait(false);
     }
 
-    private void ReportReplaced(IGroupMembers group, bool votes)
+    private void ReportReplaced(IGroupMembers group, string message)
     {
         _replaced[group.Name] = true;
-        Report(group, ReplacementStage.Replaced, $"node {fresh} has replaced node {old} as a {(votes ? "voter" : "learner")}");
+        Report(group, ReplacementStage.Replaced, message);
     }
 
     private void Report(IGroupMembers group, ReplacementStage stage, string message)
