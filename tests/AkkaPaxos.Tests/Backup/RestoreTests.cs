@@ -45,6 +45,7 @@ public sealed class RestoreTests : RestoreTestBase
 
     private static Task AllVote(params ActorSystem[] nodes) => Task.WhenAll(nodes.SelectMany(Paxos.GetAll).Select(group =>
         group.Until(status => status.Problem is null && status.Peers.All(peer => peer.Votes)
+            && status.SlotOut >= group.Settings.Membership.History.LatestFrom // a promotion takes effect a window later
             && status.Peers.Single(peer => peer.NodeId == status.NodeId).Disk == status.Disk)));
 
     private async Task SaveLists()
