@@ -14,6 +14,7 @@ public sealed class IntroductionTests : RoleTestBase
     private readonly PaxosSettings _settings;
     private readonly IActorRef _introduction;
     private readonly TickSource _ticks = new();
+    private readonly PeerFence _fence = new();
 
     public IntroductionTests()
         : base(virtualTime: true)
@@ -28,7 +29,7 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks));
+                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence));
         ExpectMsg<GetDisk>(InTime);
     }
 
@@ -267,6 +268,64 @@ public sealed class IntroductionTests : RoleTestBase
             (over.Unfit, over.OthersSuffice));
     }
 
+    private DiskClaim ForeignClaim(int node, long epoch = 0) => new(DiskStage.Member, StartOf(node + 10), 64,
+        new Configuration(_settings.Membership.Members.Select(m => m with { Disk = new DiskId((ulong)m.Id.Value + 10) })), [])
+    {
+        IsSound = true,
+        FoundingEpoch = epoch,
+    };
+
+    private int[] Admitted()
+    {
+        Handled(_introduction);
+        return [.. Enumerable.Range(2, 6).Where(node => _fence.Admits($"akka.tcp://a@10.0.0.{node}:4053"))];
+    }
+
+    [Fact]
+    public void Only_nodes_whose_handshake_shows_the_same_cluster_are_admitted()
+    {
+        Hello(2, Claim(2, DiskStage.Member));
+        Assert.Empty(Admitted());
+        _introduction.Tell(Founded);
+        Hello(3, ForeignClaim(3));
+        Hello(4, Claim(4, DiskStage.Empty));
+        Hello(6, Claim(6, DiskStage.Member)); // removed long ago
+        Hello(7, Claim(7, DiskStage.Empty)); // refused
+        Assert.Equal([2, 6], Admitted());
+        Told();
+        Told();
+        Assert.StartsWith("node 3 belongs to a different cluster", _fence.Warning);
+
+        Hello(2, ForeignClaim(2));
+        Hello(3, Claim(3, DiskStage.Member));
+        Assert.Equal([3, 6], Admitted());
+    }
+
+    [Fact]
+    public void An_adopted_disk_admits_its_peers_but_no_restored_cluster()
+    {
+        _introduction.Tell(Adopted);
+        Hello(2, Claim(2, DiskStage.Member) with { Founding = null });
+        Hello(3, Claim(3, DiskStage.Member) with { Founding = new Configuration(_settings.Membership.Members) }); // it has joined
+        Hello(4, ForeignClaim(4));
+        Assert.Equal([2, 3], Admitted());
+    }
+
+    [Theory]
+    [InlineData(0, 5, true, null)]
+    [InlineData(5, 9, true, null)]
+    [InlineData(5, 5, false, null)]
+    [InlineData(5, 5, true, "its cluster was restored separately and has served")]
+    [InlineData(5, 0, false, "its cluster is the newer one")]
+    public void A_disk_is_given_up_for_another_cluster_only_if_that_has_replaced_its_own(long own, long theirs, bool hasRun, string? kept)
+    {
+        _introduction.Tell(Founded with { FoundingEpoch = own, IsWelcomed = hasRun });
+        for (var node = 2; node <= 4; node++) Hello(node, ForeignClaim(node, theirs));
+        var over = Until(s => s.IsOver);
+        Assert.Equal(kept is null, over.OthersSuffice);
+        Assert.Contains(kept ?? "rejoin with an empty disk", over.Problem);
+    }
+
     // ---- who takes part has changed while the node was away ----
 
     private static Member MemberOf(int node, int disk) =>
@@ -334,13 +393,14 @@ public sealed class IntroductionTests : RoleTestBase
     }
 
     [Fact]
-    public void A_stranger_of_another_cluster_is_refused_and_says_nothing_about_this_one()
+    public void A_stranger_of_another_cluster_is_ignored_and_says_nothing_about_this_one()
     {
         _introduction.Tell(Founded);
         var other = new Configuration(_settings.Membership.Members.Select(m => m with { Disk = new DiskId((ulong)m.Id.Value + 10) }));
         var since = new ConfigurationHistory(other).Decided(100, other.Next([MemberOf(1, 11), MemberOf(6, 6)]));
         Hello(6, Claim(6, 6, since) with { Founding = other });
-        Assert.Contains("node id 6 is not among the members", Next<Refused>().Reason);
+        Assert.Equal(Map, Next<Hello>().Disk!.Founding); // so that it can report this node too
+        Assert.Empty(Admitted());
         Assert.Equal(0, _settings.Membership.Latest.Version);
     }
 

@@ -88,7 +88,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<NodeRole> _roles;
     private readonly NodeRole _disk = new("disk");
-    private readonly NodeRole _introduction = new("introduction");
+    private readonly NodeRole _introduction = new(Introduction.Name);
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
     private readonly TickSource _ticks = new();
@@ -139,8 +139,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
         _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links), "links");
         if (_settings.JoinCluster) Context.ActorOf(new RoleRouter(() => _node.ClusterJoin).Props(), ClusterJoin.Name);
-        foreach (var role in _roles.Append(_introduction))
-            Context.ActorOf(new RoleRouter(() => _peers.Find(_settings.NodeId, role.Name)).Props(), role.Name);
+        foreach (var role in _roles)
+            Context.ActorOf(new RoleRouter(() => _peers.Find(_settings.NodeId, role.Name), _peers.Fence).Props(), role.Name);
+        Context.ActorOf(new RoleRouter(() => OwnIntroduction).Props(), _introduction.Name);
         SeekLinks();
         StartOnDisk();
         Timers.TickAfter(CheckInterval);
@@ -204,6 +205,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     {
         (_stores, _health, _versions, _servedChecks, _fetchableChecks) = (stores, new ReplicaHealth(), new MemberVersions(), 0, 0);
         _skips = new SkipAgreement();
+        _peers.Fence.Clear();
         if (Replica is null) _skips.SetExecuted(1, []);
         _gate = new DiskGate(_settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
     }
@@ -211,7 +213,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private void StartOnDisk()
     {
         Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks,
-            new ReleaseCheck(_settings, _paxos.Release, _versions), _skips));
+            new ReleaseCheck(_settings, _paxos.Release, _versions), _skips, _peers.Fence));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -545,7 +547,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private RolesStatus Status() =>
         new([.. _roles.Select(StatusOf)], Problem(), Disk, AllRoles.Sum(r => r.Journal.Calls), _dropped.All,
-            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading), _health.SnapshotProblem)
+            AllRoles.Any(r => r.Problem is null && r.Journal.IsReading),
+            NodeStatus.JoinWarnings(_health.SnapshotProblem, _peers.Fence.Warning))
         {
             Versions = _versions,
             Skips = _skips,

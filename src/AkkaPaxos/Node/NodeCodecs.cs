@@ -55,12 +55,12 @@ internal sealed class NodeCodecs : ICodecs
         Codec.Of<StartWelcomed, Proto.StartWelcomed>("StartWelcomed/1", _ => new(), _ => new()),
         Codec.Of<DiskMarked, Proto.DiskMarked>("DiskMarked/1", m => new() { Number = m.Number }, p => new(p.Number)),
         Codec.Of<FoundingRecorded, Proto.FoundingRecorded>("FoundingRecorded/1",
-            m => new() { Configuration = m.Configuration.ToProto() },
-            p => new(Configuration.FromProto(p.Configuration))),
+            m => new() { Configuration = m.Configuration.ToProto(), Epoch = m.Epoch },
+            p => new(Configuration.FromProto(p.Configuration)) { Epoch = p.Epoch }),
         Codec.Of<ClusterFounded, Proto.ClusterFounded>("ClusterFounded/1", _ => new(), _ => new()),
         Codec.Of<ClusterJoined, Proto.ClusterJoined>("ClusterJoined/1",
-            m => new() { Founding = m.Founding.ToProto() },
-            p => new(Configuration.FromProto(p.Founding))),
+            m => new() { Founding = m.Founding.ToProto(), Epoch = m.Epoch },
+            p => new(Configuration.FromProto(p.Founding)) { Epoch = p.Epoch }),
         Codec.Of<MembersChanged, Proto.MembersChanged>("MembersChanged/1",
             m => new() { Configurations = { m.Configurations.Select(c => c.ToProto()) } },
             p => new(p.Configurations.Select(Governing.FromProto).ToArray())),
@@ -118,6 +118,7 @@ internal sealed class NodeCodecs : ICodecs
         Configurations = { claim.Configurations?.Entries.Select(c => c.ToProto()) ?? [] },
         Quorums = claim.Quorums.ToText(),
         Sound = claim.IsSound,
+        FoundingEpoch = claim.FoundingEpoch,
     };
 
     // A stage that a later release may add counts for nothing here.
@@ -132,5 +133,6 @@ internal sealed class NodeCodecs : ICodecs
     {
         Quorums = QuorumSystem.FromText(claim.Quorums),
         IsSound = claim.Sound,
+        FoundingEpoch = claim.FoundingEpoch,
     };
 }

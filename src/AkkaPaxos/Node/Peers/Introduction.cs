@@ -85,6 +85,7 @@ internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientU
 /// </remarks>
 internal sealed class Introduction : UntypedActor, IWithTimers
 {
+    internal const string Name = "introduction";
     internal static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     // A node that no majority has welcomed yet says hello more often, as its roles wait for that.
     private static readonly TimeSpan UntilWelcomed = TimeSpan.FromMilliseconds(100);
@@ -109,6 +110,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly TickSource? _groupTicks;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
+    private readonly PeerScreening _screening;
     private readonly ReleaseCheck? _releases;
     private readonly SkipAgreement? _skips;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
@@ -131,11 +133,13 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
     /// <param name="releases">Compares the members' state machines; null if all run the same one, as in a simulation.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
+    /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster, as in a simulation.</param>
     public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks,
-        ReleaseCheck? releases, SkipAgreement? skips)
+        ReleaseCheck? releases, SkipAgreement? skips, PeerFence? fence)
     {
         (_settings, _others, _linkPort, _groupTicks) = (settings, others, linkPort, groupTicks);
         _disk = new DiskStanding(settings);
+        _screening = new PeerScreening(_disk, fence ?? new PeerFence());
         (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
         _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
@@ -143,8 +147,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     /// <summary>See the constructor.</summary>
     public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null,
-        ReleaseCheck? releases = null, SkipAgreement? skips = null) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips));
+        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips, fence));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -172,6 +176,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 Timers.TickAfter(Interval);
                 _tick++;
                 if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks?.Wake();
+                _screening.ForgetBefore(_tick - SeenForTicks);
                 _clientUrls.ForgetRemoved();
                 RecordClientUrls();
                 SayHello();
@@ -191,6 +196,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             case DiskMemory memory:
                 _disk.Remember(memory);
+                _screening.ScreenAll();
                 _clientUrls.Learn(memory);
                 // What the disk has just recorded may be another member's welcome.
                 SayHello();
@@ -252,12 +258,20 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Skips = _skips?.Own,
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
+        // Otherwise they would not learn why this node ignores them.
+        foreach (var foreign in _screening.Foreign.Where(f => Others.All(m => m.Address != f.Address)))
+            foreign.Introduction.Tell(hello, Self);
     }
 
     private void Answer(Hello hello)
     {
         _disk.LearnMembers(hello.Disk);
         var known = _disk.Find(hello.From, hello.Disk);
+        if (hello.Disk is { } foreign && _disk.IsForeign(hello.From, foreign))
+        {
+            OnForeign(hello, foreign, isAtMembersAddress: known?.Address == hello.Address);
+            return;
+        }
         if ((known is null && _disk.Memory is null) || (known?.Address != hello.Address && _disk.IsMemberOfTheirs(hello.Disk)))
         {
             // This disk may know of changes of the members that the file does not have. Should the disk be empty or unreadable, the others'
@@ -279,6 +293,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             // Released programs may change the class of akkapaxos.state-machine node by node, so that only gets a warning.
             : _settings.IsNamedGroup ? OtherStateMachine(hello)
             : null;
+        // A node that was removed long ago still has to learn that from the log.
+        var isFormerMember = known is null && _disk.IsOfThisCluster(hello.Disk);
+        _screening.Add(hello, Sender, isRefused: reason is not null && !isFormerMember, _tick);
         if (reason is not null)
         {
             if (IsFirstReport($"{hello.From} {hello.Address}"))
@@ -287,8 +304,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             return;
         }
         if (OtherStateMachine(hello) is { } mismatch && IsFirstReport(mismatch)) _log.Warning("{0}", mismatch);
-        if (hello.Problem.Length == 0) _problems.Remove(hello.From);
-        else _problems[hello.From] = hello.Problem;
+        NoteProblem(hello);
         _clientUrls.Learn(hello);
         RecordClientUrls();
         _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
@@ -298,6 +314,25 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         Saw(hello.From);
         if (hello.Disk is { } claim) OnClaim(hello.From, claim, hello.Skips);
         Decide();
+    }
+
+    // It gets no refusal, which could stop it: that another cluster does not know a node says nothing about that node's settings.
+    private void OnForeign(Hello hello, DiskClaim claim, bool isAtMembersAddress)
+    {
+        _screening.Add(hello, Sender, isRefused: true, _tick);
+        if (IsFirstReport($"{hello.Address} {claim.Start.Disk}")) _log.Warning("{0}", PeerScreening.Describe(hello.From, hello.Address));
+        // No other node vouches for a sole voter, so it also listens to strangers that count it as their member.
+        if (!isAtMembersAddress && !_disk.IsSoleVoter) return;
+        NoteProblem(hello);
+        Saw(hello.From);
+        _disk.Claimed(hello.From, claim);
+        Decide();
+    }
+
+    private void NoteProblem(Hello hello)
+    {
+        if (hello.Problem.Length == 0) _problems.Remove(hello.From);
+        else _problems[hello.From] = hello.Problem;
     }
 
     private bool IsFirstReport(string subject) => _reported.Count < 100 && _reported.Add(subject);

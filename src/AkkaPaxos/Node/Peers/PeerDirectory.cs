@@ -37,6 +37,9 @@ internal sealed class PeerDirectory : IPeerDirectory
     /// <summary>The direct links; null where there are none.</summary>
     public LinkHub? Direct { get; }
 
+    /// <summary>Keeps this node's roles apart from those of other clusters.</summary>
+    public PeerFence Fence { get; } = new();
+
     /// <summary>Where this node serves clients, for the others to know; empty where it does not, or not yet.</summary>
     public string ClientUrl { get; set; } = "";
 
@@ -59,6 +62,7 @@ internal sealed class PeerDirectory : IPeerDirectory
         var peer = ((ExtendedActorSystem)_system).Provider.ResolveActorRef(RoleContext.PathOf(address, _settings.Group, role));
         IActorRef link = Links.Add(node, role, peer);
         if (Direct is not null) link = Direct.Node(address).Actor(RoleContext.PathOf("", _settings.Group, role), link);
+        if (role is not (Introduction.Name or ClusterJoin.Name)) link = Fence.Guard(address, link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 
@@ -77,10 +81,11 @@ internal sealed class PeerDirectory : IPeerDirectory
 /// messages to a role that was started again under its old path would go to the actor that has stopped, as dead letters.
 /// </remarks>
 /// <param name="role">The role's present actor; <see cref="ActorRefs.Nobody"/> while there is none.</param>
-internal sealed class RoleRouter(Func<IActorRef> role) : Group([], Dispatchers.DefaultDispatcherId)
+/// <param name="fence">Drops the messages of other clusters; null if the role may receive them.</param>
+internal sealed class RoleRouter(Func<IActorRef> role, PeerFence? fence = null) : Group([], Dispatchers.DefaultDispatcherId)
 {
     /// <inheritdoc/>
-    public override Router CreateRouter(ActorSystem system) => new(new ToTheRole(new Inside(role)));
+    public override Router CreateRouter(ActorSystem system) => new(new ToTheRole(new Inside(role, fence)));
 
     /// <inheritdoc/>
     public override IEnumerable<string> GetPaths(ActorSystem system) => [];
@@ -98,8 +103,11 @@ internal sealed class RoleRouter(Func<IActorRef> role) : Group([], Dispatchers.D
         public override Routee Select(object message, Routee[] routees) => role;
     }
 
-    private sealed class Inside(Func<IActorRef> role) : Routee
+    private sealed class Inside(Func<IActorRef> role, PeerFence? fence) : Routee
     {
-        public override void Send(object message, IActorRef sender) => role().Tell(message, sender);
+        public override void Send(object message, IActorRef sender)
+        {
+            if (fence?.Admits(message, sender) != false) role().Tell(message, sender);
+        }
     }
 }

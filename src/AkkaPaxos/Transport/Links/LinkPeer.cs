@@ -83,6 +83,9 @@ internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) 
     private ActorPath? _path;
     private IActorRef? _otherwise = otherwise;
 
+    /// <summary>The peer's Akka address.</summary>
+    public string Address => peer.Address;
+
     /// <inheritdoc/>
     public override ActorPath Path => _path ??= ActorPath.Parse(peer.Address + path);
 

@@ -39,6 +39,9 @@ public sealed record DiskClaim(
 
     /// <summary>The quorum system that the node would bootstrap a cluster with.</summary>
     public QuorumSystem Quorums { get; init; } = QuorumSystem.Majority;
+
+    /// <summary>See <see cref="FoundingRecorded.Epoch"/>.</summary>
+    internal long FoundingEpoch { get; init; }
 }
 
 /// <summary>The latest start of a member's disk, and the nodes that have acknowledged it. Other nodes relay this.</summary>

@@ -77,7 +77,11 @@ public sealed record DiskMarked(long Number) : IPaxosRecord;
 /// <summary>In a node's disk journal: the one configuration that this disk can ever found a cluster with.</summary>
 /// <param name="Configuration">All members with their disks.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FoundingRecorded(Configuration Configuration) : IPaxosRecord;
+public sealed record FoundingRecorded(Configuration Configuration) : IPaxosRecord
+{
+    /// <summary>The epoch at which a restored or recovered cluster began, which shows the newer of two clusters; otherwise 0.</summary>
+    internal long Epoch { get; init; }
+}
 
 /// <summary>
 /// In a node's disk journal: every member has recorded the same <see cref="FoundingRecorded"/>, so the cluster is founded.
@@ -91,7 +95,11 @@ public sealed record ClusterFounded : IPaxosRecord;
 /// </summary>
 /// <param name="Founding">The configuration that the cluster was founded with.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterJoined(Configuration Founding) : IPaxosRecord;
+public sealed record ClusterJoined(Configuration Founding) : IPaxosRecord
+{
+    /// <summary>See <see cref="FoundingRecorded.Epoch"/>.</summary>
+    internal long Epoch { get; init; }
+}
 
 /// <summary>
 /// In a node's disk journal: the members, as far as the node's replica has executed the log. By them the node finds the others once all
@@ -136,6 +144,12 @@ internal sealed record DiskMemory : INodeMessage
     /// <summary>The configuration that the cluster was founded with, or is to be; null where the disk has none on record.</summary>
     public Configuration? Founding { get; init; }
 
+    /// <summary>See <see cref="FoundingRecorded.Epoch"/>.</summary>
+    public long FoundingEpoch { get; init; }
+
+    /// <summary>Whether roles may have run on this disk, in any start.</summary>
+    public bool HasRun => IsWelcomed || Own?.Number > 1;
+
     /// <summary>Whether the cluster of <see cref="Founding"/> is founded.</summary>
     public bool IsFounded { get; init; }
 
@@ -172,9 +186,9 @@ internal sealed record DiskMemory : INodeMessage
         DiskStarted r => this with { Own = r.Start, IsAdopted = r.IsAdopted, IsWelcomed = false },
         StartWelcomed => this with { IsWelcomed = true },
         DiskMarked r => this with { Marked = r.Number },
-        FoundingRecorded r => this with { Founding = r.Configuration },
+        FoundingRecorded r => this with { Founding = r.Configuration, FoundingEpoch = r.Epoch },
         ClusterFounded => this with { IsFounded = true },
-        ClusterJoined r => this with { Founding = r.Founding, IsJoined = true },
+        ClusterJoined r => this with { Founding = r.Founding, FoundingEpoch = r.Epoch, IsJoined = true },
         MembersChanged r => this with { Configurations = ConfigurationHistory.Of(r.Configurations) },
         PeerStarted r => this with { Peers = Peers.SetItem(r.Node, r.Start) },
         PeerClientUrl r => this with { ClientUrls = ClientUrls.SetItem(r.Node, r.Url) },

@@ -39,6 +39,7 @@ internal sealed class DiskStanding
     private readonly PaxosSettings _settings;
     private readonly Founding _founding;
     private readonly KnownStarts _starts;
+    private readonly NodeId[] _configured; // the other members in the settings
     private readonly SortedDictionary<NodeId, DiskClaim> _claims = [];
     // Members whose latest claim would have told of a later start of this disk.
     private readonly HashSet<NodeId> _compared = [];
@@ -50,6 +51,7 @@ internal sealed class DiskStanding
         _founding = new Founding(settings.NodeId, settings.Membership.Members, settings.Protocol.Window,
             settings.Membership.Latest.Quorums);
         _starts = new KnownStarts(settings.NodeId, settings.Membership);
+        _configured = [.. settings.Membership.Latest.Ids.Where(id => id != settings.NodeId)];
     }
 
     /// <summary>What this node's disk has on record; null before the disk has been read.</summary>
@@ -71,6 +73,9 @@ internal sealed class DiskStanding
     /// <summary>Whether a reconfiguration has changed the members since the cluster was founded.</summary>
     public bool IsChanged => Latest.Version > 0;
 
+    /// <summary>Whether this node can decide without any other.</summary>
+    public bool IsSoleVoter => Latest.IsKeptBy(new HashSet<NodeId> { Self });
+
     // ---- what nodes say of their disks ----
 
     /// <summary>This node's disk has been read, or has recorded something.</summary>
@@ -87,15 +92,28 @@ internal sealed class DiskStanding
     /// <param name="claim">What the sender says of its disk.</param>
     public void LearnMembers(DiskClaim? claim)
     {
-        if (Memory is { IsMember: true } memory && claim is { Stage: DiskStage.Member, Configurations: { } configurations }
-            && IsOfThisCluster(memory, claim)) _settings.Membership.Learn(configurations);
+        if (claim?.Configurations is { } configurations && IsOfThisCluster(claim)) _settings.Membership.Learn(configurations);
     }
 
-    // A disk that was restored or adopted remembers no founding. The log has known that disk since, and the members of the same log name
-    // it.
-    private bool IsOfThisCluster(DiskMemory memory, DiskClaim claim) => memory.Founding is { } own && claim.Founding is { } founding
-        ? founding.Equals(own)
-        : claim.Configurations?.Latest.Find(Self)?.Disk == memory.Own!.Disk;
+    /// <summary>Whether the claim proves that its disk belongs to this disk's cluster.</summary>
+    /// <remarks>An adopted disk remembers no founding. The log has known that disk since, and members of the same log name it.</remarks>
+    public bool IsOfThisCluster(DiskClaim? claim) => Memory is { IsMember: true } memory && claim is { Stage: DiskStage.Member }
+        && (memory.Founding is { } own && claim.Founding is { } founding ? founding.Equals(own) : NamesThisDisk(claim));
+
+    /// <summary>Whether the claim proves that its disk belongs to another cluster than this one.</summary>
+    /// <remarks>
+    /// Adopted disks have no founding, and those that join them record a substitute. So nothing distinguishes two such clusters, but both
+    /// differ from any that was bootstrapped or restored.
+    /// </remarks>
+    public bool IsForeign(NodeId from, DiskClaim? claim) =>
+        Memory is { IsMember: true } memory && claim is { Stage: DiskStage.Member } or { Stage: DiskStage.Unknown, Founding: not null }
+        && !Equals(memory.Founding, claim.Founding) && (IsIdentity(memory.Founding) || IsIdentity(claim.Founding))
+        && !NamesThisDisk(claim) && Latest.Find(from)?.Disk != claim.Start.Disk;
+
+    private static bool IsIdentity(Configuration? founding) =>
+        founding is { Version: 0 } && founding.Members.All(m => m.Disk != DiskId.None);
+
+    private bool NamesThisDisk(DiskClaim claim) => claim.Configurations?.Latest.Find(Self)?.Disk == Memory!.Own!.Disk;
 
     /// <summary>
     /// The member that sends a hello. One that was removed is found too, with the disk that it had: its vote may still be needed to decide
@@ -156,6 +174,7 @@ internal sealed class DiskStanding
         {
             Quorums = _founding.Quorums,
             IsSound = IsSound && !Now.IsOver,
+            FoundingEpoch = Memory?.FoundingEpoch ?? 0,
         };
     }
 
@@ -167,7 +186,7 @@ internal sealed class DiskStanding
                 ? $"its disk {claim.Start.Disk} is empty, but "
                     + $"{(Memory.DiskOf(from) is { Value: > 0 } disk ? $"it is registered with disk {disk}" : "a cluster already exists")}"
             : claim.Start.Disk == DiskId.None ? "it reports no disk id"
-            : !isAlike ? "its disk belongs to another cluster, which was bootstrapped with different disks"
+            : !isAlike || IsForeign(from, claim) ? "its disk belongs to another cluster, which was bootstrapped with different disks"
             : Memory.Refutes(from, claim.Start);
     }
 
@@ -201,7 +220,7 @@ internal sealed class DiskStanding
         Conflict = _founding.Conflict(memory, _claims);
         HashSet<NodeId> welcomedBy = [Self, .. _starts.OfSelf];
         return (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
-            ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {_settings.RemedyOfLostDisk}", unfit)
+            ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit)
             : memory is { IsMember: false, HasPredecessor: true }
             ? new Admissibility(false,
                 "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
@@ -212,8 +231,14 @@ internal sealed class DiskStanding
             // This disk may be an older copy, from a time when this node alone voted.
             : !Now.MayRun && welcomedBy.Count == 1 && memory.Peers.Count > 0 && !hasWaited
             ? new Admissibility(false, "it appears to be the only voter, and is waiting briefly for peers with a newer membership")
+            // This disk may have been restored by mistake, or its old cluster may be serving again.
+            : !Now.MayRun && welcomedBy.Count == 1 && !hasWaited && _configured.Any(node => !IsHeardAndNotForeign(node, heard))
+            ? new Admissibility(false, "it is the only voter, and is waiting briefly in case its peers serve as a different cluster")
             : new Admissibility(true, null);
     }
+
+    private bool IsHeardAndNotForeign(NodeId node, IReadOnlySet<NodeId> heard) =>
+        heard.Contains(node) && _claims.TryGetValue(node, out var claim) && claim.Stage != DiskStage.Unknown && !IsForeign(node, claim);
 
     // ---- whether the others can do without this disk ----
 
@@ -224,16 +249,35 @@ internal sealed class DiskStanding
         Memory?.Founding is { } own && claim.Founding is { } founding && !founding.Equals(own);
 
     // A single node may have the wrong disk itself; a majority has not.
-    private string? Foreign(IReadOnlySet<NodeId> heard) =>
+    private List<KeyValuePair<NodeId, DiskClaim>>? ForeignMajority(IReadOnlySet<NodeId> heard) =>
         Members(heard).Where(c => IsOfAnotherCluster(c.Value)).ToList() is { Count: > 0 } others && IsClusterOf(others, null)
-            ? $"its disk {Memory!.Own!.Disk} belongs to a different cluster than nodes {string.Join(", ", others.Select(c => c.Key))}"
+            ? others : null;
+
+    private string? Foreign(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others
+        ? $"its disk {Memory!.Own!.Disk} belongs to a different cluster than nodes {string.Join(", ", others.Select(c => c.Key))}"
+        : null;
+
+    // Only an operator can choose between two histories. A restore is such a choice, so the disks that it has replaced may go.
+    private string? WhyKept(List<KeyValuePair<NodeId, DiskClaim>> others)
+    {
+        var (own, theirs) = (Memory!.FoundingEpoch, others.Max(c => c.Value.FoundingEpoch));
+        return own > theirs ? "its cluster is the newer one"
+            : !Memory.HasRun ? null
+            : IsSoleVoter ? "it has served as the only voter"
+            : own == theirs && own > 0 ? "its cluster was restored separately and has served"
             : null;
+    }
+
+    private string Remedy(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others && WhyKept(others) is { } why
+        ? $"{why}, so it may hold acknowledged writes that they lack; either keep its history (stop those nodes, move their data away, "
+            + "and restart them and this node) or keep theirs (stop this node, move its data away and start it again)"
+        : _settings.RemedyOfLostDisk;
 
     private bool OthersSuffice(IReadOnlySet<NodeId> heard)
     {
         var members = Members(heard);
         var others = members.Where(c => IsOfAnotherCluster(c.Value)).ToList();
-        return IsClusterOf(others, null) || IsClusterOf([.. members.Except(others)], Latest);
+        return (IsClusterOf(others, null) && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
     }
 
     private bool OthersKnow() =>
@@ -259,9 +303,9 @@ internal sealed class DiskStanding
         memory is not { IsMember: false, Unfit: null, Founding: null, Own: not null }
             || _starts.Refuted is not null || !_settings.Recovers ? null
         : _claims.Where(c => c.Value.Stage == DiskStage.Member && FoundingOf(c.Value) is not null && !refusedBy.Contains(c.Key))
-            .Select(c => new Join(FoundingOf(c.Value)!, c.Value.Configurations))
+            .Select(c => new Join(FoundingOf(c.Value)!, c.Value.Configurations, c.Value.FoundingEpoch))
             .Where(j => (j.Configurations?.Latest ?? j.Founding).Find(Self) is not { } known || known.Disk != DiskId.None || !known.Votes)
-            .MaxBy(j => j.Configurations?.Latest.Version ?? 0);
+            .MaxBy(j => (j.Epoch, j.Configurations?.Latest.Version ?? 0));
 
     // A disk that was restored or adopted remembers no founding; the earliest members that it knows take the founders' place.
     private static Configuration? FoundingOf(DiskClaim claim) => claim.Founding ?? claim.Configurations?.Entries[0].Configuration;

@@ -19,7 +19,7 @@ internal sealed record RecordFounding(Configuration Configuration) : INodeMessag
 internal sealed record Found : INodeMessage;
 
 /// <summary>Tells the disk, which is empty, to join a cluster that was founded without it.</summary>
-internal sealed record Join(Configuration Founding, ConfigurationHistory? Configurations) : INodeMessage;
+internal sealed record Join(Configuration Founding, ConfigurationHistory? Configurations, long Epoch = 0) : INodeMessage;
 
 /// <summary>Tells the disk that a majority has its start on record, and that the roles are about to run.</summary>
 internal sealed record Welcomed : INodeMessage;
@@ -185,9 +185,11 @@ internal sealed class NodeDisk : UntypedPersistentActor
     // ---- what is journaled, and told to the node ----
 
     // Both records go in one write. With the founders alone the node might ask members for a welcome that have been removed.
-    private static IReadOnlyList<IPaxosRecord> RecordsOf(Join join) =>
-        join.Configurations is { } configurations
-            ? [new ClusterJoined(join.Founding), new MembersChanged(configurations.Entries)] : [new ClusterJoined(join.Founding)];
+    private static IReadOnlyList<IPaxosRecord> RecordsOf(Join join)
+    {
+        var joined = new ClusterJoined(join.Founding) { Epoch = join.Epoch };
+        return join.Configurations is { } configurations ? [joined, new MembersChanged(configurations.Entries)] : [joined];
+    }
 
     private void Write(IPaxosRecord record) => Write(record, () => Say(_memory));
 
