@@ -61,7 +61,7 @@ internal sealed partial class DataFolder : IDisposable
         try
         {
             PrivateFiles.CreateDirectory(folder);
-            held = LockFile.Take(Path.Combine(folder, LockName));
+            held = Lock(folder);
         }
         catch (FileInUseException)
         {
@@ -252,6 +252,22 @@ internal sealed partial class DataFolder : IDisposable
     public void Dispose() => _lock.Dispose();
 
     private static SettingException Unusable(string why) => new("akkapaxos.data-directory", why);
+
+    // An actor system of this process may have just terminated: WhenTerminated does not wait for the callback that releases the lock.
+    private static FileStream Lock(string folder)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return LockFile.Take(Path.Combine(folder, LockName));
+            }
+            catch (FileInUseException) when (attempt < 50 && Holder(folder) == $" by process {Environment.ProcessId}")
+            {
+                Thread.Sleep(20);
+            }
+        }
+    }
 
     private static string Holder(string folder)
     {
