@@ -75,5 +75,13 @@ public sealed class TwoClustersTests : RestoreTestBase
         ActorSystem[] nodes = [.. configs.Select(Start)];
         await Until(nodes[2], status => status.Problem is null && status.Peers.All(peer => peer.Votes));
         Assert.Equal("apple,new", await Words(nodes[0], "a"));
+
+        // A disk that has joined the recovered cluster knows that it is the newer one.
+        await Task.WhenAll(nodes.Select(Kill));
+        old = [.. oldConfigs[1..].Select(Start)];
+        await Add(old[0], "a", "older");
+        var joined = Start(configs[0]);
+        await AssertKeepsItsData(joined, "new-1");
+        await Until(joined, status => status.Problem?.Contains("its cluster is the newer one") == true);
     }
 }

@@ -69,7 +69,8 @@ internal sealed class NewCluster
         stores.Append(IdOf("acceptor"), new AcceptorTruncated(slotOut, Promised));
         stores.Save(IdOf("disk-mark"), start.Number, new DiskMark(start));
         stores.Append(IdOf("disk"),
-            new DiskStarted(start, IsAdopted: false), new DiskMarked(start.Number), new FoundingRecorded(Members), new ClusterFounded());
+            new DiskStarted(start, IsAdopted: false), new DiskMarked(start.Number),
+            new FoundingRecorded(Members) { Epoch = Promised.Epoch }, new ClusterFounded());
     }
 
     private string IdOf(string role) => RoleContext.PersistenceId(_group.Group, _group.NodeId, role);
