@@ -43,6 +43,7 @@ public sealed class ImportTests : NodeTestBase
     }
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
+    [Trait("Circle", "outer")]
     public async Task An_import_that_was_left_off_goes_on_and_ends_when_both_hold_the_same(string program)
     {
         using var etcd = await RealEtcd.Start(program);

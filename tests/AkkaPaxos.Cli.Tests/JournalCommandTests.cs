@@ -167,6 +167,7 @@ public sealed class JournalCommandTests : NodeTestBase
     [Theory]
     [InlineData("sql", "log")]
     [OuterData("log", "sql")]
+    [Trait("Circle", "outer")]
     public async Task A_conversion_that_was_cut_off_leaves_a_node_that_starts(string old, string other)
     {
         await RunOn(old, "key");
@@ -199,6 +200,7 @@ public sealed class JournalCommandTests : NodeTestBase
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task What_cannot_be_converted_is_refused_in_one_line()
     {
         await Refused(2, "with --config or --data-directory", "--to", "log");

@@ -53,6 +53,7 @@ public sealed class PlaygroundTests(ITestOutputHelper output) : IAsyncLifetime
     [OuterData(10)]
     [OuterData(11)]
     [OuterData(12)]
+    [Trait("Circle", "outer")]
     public async Task A_lesson_is_played_to_its_end(int number)
     {
         var page = await Open($"#lesson={number}");

@@ -111,6 +111,7 @@ public sealed class ForeignClientTests : RealProcesses
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
     [Fact]
+    [Trait("Circle", "outer")]
     public Task Dotnet_etcd() => Runs(async (cluster, killLeader) =>
     {
         using var client = new EtcdClient(string.Join(',', cluster.Nodes.Select(n => $"http://{n.Endpoint}")),

@@ -32,6 +32,7 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task Large_values_from_many_callers_slow_the_cluster_down_and_do_no_more()
     {
         using var cluster = Cluster(3);

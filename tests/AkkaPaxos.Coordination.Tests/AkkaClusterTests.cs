@@ -45,6 +45,7 @@ public sealed class AkkaClusterTests : LeaseKeeper
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task Two_halves_that_do_not_know_of_each_other_have_one_singleton()
     {
         var counts = new int[2];

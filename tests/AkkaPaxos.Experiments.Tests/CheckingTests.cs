@@ -20,6 +20,7 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void A_seed_that_fails_is_made_smaller()
     {
         Assert.False(Checking.Run(Wrong("acceptor", "CountingAcceptorAcceptsLowerBallot"), 5, 1, 1, _text));

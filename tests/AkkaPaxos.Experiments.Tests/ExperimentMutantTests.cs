@@ -46,6 +46,7 @@ public sealed class ExperimentMutantTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mutants))]
+    [Trait("Circle", "outer")]
     public void A_mutant_of_it_is_caught(string name, string mutant)
     {
         var experiment = Experiment.Named(name);

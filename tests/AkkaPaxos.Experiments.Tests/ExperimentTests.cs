@@ -52,6 +52,7 @@ public sealed class ExperimentTests
     [Theory]
     [InlineData("quorum-reads", 576)]
     [InlineData("compartmentalized", 100)]
+    [Trait("Circle", "outer")]
     public void A_seed_that_has_found_a_fault_finds_none(string name, int seed) =>
         Assert.Null(Campaign.Run([Experiment.Named(name).Case(seed)], 1).Failed);
 

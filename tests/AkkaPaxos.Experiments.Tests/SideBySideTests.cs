@@ -90,6 +90,7 @@ public sealed class SideBySideTests : IDisposable
 
     // The busiest node's processor is what limits a cluster.
     [Fact]
+    [Trait("Circle", "outer")]
     public void Under_load_a_processor_has_no_rest()
     {
         var (lone, loaded) = (VirtualLoad.Of(3, null, 1, reads: false, null, 0, batch: 1),

@@ -44,6 +44,7 @@ public sealed class ClusterExplorerTests
     [InlineData("decides-on-minority", "r1",
         "M1: slot 1 is decided under 1.1 by 1: not a quorum of configuration 0 of 1, 2, 3, which governs it")]
     [OuterData("promises-without-accepted", "r2", "C2: slot 1: ")]
+    [Trait("Circle", "outer")]
     public void A_role_with_one_wrong_rule_is_found_and_its_counterexample_replays(string mutant, string asked, string violation)
     {
         var result = Explorer.Explore(Removal($"mutant {mutant}", $"propose c -> {asked} X\nelect l2"), Settings);

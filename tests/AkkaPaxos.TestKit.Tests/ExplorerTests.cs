@@ -57,6 +57,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void One_proposer_that_may_begin_again_does_nothing_wrong()
     {
         var result = Explorer.Explore(Case("synod", 1), Settings with { Retries = 1 });
@@ -73,6 +74,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void What_the_commands_have_led_to_is_where_it_starts()
     {
         var settings = Settings with { Drops = 0, Crashes = 0 };
@@ -115,6 +117,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void Accept_first_splits_votes()
     {
         var three = AssertFound(Case("accept-first", 3), Settings with { Drops = 0, Crashes = 0 },

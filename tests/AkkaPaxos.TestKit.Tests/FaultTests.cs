@@ -52,6 +52,7 @@ public sealed class FaultTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Circle", "outer")]
     public void A_cluster_stands_it(string kind, JournalModel journal)
     {
         var happened = 0L;

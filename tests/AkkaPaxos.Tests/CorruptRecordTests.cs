@@ -204,6 +204,7 @@ public sealed class CorruptRecordTests : IDisposable
     [InlineData("leader", "leader", "journal", "message")]
     [InlineData("snapshotter", "replica", "snapshot", "snapshot")]
     [InlineData("replica", "replica", "snapshot", "snapshot", "-chunks-%")]
+    [Trait("Circle", "outer")]
     public async Task A_node_shows_which_role_cannot_start_and_does_not_try_again(string role, string whose,
         string table, string column, string part = "")
     {

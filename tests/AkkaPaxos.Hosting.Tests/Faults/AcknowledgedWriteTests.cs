@@ -45,6 +45,7 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public Task Acknowledged_writes_survive_a_flipped_bit_and_a_crash_with_a_changed_setting() =>
         RunAsync(FlipBit, KillAllAndChangeSetting);
 
