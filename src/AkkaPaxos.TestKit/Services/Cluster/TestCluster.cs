@@ -1,4 +1,5 @@
 using AkkaPaxos.Node;
+using AkkaPaxos.Typed;
 using Google.Protobuf;
 
 namespace AkkaPaxos.TestKit;

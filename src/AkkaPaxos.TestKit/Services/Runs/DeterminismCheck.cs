@@ -1,3 +1,4 @@
+using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 

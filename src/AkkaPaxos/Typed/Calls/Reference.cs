@@ -7,6 +7,8 @@ namespace AkkaPaxos.Typed;
 /// <summary>Sends typed calls to a group through the node's session, each with a deadline.</summary>
 internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) : IReplicated<T> where T : ReplicatedStateMachine
 {
+    protected CallCodec Codec => codec;
+
     public async Task<TResult> SubmitAsync<TResult>(
         ICommand<TResult> command, CommandOptions? options, CancellationToken cancellationToken)
     {
@@ -75,10 +77,8 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 internal sealed class StateMachineReference<T>(CallCodec codec, Paxos group)
     : Reference<T>(codec, group.Settings.CallTimeout) where T : ReplicatedStateMachine
 {
-    private readonly CallCodec _codec = codec;
-
     public override IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
-        group.Log.ReadAsync(fromSlot, cancellationToken).Select(_codec.Logged);
+        group.Log.ReadAsync(fromSlot, cancellationToken).Select(Codec.Logged);
 
     protected override ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken) => new(group);
 }
@@ -107,14 +107,12 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)
         : Reference<T>(codec, entities.Groups[0].Settings.CallTimeout)
     {
-        private readonly CallCodec _codec = codec;
-
         public override async IAsyncEnumerable<LoggedCommand> ReadLogAsync(
             long fromSlot, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
             var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
             LoggedCommand? held = null; // until it is known whether it is this entity's last one in its slot
-            await foreach (var next in group.Log.ReadAsync(fromSlot, cancellationToken).Select(_codec.Logged).ConfigureAwait(false))
+            await foreach (var next in group.Log.ReadAsync(fromSlot, cancellationToken).Select(Codec.Logged).ConfigureAwait(false))
             {
                 if (next.EntityId == id)
                 {

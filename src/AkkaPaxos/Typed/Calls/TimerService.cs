@@ -97,14 +97,14 @@ internal sealed class TimerService : IAsyncDisposable
     // Returns whether any timer fired.
     private async Task<bool> FireDueAsync()
     {
-        var due = await _group.Query(new Proto.Call { DueMs = Now }.ToByteArray(), serializable: true, _stop.Token).ConfigureAwait(false);
-        return (await Task.WhenAll(Proto.Reply.Parser.ParseFrom(due.Span).Timers.Select(FireAsync)).ConfigureAwait(false)).Contains(true);
+        var due = await _group.Query(DueTimers.Query(_group.Now), serializable: true, _stop.Token).ConfigureAwait(false);
+        return (await Task.WhenAll(DueTimers.Parse(due).Select(FireAsync)).ConfigureAwait(false)).Contains(true);
     }
 
-    private async Task<bool> FireAsync(ByteString operation)
+    private async Task<bool> FireAsync(Proto.Call timer)
     {
-        var reply = Proto.Reply.Parser.ParseFrom((await _group.Submit(operation.Memory, _stop.Token).ConfigureAwait(false)).Span);
-        if (reply.Status == Proto.Status.Threw && Proto.Call.Parser.ParseFrom(operation) is var timer)
+        var reply = Proto.Reply.Parser.ParseFrom((await _group.Submit(timer.ToByteArray(), _stop.Token).ConfigureAwait(false)).Span);
+        if (reply.Status == Proto.Status.Threw)
             _group.Logger.Error(Replies.ExceptionOf(reply), "in group {0}, command {1} of timer \"{2}\"{3} threw and was rolled back: {4}",
                 _group.Settings.Group, timer.Name, timer.Timer, timer.Entity.Length > 0 ? $" of entity \"{timer.Entity}\"" : "",
                 reply.Message);

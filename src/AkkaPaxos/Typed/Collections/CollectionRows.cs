@@ -43,7 +43,7 @@ internal sealed class CollectionRows(
         return transaction.Replace(KeyOf(key), value);
     }
 
-    /// <summary>The items after a key. Each step seeks anew, so the caller may change the collection meanwhile.</summary>
+    /// <summary>The items after a key. Each step seeks again, so the caller may change the collection meanwhile.</summary>
     public IEnumerable<Row> After(byte[] key)
     {
         var prefix = KeyOf([]);

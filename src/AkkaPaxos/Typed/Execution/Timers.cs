@@ -101,3 +101,12 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     private byte[] KeyByDueTime(Proto.Call call) =>
         Keys.Join(Keys.TimersByDueTime, Keys.Number(call.DueMs), transaction.EntityKey, Keys.Text(call.Timer));
 }
+
+/// <summary>The query that lists a group's earliest timers. Submitting one of its calls fires that timer.</summary>
+internal static class DueTimers
+{
+    public static byte[] Query(DateTimeOffset dueBy) => new Proto.Call { DueMs = dueBy.ToUnixTimeMilliseconds() }.ToByteArray();
+
+    public static IEnumerable<Proto.Call> Parse(ReadOnlyMemory<byte> reply) =>
+        Proto.Reply.Parser.ParseFrom(reply.Span).Timers.Select(Proto.Call.Parser.ParseFrom);
+}
