@@ -55,19 +55,12 @@ internal sealed class DiskFolder : ILogFolder
         {
             File.Delete(path); // to empty it would take the data from somebody who still has it open
             PrivateFiles.CreateNew(path).Dispose(); // OpenHandle cannot set the mode
-            // The file is filled with zeros, as a file system marks the first write to a reserved block, which costs each sync a second
-            // write. Room is reserved all the same, so that a full disk says so at once. Each step is synced, so that a sync of another
-            // file does not wait for all of this one.
+            // Reserving the space reports a full disk at once.
             handle = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete,
                 FileOptions.None, size);
-            var file = new DiskFile(handle, path, size, _sync);
-            var zeros = new byte[Math.Min(size, FillAtOnce)];
-            for (long at = 0; at < size; at += zeros.Length)
-            {
-                file.Write(zeros.AsSpan(0, (int)Math.Min(zeros.Length, size - at)), at);
-                file.Sync();
-            }
-            return file;
+            if (!LinuxFiles.TryAllocate(handle, size)) FillWithZeros(handle, path, size);
+            else if (_sync) DiskSync.SyncFile(handle, path);
+            return new DiskFile(handle, path, _sync);
         }
         catch
         {
@@ -77,11 +70,30 @@ internal sealed class DiskFolder : ILogFolder
         }
     }
 
+    // Each step is synced, so that a sync of another file does not wait for all of this one.
+    private void FillWithZeros(SafeFileHandle handle, string path, long size)
+    {
+        var zeros = new byte[Math.Min(size, FillAtOnce)];
+        for (long at = 0; at < size; at += zeros.Length)
+        {
+            RandomAccess.Write(handle, zeros.AsSpan(0, (int)Math.Min(zeros.Length, size - at)), at);
+            if (_sync) DiskSync.SyncFile(handle, path);
+        }
+    }
+
     /// <inheritdoc/>
     public ILogFile Open(string name)
     {
         var handle = File.OpenHandle(PathOf(name), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-        return new DiskFile(handle, PathOf(name), RandomAccess.GetLength(handle), _sync);
+        try
+        {
+            return new DiskFile(handle, PathOf(name), _sync);
+        }
+        catch
+        {
+            handle.Dispose();
+            throw;
+        }
     }
 
     /// <inheritdoc/>
@@ -98,35 +110,4 @@ internal sealed class DiskFolder : ILogFolder
 
     /// <inheritdoc/>
     public void Dispose() => _lock.Dispose();
-}
-
-/// <summary>A segment's file on a real disk.</summary>
-internal sealed class DiskFile(SafeFileHandle handle, string path, long length, bool sync) : ILogFile
-{
-    /// <inheritdoc/>
-    public long Length => length;
-
-    /// <inheritdoc/>
-    public void Read(Span<byte> into, long at)
-    {
-        while (into.Length > 0)
-        {
-            var read = RandomAccess.Read(handle, into, at);
-            if (read == 0) throw new EndOfStreamException($"unexpected end of file at offset {at}: {into.Length} bytes are missing");
-            into = into[read..];
-            at += read;
-        }
-    }
-
-    /// <inheritdoc/>
-    public void Write(ReadOnlySpan<byte> bytes, long at) => RandomAccess.Write(handle, bytes, at);
-
-    /// <inheritdoc/>
-    public void Sync()
-    {
-        if (sync) DiskSync.SyncFile(handle, path);
-    }
-
-    /// <inheritdoc/>
-    public void Dispose() => handle.Dispose();
 }

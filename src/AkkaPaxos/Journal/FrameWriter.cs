@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -6,12 +7,12 @@ namespace AkkaPaxos.Journal;
 /// <summary>Writes records into a frame, in a buffer that is used again and again.</summary>
 internal sealed class FrameWriter
 {
-    // A buffer that a large record has made larger than this is given up.
-    private const int Kept = 4 << 20;
+    // A larger buffer returns to the pool, which frees it once it is no longer used.
+    private const int Kept = 64 << 10;
 
     private readonly Dictionary<string, int> _texts = new(StringComparer.Ordinal);
     private readonly List<int> _sizes = [];
-    private byte[] _bytes = new byte[64 << 10];
+    private byte[] _bytes = [];
     private int _length;
 
     /// <summary>The size of each record of the frame in bytes, in order.</summary>
@@ -26,7 +27,11 @@ internal sealed class FrameWriter
     {
         _texts.Clear();
         _sizes.Clear();
-        if (_bytes.Length > Kept) _bytes = new byte[64 << 10];
+        // Growing in one step copies nothing. The estimate need not be exact.
+        var expected = Frame.HeadSize;
+        for (var i = 0; i < records.Count; i++) expected = checked(expected + 32 + (records[i] is LogEntry e ? e.Payload.Length : 0));
+        _length = 0;
+        Room(expected);
         _length = Frame.HeadSize;
         foreach (var record in records)
         {
@@ -39,13 +44,21 @@ internal sealed class FrameWriter
     /// <summary>Ends the frame for its place in a segment.</summary>
     /// <param name="salt">The segment's salt.</param>
     /// <param name="at">The offset where the frame will stand.</param>
-    /// <returns>The whole frame, valid until the next one begins.</returns>
+    /// <returns>The whole frame, valid until <see cref="Release"/> or the next <see cref="Begin"/>.</returns>
     public ReadOnlySpan<byte> End(ulong salt, long at)
     {
         Frame.Seal(_bytes.AsSpan(0, _length), salt, at);
         var size = (int)Size;
         Room(size - _length).Clear();
         return _bytes.AsSpan(0, size);
+    }
+
+    /// <summary>Gives up the memory of a large frame.</summary>
+    public void Release()
+    {
+        if (_bytes.Length <= Kept) return;
+        ArrayPool<byte>.Shared.Return(_bytes);
+        _bytes = [];
     }
 
     private void Write(LogRecord record)
@@ -110,7 +123,13 @@ internal sealed class FrameWriter
     private Span<byte> Room(int size)
     {
         var needed = checked(_length + size);
-        if (needed > _bytes.Length) Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max(needed, _bytes.Length * 2L)));
+        if (needed > _bytes.Length)
+        {
+            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Kept));
+            _bytes.AsSpan(0, _length).CopyTo(larger);
+            ArrayPool<byte>.Shared.Return(_bytes);
+            _bytes = larger;
+        }
         return _bytes.AsSpan(_length, size);
     }
 }

@@ -13,8 +13,8 @@ internal interface ILogFolder : IDisposable
     IReadOnlyList<string> Names();
 
     /// <summary>
-    /// Creates a file of zeros, in the place of one that may be there. The zeros are on disk when this returns, so that a later sync has no
-    /// new size to write.
+    /// Creates a file of zeros, in the place of one that may be there. Its size and space are on disk when this returns, so that a later
+    /// sync has no new size to write.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created, and nothing of it is left.</exception>
     ILogFile Create(string name, long size);
@@ -38,11 +38,17 @@ internal interface ILogFile : IDisposable
     /// <summary>The size of the file in bytes, which never changes.</summary>
     long Length { get; }
 
+    /// <summary>An offset from which the file is known to have only zeros.</summary>
+    long ZerosFrom => Length;
+
     /// <summary>Fills a buffer from an offset on. The file must have that many bytes.</summary>
     void Read(Span<byte> into, long at);
 
     /// <summary>Writes within the file's size.</summary>
     void Write(ReadOnlySpan<byte> bytes, long at);
+
+    /// <summary>Like <see cref="Write"/>, but may replace any bytes after the written ones with zeros.</summary>
+    void Append(ReadOnlySpan<byte> bytes, long at) => Write(bytes, at);
 
     /// <summary>
     /// Puts on disk what was written. After a failure, anything that was written since the last success may be on disk or not.

@@ -29,6 +29,7 @@ internal sealed class LogIndex
         public long DeletedTo;
         public List<LogPlace> Places { get; } = []; // by sequence number
         public Segment? DeletionIn; // the segment that has the record of the last deletion
+        public long DeletionFrame;
         public int DeletionSize;
 
         public int FirstFrom(long sequenceNr)
@@ -97,6 +98,19 @@ internal sealed class LogIndex
     /// <summary>Whether a segment has the record of an id's last deletion.</summary>
     public bool IsDeletionIn(string persistenceId, Segment segment) => _histories.GetValueOrDefault(persistenceId)?.DeletionIn == segment;
 
+    /// <summary>The offsets of a segment's frames that have a needed record, in ascending order.</summary>
+    public List<long> LiveFramesIn(Segment segment)
+    {
+        var frames = new HashSet<long>();
+        foreach (var history in _histories.Values)
+        {
+            if (history.DeletionIn == segment) frames.Add(history.DeletionFrame);
+            foreach (var place in history.Places)
+                if (place.Segment == segment) frames.Add(place.Frame);
+        }
+        return [.. frames.Order()];
+    }
+
     /// <summary>Notes that an entry is on disk. An entry whose number is known already was copied, and the new place counts.</summary>
     public void Put(string persistenceId, LogPlace place)
     {
@@ -133,13 +147,13 @@ internal sealed class LogIndex
     }
 
     /// <summary>Notes that a deletion is on disk.</summary>
-    public void Delete(string persistenceId, long to, long highest, Segment segment, int size)
+    public void Delete(string persistenceId, long to, long highest, Segment segment, long frame, int size)
     {
         var history = HistoryOf(persistenceId);
         history.Highest = Math.Max(history.Highest, highest);
         history.DeletedTo = Math.Max(history.DeletedTo, to);
         if (history.DeletionIn is { } before) before.LiveBytes -= history.DeletionSize;
-        (history.DeletionIn, history.DeletionSize) = (segment, size);
+        (history.DeletionIn, history.DeletionFrame, history.DeletionSize) = (segment, frame, size);
         segment.LiveBytes += size;
         var gone = history.FirstFrom(history.DeletedTo + 1);
         for (var i = 0; i < gone; i++)

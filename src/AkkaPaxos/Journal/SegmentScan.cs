@@ -5,9 +5,12 @@ namespace AkkaPaxos.Journal;
 /// <summary>Reads the frames of a segment in order and checks each. It reads a part of the file at a time.</summary>
 internal sealed class SegmentScan(Segment segment)
 {
-    private const int AtOnce = 1 << 20;
+    // Reads grow with each step, because most scans need only a few frames.
+    private const int MinRead = 16 << 10;
+    private const int MaxRead = 1 << 20;
 
-    private byte[] _window = new byte[Math.Min(AtOnce, segment.File.Length)];
+    private int _readSize = MinRead;
+    private byte[] _window = [];
     private long _from; // the window's offset in the file
     private int _filled;
 
@@ -29,7 +32,7 @@ internal sealed class SegmentScan(Segment segment)
     /// <summary>Finds the next whole frame behind an offset; null: there is none.</summary>
     public long? NextBehind(long at)
     {
-        for (at += Frame.Alignment; at + Frame.HeadSize <= Segment.File.Length; at += Frame.Alignment)
+        for (at += Frame.Alignment; at + Frame.HeadSize <= Segment.File.Length && at < Segment.File.ZerosFrom; at += Frame.Alignment)
         {
             var window = Window(at, Frame.HeadSize);
             // Room that was never written is zero, and is skipped as a whole.
@@ -49,9 +52,10 @@ internal sealed class SegmentScan(Segment segment)
     {
         if (at < _from || at + size > _from + _filled)
         {
-            if (size > _window.Length) _window = new byte[size];
             _from = at;
-            _filled = (int)Math.Min(_window.Length, Segment.File.Length - at);
+            _filled = (int)Math.Min(Math.Max(size, _readSize), Segment.File.Length - at);
+            _readSize = size > MaxRead ? MinRead : Math.Min(2 * _readSize, MaxRead);
+            if (_filled > _window.Length) _window = GC.AllocateUninitializedArray<byte>(_filled);
             Segment.File.Read(_window.AsSpan(0, _filled), at);
         }
         return _window.AsSpan((int)(at - _from), size);

@@ -47,7 +47,7 @@ internal sealed class SegmentedLog : IDisposable
     private ILogFile? _spare;
     private bool _mustRoll; // the last segment is closed, whether or not there is a next one yet
     private long _marked; // the end of the last segment when it was marked
-    private long _carriedTo = Segment.FramesAt; // up to where upkeep has copied the first segment's records
+    private Queue<long> _toCarry = []; // the frames of the first segment that upkeep has yet to copy records from
     private int _held; // how many readers keep the segments
 
     private SegmentedLog(ILogFolder folder, LogSettings settings) => (_folder, _settings) = (folder, settings);
@@ -206,7 +206,7 @@ internal sealed class SegmentedLog : IDisposable
                 case 1 or 4:
                     Index.Put(reader.PersistenceId, new LogPlace(reader.Number, segment, segment.End, reader.Size, reader.Tagged));
                     break;
-                case 2: Index.Delete(reader.PersistenceId, reader.Number, reader.Highest, segment, reader.Size); break;
+                case 2: Index.Delete(reader.PersistenceId, reader.Number, reader.Highest, segment, segment.End, reader.Size); break;
                 default: first = Math.Max(first, reader.Number); break;
             }
         }
@@ -242,7 +242,7 @@ internal sealed class SegmentedLog : IDisposable
         var begun = Committed is null ? 0 : Stopwatch.GetTimestamp();
         try
         {
-            segment.File.Write(_frame.End(segment.Salt, at), at);
+            segment.File.Append(_frame.End(segment.Salt, at), at);
             segment.File.Sync();
         }
         catch
@@ -253,6 +253,7 @@ internal sealed class SegmentedLog : IDisposable
         Committed?.Invoke(Stopwatch.GetElapsedTime(begun));
         segment.End += _frame.Size;
         for (var (i, start) = (0, 0); i < records.Count; start += _frame.Sizes[i++]) Apply(records[i], segment, at, start, _frame.Sizes[i]);
+        _frame.Release();
     }
 
     private void Apply(LogRecord record, Segment segment, long frame, int start, int size)
@@ -264,7 +265,7 @@ internal sealed class SegmentedLog : IDisposable
                 var tagged = e.Tags.Count == 0 ? null : new TaggedEvent(ordinal, e.PersistenceId, e.SequenceNr, e.Tags);
                 Index.Put(e.PersistenceId, new LogPlace(e.SequenceNr, segment, frame, size, tagged));
                 break;
-            case LogDeletion d: Index.Delete(d.PersistenceId, d.To, d.Highest, segment, size); break;
+            case LogDeletion d: Index.Delete(d.PersistenceId, d.To, d.Highest, segment, frame, size); break;
         }
     }
 
@@ -458,24 +459,23 @@ internal sealed class SegmentedLog : IDisposable
     {
         var first = _segments[0];
         var scan = new SegmentScan(first);
-        var (carried, size, from) = (new List<LogRecord>(), 0, _carriedTo);
-        while (_carriedTo < first.End && size < CarriedAtOnce && _carriedTo - from < ReadAtOnce)
+        if (_toCarry.Count == 0) _toCarry = new(Index.LiveFramesIn(first)); // also after a failed commit of some of them
+        var (carried, size, read) = (new List<LogRecord>(), 0, 0L);
+        while (size < CarriedAtOnce && read < ReadAtOnce && _toCarry.TryDequeue(out var frame))
         {
-            if (!scan.TryRead(_carriedTo, out var body))
-                throw new LogCorruptException(first.Path, _carriedTo, "checksum mismatch in a record");
-            var reader = new FrameReader(body, _pool, first, _carriedTo);
+            if (!scan.TryRead(frame, out var body)) throw new LogCorruptException(first.Path, frame, "checksum mismatch in a record");
+            var reader = new FrameReader(body, _pool, first, frame);
             while (reader.Next())
             {
-                if (reader.IsEntry && Index.IsLive(reader.PersistenceId, reader.Number, first, _carriedTo)) carried.Add(reader.ToEntry());
+                if (reader.IsEntry && Index.IsLive(reader.PersistenceId, reader.Number, first, frame)) carried.Add(reader.ToEntry());
                 else if (reader.Kind == 2 && Index.IsDeletionIn(reader.PersistenceId, first))
                     carried.Add(new LogDeletion(reader.PersistenceId, Index.DeletedTo(reader.PersistenceId),
                         Index.Highest(reader.PersistenceId)));
                 else continue;
                 size += reader.Size;
             }
-            _carriedTo += Frame.SizeOf(body.Length);
+            read += body.Length;
         }
-        if (_carriedTo >= first.End) _carriedTo = Segment.FramesAt; // again from the start: a commit may have failed
         return carried;
     }
 
@@ -495,7 +495,7 @@ internal sealed class SegmentedLog : IDisposable
             first.Dispose();
         }
         _segments.RemoveAt(0);
-        _carriedTo = Segment.FramesAt;
+        _toCarry.Clear();
         _folder.Sync(); // before the next one goes, so that no gap can appear
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
 using System.Text;
 using AkkaPaxos.MultiPaxos;
 using Google.Protobuf;
@@ -23,15 +22,16 @@ internal sealed record RecordCodec : Codec
     public RecordCodec(Codec bare) : base(bare)
     {
         Manifest = bare.Manifest.Replace("/1", "/2");
-        _manifestCrc = Append(uint.MaxValue, Encoding.UTF8.GetBytes(Manifest));
+        _manifestCrc = Crc32C.Append(uint.MaxValue, Encoding.UTF8.GetBytes(Manifest));
     }
 
     /// <inheritdoc/>
     public override byte[] Write(object o)
     {
         var form = ToForm(o);
-        var bytes = new byte[form.Size + 1 + ChecksumSize]; // a large value is copied once
+        var bytes = GC.AllocateUninitializedArray<byte>(form.Size + 1 + ChecksumSize);
         form.WriteTo(bytes.AsSpan(..^(1 + ChecksumSize)));
+        bytes[form.Size] = 0;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(^ChecksumSize..), Checksum(bytes.AsSpan(..^ChecksumSize)));
         return bytes;
     }
@@ -47,14 +47,5 @@ internal sealed record RecordCodec : Codec
         return base.Read(bytes[..^(1 + ChecksumSize)]);
     }
 
-    private uint Checksum(ReadOnlySpan<byte> bytes) => ~Append(_manifestCrc, bytes);
-
-    // The processor has an instruction for eight bytes at a time, which takes about a tenth of a millisecond for 1 MiB.
-    private static uint Append(uint crc, ReadOnlySpan<byte> bytes)
-    {
-        for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
-        foreach (var b in bytes) crc = BitOperations.Crc32C(crc, b);
-        return crc;
-    }
+    private uint Checksum(ReadOnlySpan<byte> bytes) => ~Crc32C.Append(_manifestCrc, bytes);
 }

@@ -1,0 +1,136 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using AkkaPaxos.Storage;
+using Microsoft.Win32.SafeHandles;
+
+namespace AkkaPaxos.Journal;
+
+/// <summary>A segment's file on a real disk.</summary>
+/// <remarks>
+/// Appends that will be synced bypass the page cache if the file system allows it. That takes a half to a third of the CPU time, and the
+/// log is rarely read. It does not replace the sync, which also flushes the drive's cache.
+/// </remarks>
+internal sealed class DiskFile : ILogFile
+{
+    private const int Block = 4096;
+    private const int InvalidArgument = 22; // EINVAL
+
+    // The first write to a reserved block changes the file's metadata, which costs the sync a second write. A small append therefore
+    // writes zeros ahead for its successors. For large appends, writing every block twice would cost more than it saves.
+    private const int SmallAppend = 16 << 10;
+    private const int ZeroedAhead = 256 << 10;
+
+    private readonly SafeFileHandle _handle;
+    private readonly string _path;
+    private readonly bool _sync;
+    private readonly byte[] _tail = new byte[Block]; // the start of the block in which the last append ended
+    private long _tailEnd = -1; // where that append ended; -1 if _tail is invalid
+    private SafeFileHandle? _direct;
+
+    /// <summary>Takes ownership of an open file.</summary>
+    /// <param name="handle">The file.</param>
+    /// <param name="path">Its current path.</param>
+    /// <param name="sync">Whether <see cref="Sync"/> waits for the disk.</param>
+    public DiskFile(SafeFileHandle handle, string path, bool sync)
+    {
+        (_handle, _path, _sync, Length) = (handle, path, sync, RandomAccess.GetLength(handle));
+        ZerosFrom = LinuxFiles.EndOfData(handle, Length);
+        if (!sync || Length % Block != 0) return;
+        _direct = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        if (!LinuxFiles.TryBypassCache(_direct)) UseCache();
+    }
+
+    /// <inheritdoc/>
+    public long Length { get; }
+
+    /// <inheritdoc/>
+    public long ZerosFrom { get; private set; }
+
+    /// <inheritdoc/>
+    public void Read(Span<byte> into, long at)
+    {
+        while (into.Length > 0)
+        {
+            var read = RandomAccess.Read(_handle, into, at);
+            if (read == 0) throw new EndOfStreamException($"unexpected end of file at offset {at}: {into.Length} bytes are missing");
+            into = into[read..];
+            at += read;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Write(ReadOnlySpan<byte> bytes, long at)
+    {
+        if (at < _tailEnd && at + bytes.Length > _tailEnd - (_tailEnd % Block)) _tailEnd = -1;
+        ZerosFrom = Math.Max(ZerosFrom, at + bytes.Length);
+        RandomAccess.Write(_handle, bytes, at);
+    }
+
+    /// <inheritdoc/>
+    public void Append(ReadOnlySpan<byte> bytes, long at)
+    {
+        var end = at + bytes.Length;
+        var paddedEnd = _sync && end > ZerosFrom && bytes.Length < SmallAppend ? end + ZeroedAhead : end;
+        paddedEnd = Math.Min(Length, (paddedEnd + Block - 1) / Block * Block);
+        if (_direct is not null && bytes.Length < Array.MaxLength - (4 * Block))
+        {
+            try
+            {
+                AppendBlocks(_direct, bytes, at, paddedEnd);
+                return;
+            }
+            catch (IOException e) when (e.HResult == InvalidArgument)
+            {
+                UseCache(); // the device needs a larger alignment, and has written nothing
+            }
+        }
+        Write(bytes, at);
+        if (paddedEnd - end > Block) Write(new byte[paddedEnd - end], end);
+    }
+
+    // As the page cache would, this writes the earlier bytes of the first block again.
+    private void AppendBlocks(SafeFileHandle direct, ReadOnlySpan<byte> bytes, long at, long paddedEnd)
+    {
+        var kept = (int)(at % Block);
+        if (_tailEnd != at) Read(_tail.AsSpan(0, kept), at - kept);
+        _tailEnd = -1;
+        var (size, used) = ((int)(paddedEnd - at) + kept, kept + bytes.Length);
+        var buffer = ArrayPool<byte>.Shared.Rent(size + Block);
+        var pin = GCHandle.Alloc(buffer, GCHandleType.Pinned);
+        try
+        {
+            var blocks = buffer.AsSpan((int)(-pin.AddrOfPinnedObject() & (Block - 1)), size);
+            _tail.AsSpan(0, kept).CopyTo(blocks);
+            bytes.CopyTo(blocks[kept..]);
+            blocks[used..].Clear();
+            ZerosFrom = Math.Max(ZerosFrom, paddedEnd);
+            RandomAccess.Write(direct, blocks, at - kept);
+            blocks[(used - (used % Block))..used].CopyTo(_tail);
+            _tailEnd = at + bytes.Length;
+        }
+        finally
+        {
+            pin.Free();
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    private void UseCache()
+    {
+        _direct?.Dispose();
+        _direct = null;
+    }
+
+    /// <inheritdoc/>
+    public void Sync()
+    {
+        if (_sync) DiskSync.SyncFile(_handle, _path);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _direct?.Dispose();
+        _handle.Dispose();
+    }
+}
