@@ -26,7 +26,7 @@ public class DependencyTests
         ["Consensus"] = [],
         ["StateMachine"] = ["Consensus", "Storage"],
         ["Transport/Tls"] = ["Hocon"],
-        ["Transport/Wire"] = ["Consensus"],
+        ["Transport/Wire"] = ["Consensus", "Storage"],
         ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Hocon"],
         ["Roles"] = ["Transport/Wire", "StateMachine", "Consensus", "Hocon"],
         ["Synod"] = ["Roles", "Transport/Wire", "Consensus", "Hocon"],

@@ -33,7 +33,9 @@ internal static class CommandBatch
     private const byte Fixed32 = 5;
 
     /// <summary>The encoding of <paramref name="commands"/>, in their order.</summary>
-    public static byte[] Encode(IReadOnlyList<Command> commands)
+    /// <param name="commands">The commands.</param>
+    /// <param name="headroom">Bytes to leave uninitialized before the encoding.</param>
+    public static byte[] Encode(IReadOnlyList<Command> commands, int headroom = 0)
     {
         var (size, isTraced) = (0, false);
         for (var i = 0; i < commands.Count; i++)
@@ -42,8 +44,8 @@ internal static class CommandBatch
             size = checked(size + 1 + SizeOf((ulong)length) + length);
             isTraced |= commands[i].Trace is not null;
         }
-        var encoded = new byte[isTraced ? size + 2 : size];
-        var rest = encoded.AsSpan();
+        var encoded = GC.AllocateUninitializedArray<byte>(checked(headroom + (isTraced ? size + 2 : size)));
+        var rest = encoded.AsSpan(headroom);
         if (isTraced) Write(ref rest, TracedTag, 1);
         for (var i = 0; i < commands.Count; i++) Write(ref rest, commands[i]);
         return encoded;

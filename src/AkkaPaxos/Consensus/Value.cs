@@ -13,6 +13,9 @@ public sealed class Value : IEquatable<Value>
 {
     private const byte ConfigurationTag = 2 << 3 | 2; // protobuf: field 2, of bytes
 
+    // The array of a new batch, which has room for a stamp before Encoded. The first stamp takes it, and so copies nothing.
+    private byte[]? _withHeadroom;
+
     private Value(ReadOnlyMemory<byte> encoded) => Encoded = encoded;
 
     /// <summary>The value of a slot in which nothing happens.</summary>
@@ -46,9 +49,12 @@ public sealed class Value : IEquatable<Value>
 
     /// <summary>A value that executes <paramref name="commands"/> in their order.</summary>
     /// <exception cref="ArgumentException">There are no commands; use a no-op instead.</exception>
-    public static Value Batch(IReadOnlyList<Command> commands) => commands.Count > 0
-        ? new Value(CommandBatch.Encode(commands))
-        : throw new ArgumentException("a batch must have at least one command", nameof(commands));
+    public static Value Batch(IReadOnlyList<Command> commands)
+    {
+        if (commands.Count == 0) throw new ArgumentException("a batch must have at least one command", nameof(commands));
+        var encoded = CommandBatch.Encode(commands, Consensus.Stamp.Size);
+        return new Value(encoded.AsMemory(Consensus.Stamp.Size)) { _withHeadroom = encoded };
+    }
 
     /// <summary>A value without commands that marks the start of a leader's epoch.</summary>
     public static Value Begins(Stamp stamp)
@@ -75,10 +81,12 @@ public sealed class Value : IEquatable<Value>
     public Value With(Stamp stamp)
     {
         if (Encoded.IsEmpty || IsReconfiguration) return this;
-        var commands = WithoutStamp;
-        var encoded = new byte[Consensus.Stamp.Size + commands.Length];
+        if (Interlocked.Exchange(ref _withHeadroom, null) is not { } encoded)
+        {
+            encoded = GC.AllocateUninitializedArray<byte>(Consensus.Stamp.Size + WithoutStamp.Length);
+            WithoutStamp.CopyTo(encoded.AsSpan(Consensus.Stamp.Size));
+        }
         stamp.WriteTo(encoded);
-        commands.CopyTo(encoded.AsSpan(Consensus.Stamp.Size));
         return new Value(encoded);
     }
 

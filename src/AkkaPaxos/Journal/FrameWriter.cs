@@ -29,7 +29,7 @@ internal sealed class FrameWriter
         _sizes.Clear();
         // Growing in one step copies nothing. The estimate need not be exact.
         var expected = Frame.HeadSize;
-        for (var i = 0; i < records.Count; i++) expected = checked(expected + 32 + (records[i] is LogEntry e ? e.Payload.Length : 0));
+        for (var i = 0; i < records.Count; i++) expected = checked(expected + 32 + (records[i] is LogEntry e ? e.PayloadSize : 0));
         _length = 0;
         Room(expected);
         _length = Frame.HeadSize;
@@ -74,9 +74,10 @@ internal sealed class FrameWriter
                 Text(e.Manifest);
                 Text(e.EventManifest);
                 Text(e.Writer);
-                Number((ulong)e.Payload.Length);
-                e.Payload.CopyTo(Room(e.Payload.Length));
-                _length += e.Payload.Length;
+                Number((ulong)e.PayloadSize);
+                if (e.Encoding is { } encoding) encoding.WriteTo(Room(e.PayloadSize));
+                else e.Payload.CopyTo(Room(e.PayloadSize));
+                _length += e.PayloadSize;
                 if (e.Tags.Count == 0) break;
                 Number((ulong)e.Ordinal);
                 Number((ulong)e.Tags.Count);

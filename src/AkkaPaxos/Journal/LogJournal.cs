@@ -6,6 +6,7 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 using AkkaPaxos.Hocon;
+using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Journal;
 
@@ -142,15 +143,18 @@ public sealed class LogJournal : AsyncWriteJournal
     {
         var tagged = written.Payload as Tagged?;
         var payload = tagged?.Payload ?? written.Payload;
-        var (id, manifest, bytes) = Akka.Serialization.Serialization.WithTransport(_system, () =>
+        var (id, manifest, encoding, bytes) = Akka.Serialization.Serialization.WithTransport(_system, () =>
         {
             var serializer = _system.Serialization.FindSerializerFor(payload);
-            return (serializer.Identifier, Akka.Serialization.Serialization.ManifestFor(serializer, payload), serializer.ToBinary(payload));
+            var inPlace = (serializer as IEncodesInPlace)?.Prepare(payload);
+            return (serializer.Identifier, Akka.Serialization.Serialization.ManifestFor(serializer, payload), inPlace,
+                inPlace is null ? serializer.ToBinary(payload) : []);
         });
         var time = written.Timestamp > 0 ? written.Timestamp : DateTime.UtcNow.Ticks;
         return new LogEntry(
             written.PersistenceId, written.SequenceNr, time, id, manifest, written.Manifest ?? "", written.WriterGuid ?? "", bytes)
         {
+            Encoding = encoding,
             Tags = tagged is null ? [] : [.. tagged.Value.Tags.Order(StringComparer.Ordinal)],
         };
     }

@@ -1,3 +1,5 @@
+using AkkaPaxos.Storage;
+
 namespace AkkaPaxos.Journal;
 
 /// <summary>A record of the log.</summary>
@@ -16,6 +18,12 @@ internal sealed record LogEntry(
     string PersistenceId, long SequenceNr, long Timestamp, int SerializerId, string Manifest, string EventManifest, string Writer,
     byte[] Payload) : LogRecord
 {
+    /// <summary>Writes the payload of a new entry straight into its frame, instead of <see cref="Payload"/>; otherwise null.</summary>
+    public IEncoding? Encoding { get; init; }
+
+    /// <summary>The size of the payload in bytes.</summary>
+    public int PayloadSize => Encoding?.Size ?? Payload.Length;
+
     /// <summary>The event's tags, mostly none.</summary>
     public IReadOnlyList<string> Tags { get; init; } = [];
 

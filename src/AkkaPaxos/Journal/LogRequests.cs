@@ -52,7 +52,7 @@ internal sealed class LogAppend(IReadOnlyList<LogEntry> entries) : LogChange
             if (number <= last)
                 throw new LogRefusedException(
                     $"cannot write entry {number} of {id} after entry {last}: check whether two actors share this persistence id");
-            size += entries[i].Payload.Length + 100;
+            size += entries[i].PayloadSize + 100;
         }
         foreach (var entry in entries) highest[entry.PersistenceId] = entry.SequenceNr;
         records.AddRange(entries);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -21,6 +22,14 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
 {
     /// <summary>The class as a plugin's configuration names it.</summary>
     public const string Name = "AkkaPaxos.Journal.SqliteSnapshotStore, AkkaPaxos";
+
+    /// <summary>
+    /// Sets the page size of a database that is still empty. SQLite makes four system calls for each page that it writes, and snapshots
+    /// are large.
+    /// </summary>
+    public const string LargePages = "PRAGMA page_size = 16384";
+
+    private const long CheckpointBytes = 4 << 20; // SQLite's default, with its default page size
 
     private const string Table = """
         CREATE TABLE IF NOT EXISTS snapshot (
@@ -83,14 +92,23 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         var serializer = _serialization.FindSerializerFor(snapshot);
-        var bytes = Serialization.WithTransport(_serialization.System, () => serializer.ToBinary(snapshot));
-        return Do("""
-            INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id)
-            VALUES ($id, $number, $created, $snapshot, $manifest, $serializer)
-            """,
-            ("$id", metadata.PersistenceId), ("$number", metadata.SequenceNr), ("$created", metadata.Timestamp.Ticks), ("$snapshot", bytes),
-            ("$manifest", Serialization.ManifestFor(serializer, snapshot)), ("$serializer", serializer.Identifier));
+        if (serializer is not IEncodesInPlace inPlace)
+            return Save(metadata, snapshot, serializer,
+                Serialization.WithTransport(_serialization.System, () => serializer.ToBinary(snapshot)));
+        var encoding = inPlace.Prepare(snapshot);
+        var buffer = ArrayPool<byte>.Shared.Rent(encoding.Size);
+        encoding.WriteTo(buffer.AsSpan(0, encoding.Size));
+        var saved = Save(metadata, snapshot, serializer, new ArraySegment<byte>(buffer, 0, encoding.Size));
+        ArrayPool<byte>.Shared.Return(buffer);
+        return saved;
     }
+
+    private Task Save(SnapshotMetadata metadata, object snapshot, Serializer serializer, ArraySegment<byte> bytes) => Do("""
+        INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id)
+        VALUES ($id, $number, $created, $snapshot, $manifest, $serializer)
+        """,
+        ("$id", metadata.PersistenceId), ("$number", metadata.SequenceNr), ("$created", metadata.Timestamp.Ticks), ("$snapshot", bytes),
+        ("$manifest", Serialization.ManifestFor(serializer, snapshot)), ("$serializer", serializer.Identifier));
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => Do(
@@ -115,7 +133,11 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         {
             using var command = Opened().CreateCommand();
             command.CommandText = sql;
-            foreach (var (name, value) in values) command.Parameters.AddWithValue(name, value);
+            foreach (var (name, value) in values)
+            {
+                if (value is ArraySegment<byte> prefix) command.Parameters.AddWithValue(name, prefix.Array).Size = prefix.Count;
+                else command.Parameters.AddWithValue(name, value);
+            }
             return Task.FromResult(read(command));
         }
         catch (Exception e)
@@ -138,6 +160,9 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
             connection.Open();
             using var command = connection.CreateCommand();
             command.CommandText = $"{DiskSync.SqlitePragmas}; PRAGMA synchronous = {(isSynced ? "FULL" : "NORMAL")}; {Table}";
+            command.ExecuteNonQuery();
+            command.CommandText = "PRAGMA page_size";
+            command.CommandText = $"PRAGMA wal_autocheckpoint = {CheckpointBytes / (long)command.ExecuteScalar()!}";
             command.ExecuteNonQuery();
             return connection;
         }

@@ -1,10 +1,11 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Storage;
 using Google.Protobuf;
 
 namespace AkkaPaxos.Wire;
 
 /// <summary>A message in its wire format: a protobuf message, or bytes that were encoded before.</summary>
-internal readonly struct WireForm
+internal readonly struct WireForm : IEncoding
 {
     private readonly IMessage? _message;
     private readonly ReadOnlyMemory<byte> _bytes;
@@ -55,11 +56,14 @@ internal record Codec(Type Type, string Manifest, Func<object, WireForm> ToForm,
         return new Codec(typeof(T), manifest, message => new WireForm(write((T)message)), bytes => read(parser.ParseFrom(bytes)));
     }
 
+    /// <summary>Prepares the encoding of an object of the codec's type.</summary>
+    public virtual IEncoding Prepare(object o) => ToForm(o);
+
     /// <summary>Encodes an object of the codec's type.</summary>
-    public virtual byte[] Write(object o)
+    public byte[] Write(object o)
     {
-        var form = ToForm(o);
-        var bytes = new byte[form.Size];
+        var form = Prepare(o);
+        var bytes = GC.AllocateUninitializedArray<byte>(form.Size);
         form.WriteTo(bytes);
         return bytes;
     }

@@ -4,6 +4,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Storage;
 using Google.Protobuf;
 
 namespace AkkaPaxos.Wire;
@@ -16,7 +17,7 @@ namespace AkkaPaxos.Wire;
 /// reference.conf binds <see cref="IPaxosMessage"/>, <see cref="IPaxosRecord"/> and <see cref="INodeMessage"/> to this serializer, so they
 /// never use Akka's default JSON serializer, which alters members of type object.
 /// </remarks>
-public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system), IEncodesInPlace
 {
     private const string AllowJson = "akka.actor.serialization-settings.allow-unregistered-types";
     private const string CustomManifest = "CustomRecord/2";
@@ -48,6 +49,8 @@ public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWith
     /// <inheritdoc/>
     /// <exception cref="SerializationException">No codec writes this type.</exception>
     public override byte[] ToBinary(object obj) => (obj is ICustomRecord ? CustomCodec : CodecOf(obj)).Write(obj);
+
+    IEncoding IEncodesInPlace.Prepare(object value) => (value is ICustomRecord ? CustomCodec : CodecOf(value)).Prepare(value);
 
     /// <inheritdoc/>
     /// <exception cref="SerializationException">The manifest is unknown, or the bytes do not match it.</exception>

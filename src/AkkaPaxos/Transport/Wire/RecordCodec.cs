@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using AkkaPaxos.MultiPaxos;
-using Google.Protobuf;
+using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Wire;
 
@@ -26,14 +26,18 @@ internal sealed record RecordCodec : Codec
     }
 
     /// <inheritdoc/>
-    public override byte[] Write(object o)
+    public override IEncoding Prepare(object o) => new Checksummed(this, ToForm(o));
+
+    private sealed class Checksummed(RecordCodec codec, WireForm form) : IEncoding
     {
-        var form = ToForm(o);
-        var bytes = GC.AllocateUninitializedArray<byte>(form.Size + 1 + ChecksumSize);
-        form.WriteTo(bytes.AsSpan(..^(1 + ChecksumSize)));
-        bytes[form.Size] = 0;
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(^ChecksumSize..), Checksum(bytes.AsSpan(..^ChecksumSize)));
-        return bytes;
+        public int Size => form.Size + 1 + ChecksumSize;
+
+        public void WriteTo(Span<byte> to)
+        {
+            form.WriteTo(to[..form.Size]);
+            to[form.Size] = 0;
+            BinaryPrimitives.WriteUInt32LittleEndian(to[^ChecksumSize..], codec.Checksum(to[..^ChecksumSize]));
+        }
     }
 
     /// <inheritdoc/>

@@ -81,6 +81,7 @@ internal static class StoreFiles
             PrivateFiles.CreateDatabase(file); // the other forms are not paths
         connection.Open();
         Ask(connection, DiskSync.SqlitePragmas);
+        if (store != "journal") Ask(connection, SqliteSnapshotStore.LargePages);
         var mode = $"{Ask(connection, "PRAGMA journal_mode = WAL")}";
         // A lock is better found here than by Akka's plugin, which logs a stack trace at each of its attempts.
         Ask(connection, "BEGIN IMMEDIATE");
