@@ -46,7 +46,7 @@ public sealed record SimulationCase(int Seed)
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
         "changed-release", "clock-drift", "clock-jump", "corrupt-record", "crash", "delay", "drop", "duplicate", "failing-disk",
-        "lost-disk", "partition", "reconfiguration", "reconnect", "reorder",
+        "lost-disk", "lost-peer", "partition", "reconfiguration", "reconnect", "reorder",
         "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code", "torn-write",
     ];
 

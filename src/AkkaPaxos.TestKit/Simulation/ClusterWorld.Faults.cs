@@ -1,6 +1,8 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Dispatch.SysMsg;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
@@ -55,6 +57,7 @@ internal sealed partial class ClusterWorld
             return true;
         });
         Faults.Every("rolled-back-disk", s => s.RolledBackDisks, RollBackSomeDisk);
+        Faults.Every("lost-peer", s => s.LostPeers, chance => Always(() => ReportLost(Someone(ref chance), share: 0.6, ref chance)));
         if (_settings.StateMachine is null) ScheduleApplicationFaults();
         if (_settings is { StateMachine: null, Clients: > 0 })
             Faults.Every("reconnect", s => s.Reconnects, chance => Always(() =>
@@ -244,6 +247,24 @@ internal sealed partial class ClusterWorld
         }
     }
 
+    private bool ElectsEarly => _settings.LostPeers is not null && Faults.Has("lost-peer");
+
+    // Each peer gets the hint at its own moment, if at all.
+    private void ReportLost(SimulatedNode lost, double share, ref SeededChance chance)
+    {
+        var hint = new PeerLost(new NodeId(int.Parse(lost.Name[1..], CultureInfo.InvariantCulture)));
+        foreach (var peer in Members.Where(n => n != lost))
+        {
+            var delay = (chance.Next(5) == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(10)) * chance.NextDouble();
+            if (chance.NextDouble() >= share) continue;
+            Faults.After(delay, () =>
+            {
+                if (peer.Current is null) return;
+                foreach (var group in GroupsRunBy(peer.Name)) Tell(peer.Name, $"{group.Prefix}leader", hint);
+            });
+        }
+    }
+
     // ---- nodes ----
 
     private bool CrashSomeone(SeededChance chance)
@@ -292,6 +313,9 @@ internal sealed partial class ClusterWorld
         }
         Events.Add(new NodeCrashed(Now, node.Name));
         KeepCopy(node);
+        if (!ElectsEarly || node.Name == ClientNode) return;
+        var hints = new SeededChance(_seed, $"hints about {node.Name}", node.Starts);
+        ReportLost(node, share: 0.9, ref hints);
     }
 
     // Some of the oldest unsynced records have reached the disk all the same. They are whole writes, unless the last one is torn.

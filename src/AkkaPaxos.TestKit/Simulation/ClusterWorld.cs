@@ -156,7 +156,8 @@ internal sealed partial class ClusterWorld : SimulatedWorld
                 group.Observer.IsMaster(start.Name, epoch, [.. group.Masters.Keys.Where(n => n != start.Name && EpochAt(n) > 0)]);
         };
         return MultiPaxosNode.Contexts(start, self, membership, ProtocolOf(group, self), StateMachineOf(group, start.Name),
-            group.Seed(_seed), _settings.Roles, Disk(start.Name), group);
+            group.Seed(_seed), _settings.Roles, Disk(start.Name), group,
+            electsAtStart: ElectsEarly && (start.Number == 1 || group.Founding.Voters.Count == 1));
 
         long EpochAt(string node) => Node(node).Current is { } life ? group.Masters[node].By(life.System.Scheduler).Epoch : 0;
     }
@@ -316,6 +317,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         switch (what)
         {
             case UnhandledMessage { Message: Decided or Recall or RecordExecuted }: break; // a custom acceptor need not know these
+            case UnhandledMessage { Message: PeerLost }: break; // nor a custom leader this
             case UnhandledMessage m:
                 Observer.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
                 break;

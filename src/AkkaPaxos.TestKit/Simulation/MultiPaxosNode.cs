@@ -75,7 +75,7 @@ public static class MultiPaxosNode
     /// <summary>The roles of one node, each with its context.</summary>
     internal static IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
-        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null)
+        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null, bool electsAtStart = false)
     {
         var (prefix, master, ticks) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new TickSource());
         var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
@@ -91,6 +91,7 @@ public static class MultiPaxosNode
                 ? direct : peers, settings, stateMachine, ownSeed)
             {
                 Disk = disk,
+                ElectsAtStart = electsAtStart,
                 Master = master,
                 Ticks = ticks,
                 Health = health,

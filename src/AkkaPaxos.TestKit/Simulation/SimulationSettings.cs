@@ -183,6 +183,12 @@ public sealed record SimulationSettings
     /// <summary>The mean time between crashes; null for none. A crash loses all unsynced writes, or the latest of them.</summary>
     public TimeSpan? Crashes { get; init; }
 
+    /// <summary>
+    /// The mean time between false reports that a node is lost; null for none. With this fault, nodes also elect early like real ones: most
+    /// crashes are reported to the peers, some of them late, and a new cluster does not wait for a timeout.
+    /// </summary>
+    internal TimeSpan? LostPeers { get; init; }
+
     /// <summary>The longest time that a crashed node stays down.</summary>
     public TimeSpan Downtime { get; init; } = TimeSpan.FromSeconds(3);
 
@@ -279,7 +285,7 @@ public sealed record SimulationSettings
         {
             Drop: 0, Duplicate: 0, Delay: 0, Reorder: false, Crashes: null, Partitions: null, SlowDisks: null, FailingDisks: null,
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
-            Reconfigurations: null, LostDisks: null,
+            Reconfigurations: null, LostDisks: null, LostPeers: null,
             RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null,
         };
 
@@ -317,6 +323,7 @@ public sealed record SimulationSettings
             CorruptRecords = Mean(),
             Reconnects = Mean(),
             RoleCrashes = Mean(),
+            LostPeers = Mean(),
         })));
 
         double Rate(double most) => random.Next(2) == 0 ? 0 : random.NextDouble() * most;
@@ -344,6 +351,7 @@ public sealed record SimulationSettings
         RoleCrashes = TimeSpan.FromSeconds(2),
         Reconfigurations = TimeSpan.FromSeconds(2),
         LostDisks = TimeSpan.FromSeconds(5),
+        LostPeers = TimeSpan.FromSeconds(1),
         TimeToDecide = TimeSpan.FromSeconds(20), // twice a leader's longest time-out, with its random part
     });
 
@@ -460,6 +468,7 @@ public sealed record SimulationSettings
         RoleCrashes = null,
         Reconfigurations = null,
         LostDisks = null,
+        LostPeers = null,
         RolledBackDisks = null,
         ThrowingCode = null,
         StorageErrors = null,

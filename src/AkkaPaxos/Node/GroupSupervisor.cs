@@ -318,6 +318,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Ticks = _ticks,
             WritesAfter = writesAfter,
             Disk = Disk,
+            ElectsAtStart = !role.HasStarted && _gate.ExpectsNoLeader,
             Variant = _settings.Registry.Variant,
             StateFolder = StateFolder.Path,
             Health = _health,

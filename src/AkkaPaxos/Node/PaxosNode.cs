@@ -61,6 +61,10 @@ internal sealed class PaxosNode : IExtension
         Groups = [.. Settings.Groups.Select(group => new Paxos(system, group, this))];
         Entities = Groups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
+        Direct?.PeerLost += address =>
+        {
+            foreach (var group in Groups) group.Peers.ReportLost(address);
+        };
         system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
     }
 

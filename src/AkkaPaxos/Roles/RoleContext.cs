@@ -29,6 +29,9 @@ public sealed record RoleContext(
     /// <summary>The disk that the role's journal is on; <see cref="DiskId.None"/> where the disk has no id.</summary>
     public DiskId Disk { get; init; }
 
+    /// <summary>Whether no other node is expected to lead, because the cluster is new or this node is its only voter.</summary>
+    internal bool ElectsAtStart { get; init; }
+
     /// <summary>The protocol that the group's roles run on this node.</summary>
     internal ProtocolVariant Variant { get; init; } = ProtocolVariant.Standard;
 

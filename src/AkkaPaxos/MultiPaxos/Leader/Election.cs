@@ -27,6 +27,7 @@ internal enum LeaderPhase
 /// <code>
 /// Watching --> Polling     it has heard nobody for a time-out
 /// Polling  --> Scouting    a quorum of phase 1, itself among them, hears no leader
+/// Watching --> Scouting    the same before the timeout, if its leader is lost or the group is new, and it is next in the Succession
 /// Scouting --> Active      its ballot is adopted
 /// Scouting --> Polling     others hear an active leader
 /// Active   --> Polling     no quorum answers it
@@ -45,6 +46,10 @@ internal enum LeaderPhase
 /// <para>
 /// Answers may be lost, so a poll is repeated at every tick. Some leaders never answer: those of an earlier release, and those whose
 /// journal cannot be read. Where for long nobody knows of a leader, it is enough that a quorum of acceptors answers for a time-out.
+/// </para>
+/// <para>
+/// After <see cref="PeerLost"/> a follower polls at once and answers that it hears no leader, but keeps its timer and its route. So a wrong
+/// hint costs one poll, and the next heartbeat undoes it.
 /// </para>
 /// <para>
 /// An idle group (<see cref="TickSource"/>) needs no leader, so heartbeats are rare. A node that gets work wakes all others with a poll,
@@ -66,8 +71,11 @@ internal sealed class Election(RoleContext context)
     private long _acceptorsAnswerSince; // they have answered again and again from then ...
     private long _acceptorsAnsweredAt = long.MinValue / 2; // ... to then
 
+    private Succession? _succession; // only while watching
     private bool _scoutAdvanced; // since the last tick
     private LeaderChanged? _announced; // what the replica was told last
+
+    private sealed record LeaseExpired(Succession Succession) : INodeMessage;
 
     /// <summary>What the leader does about leading.</summary>
     public LeaderPhase Phase { get; private set; }
@@ -118,6 +126,8 @@ internal sealed class Election(RoleContext context)
             case Heartbeat { IsScouting: true } m: OnScouting(m.Ballot); break;
             case Heartbeat m: OnHeartbeat(m.Ballot, m.IsIdle); break;
             case Silence: OnSilence(fromSlot); break;
+            case PeerLost m: OnPeerLost(m.Node, fromSlot); break;
+            case LeaseExpired m: OnLeaseExpired(m.Succession, fromSlot); break;
             case Poll m: OnPoll(m); break;
             case PollResult m: OnPollResult(m, fromSlot); break;
             case Lead m: OnLead(m); break;
@@ -163,6 +173,14 @@ internal sealed class Election(RoleContext context)
         return Steps();
     }
 
+    /// <summary>As <see cref="Watch"/>, for a group that is not expected to have a leader: the node does not wait for a heartbeat.</summary>
+    public IReadOnlyList<LeaderStep> WatchAndElect(long fromSlot)
+    {
+        WaitFor(_detector.Timeout.Next());
+        BeginSuccession(new Succession(context, NodeId.None), fromSlot);
+        return Steps();
+    }
+
     private void WaitFor(TimeSpan patience)
     {
         StopRunning();
@@ -178,7 +196,7 @@ internal sealed class Election(RoleContext context)
 
     private void StopRunning()
     {
-        (Phase, IsIdle) = (LeaderPhase.Watching, false);
+        (Phase, IsIdle, _succession) = (LeaderPhase.Watching, false, null);
         Do(new LeaderStep.StopTimer(Tick.Instance));
     }
 
@@ -211,12 +229,12 @@ internal sealed class Election(RoleContext context)
         else if (_detector.HearsLeader)
         {
             Do(_detector.Hear(_detector.Heard, leads: true));
-            WakeOthers();
+            SendNewPoll();
         }
     }
 
-    // Any poll ends its receiver's idle mode. A watching leader ignores the answers.
-    private void WakeOthers()
+    // Any poll ends its receiver's idle mode.
+    private void SendNewPoll()
     {
         _answers.Begin();
         SendPoll();
@@ -243,6 +261,47 @@ internal sealed class Election(RoleContext context)
         Do(new LeaderStep.TryToLead(Insists: true));
     }
 
+    // ---- electing before the timeout ----
+
+    private void OnPeerLost(NodeId node, long fromSlot)
+    {
+        if (!_detector.IsHearing || _detector.Heard.Leader != node || _succession is not null) return;
+        if (IsIdle) Do(_detector.Hear(_detector.Heard, leads: true)); // restores the normal timeout
+        IsIdle = false;
+        var lease = context.Settings.ReadLease;
+        var succession = new Succession(context, node) { AwaitsLease = lease > TimeSpan.Zero };
+        if (succession.AwaitsLease) Do(new LeaderStep.StartTimer(nameof(LeaseExpired), new LeaseExpired(succession), lease));
+        BeginSuccession(succession, fromSlot);
+    }
+
+    private void BeginSuccession(Succession succession, long fromSlot)
+    {
+        _succession = succession;
+        SendNewPoll();
+        TryIfNext(fromSlot);
+    }
+
+    private void OnLeaseExpired(Succession succession, long fromSlot)
+    {
+        succession.AwaitsLease = false;
+        if (succession == _succession) TryIfNext(fromSlot);
+    }
+
+    private void TryIfNext(long fromSlot)
+    {
+        if (_succession is { HasDeclined: false, AwaitsLease: false }
+            && _succession.Predecessors.All(_answers.HearsNobody) && _answers.IsNobodyHeard(fromSlot, Ticks))
+            Do(new LeaderStep.TryToLead(Insists: false));
+    }
+
+    private void OnEarlyResult(PollResult result, long fromSlot)
+    {
+        if (!_answers.Take(result, Ticks)) return;
+        // Only an active leader gives this answer about itself.
+        if (result is { IsHeard: true, Age: not null } && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isIdle: false);
+        else TryIfNext(fromSlot);
+    }
+
     // ---- polling ----
 
     /// <summary>The leader hears nobody, or no quorum answers it: it asks the others whom they hear.</summary>
@@ -255,7 +314,7 @@ internal sealed class Election(RoleContext context)
     private void BeginPoll(long fromSlot)
     {
         if (Phase == LeaderPhase.Active) Announce(Known, false);
-        (Phase, _pollsSince, IsIdle) = (LeaderPhase.Polling, Ticks, false);
+        (Phase, _pollsSince, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
         Do(_detector.Stop());
         _answers.Begin();
         TickLater();
@@ -275,6 +334,11 @@ internal sealed class Election(RoleContext context)
     public IReadOnlyList<LeaderStep> StayBack()
     {
         if (Phase == LeaderPhase.Polling) AnnounceRoute();
+        else if (_succession is { HasDeclined: false })
+        {
+            _succession.HasDeclined = true;
+            SendNewPoll(); // makes the others ask again
+        }
         return Steps();
     }
 
@@ -306,6 +370,9 @@ internal sealed class Election(RoleContext context)
         }
 
         Do(new LeaderStep.TellLeader(poll.From, AnswerTo(poll)));
+        // The sender has just started, lost the leader or declined, so it would now answer differently.
+        if (_succession is { HasDeclined: false } && _succession.Add(poll) && !_answers.HearsNobody(poll.From))
+            Do(new LeaderStep.TellLeader(poll.From, new Poll(context.Self, _answers.Poll)));
     }
 
     private PollResult AnswerTo(Poll poll)
@@ -314,6 +381,7 @@ internal sealed class Election(RoleContext context)
         {
             LeaderPhase.Active => Heard(Known, TimeSpan.Zero),
             LeaderPhase.Scouting when _scoutAdvanced || Ticks - _scoutsSince <= TimeoutTicks => Heard(Known, null),
+            LeaderPhase.Watching when _succession is not null => _succession.Precedes(poll.From) ? Heard(Known, null) : Silent(Known, null),
             LeaderPhase.Watching when _detector.IsHearing => Heard(_detector.Heard, _detector.HearsLeader ? TimeSpan.Zero : null),
             LeaderPhase.Polling when _answers.Route(Ticks) is { } route && route.Via != poll.From => Silent(route.Ballot, route.Age),
             _ => Silent(Known, null),
@@ -325,6 +393,7 @@ internal sealed class Election(RoleContext context)
 
     private void OnPollResult(PollResult result, long fromSlot)
     {
+        if (_succession is not null) OnEarlyResult(result, fromSlot);
         if (Phase is not (LeaderPhase.Polling or LeaderPhase.Scouting) || !_answers.Take(result, Ticks)) return;
         if (Phase == LeaderPhase.Scouting)
         {
@@ -343,6 +412,7 @@ internal sealed class Election(RoleContext context)
     public IReadOnlyList<LeaderStep> Begin(bool insists)
     {
         (Phase, _scoutsSince, _scoutAdvanced, IsIdle) = (LeaderPhase.Scouting, Ticks, false, false);
+        _succession = null;
         _insistsUntil = insists ? Ticks + 2 * TimeoutTicks : Ticks;
         Do(_detector.Stop());
         _answers.Begin();
@@ -467,6 +537,9 @@ internal sealed class PollAnswers(RoleContext context)
             if (IsFresh(answer, tick) && !answer.Result.IsHeard) silent.Add(node);
         return context.Membership.History.From(fromSlot).All(c => c.Phase1.IsMetBy(silent));
     }
+
+    /// <summary>Whether a node has answered that it hears no leader, and is not about to lead.</summary>
+    public bool HearsNobody(NodeId node) => _answers.TryGetValue(node, out var answer) && !answer.Result.IsHeard;
 
     /// <summary>Whether somebody hears an active leader.</summary>
     public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result is { IsHeard: true, Age: not null });

@@ -67,8 +67,8 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
 
     // ---- starting a ballot ----
 
-    /// <summary>The leader has recovered. It watches instead of polling, because a live leader's heartbeat is about to arrive.</summary>
-    public IEnumerable<LeaderStep> Start() => _election.Watch();
+    /// <summary>The leader has recovered. If the group may have a leader, it waits for that one's heartbeat instead of polling.</summary>
+    public IEnumerable<LeaderStep> Start() => context.ElectsAtStart ? _election.WatchAndElect(slots.Floor) : _election.Watch();
 
     /// <summary>Handles an election message; returns null for any other message.</summary>
     public IEnumerable<LeaderStep>? Handle(object message)

@@ -27,9 +27,12 @@ internal sealed class PeerDirectory : IPeerDirectory
     /// <param name="system">The node's actor system.</param>
     /// <param name="settings">The node's settings.</param>
     /// <param name="direct">The direct links; null where messages go by Akka's remoting alone.</param>
-    public PeerDirectory(ActorSystem system, PaxosSettings settings, LinkHub? direct) =>
-        (_system, _settings, Links, Direct) = (system, settings,
-            new PeerLinks(settings.Protocol.UnderWayBytes, settings.JoinCluster ? 0 : HostsLongestPause), direct);
+    public PeerDirectory(ActorSystem system, PaxosSettings settings, LinkHub? direct)
+    {
+        (_system, _settings, Direct) = (system, settings, direct);
+        Links = new PeerLinks(settings.Protocol.UnderWayBytes, settings.JoinCluster ? 0 : HostsLongestPause);
+        if (direct is null) Links.Disassociated += ReportLost;
+    }
 
     /// <summary>The links by Akka's remoting, which bound what is on its way to other nodes.</summary>
     public PeerLinks Links { get; }
@@ -68,6 +71,13 @@ internal sealed class PeerDirectory : IPeerDirectory
 
     // A node that has been removed is found too, as it may still ask.
     private string? AddressOf(NodeId node) => _settings.Membership.History.FindLast(node)?.Address;
+
+    /// <summary>Sends <see cref="PeerLost"/> to the local leader if a member has this Akka address. Any thread may call this.</summary>
+    public void ReportLost(string address)
+    {
+        foreach (var member in _settings.Membership.Members)
+            if (member.Address == address) Leader(_settings.NodeId).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
+    }
 
     public void SetOwn(string role, IActorRef actor) => _own[role] = actor;
 }

@@ -126,6 +126,12 @@ internal sealed class PeerLinks(long limit, long longestPause = 0)
     /// <summary>The node's <see cref="PeerLinkAnswers"/>.</summary>
     public IActorRef Asker { get; set; } = ActorRefs.Nobody;
 
+    /// <summary>Raised with the address of an actor system whose Akka.Remote connection has ended.</summary>
+    public event Action<string>? Disassociated;
+
+    /// <summary>Raises <see cref="Disassociated"/>.</summary>
+    public void ReportDisassociated(Address system) => Disassociated?.Invoke($"{system}");
+
     /// <summary>The link to a role of another node.</summary>
     public PeerLink Add(NodeId node, string role, IActorRef peer) =>
         _links.GetOrAdd($"{role} {node}", id => new PeerLink(peer, id, _nodes.GetOrAdd(node, _ => new ByteBudget(limit)), this));
@@ -187,6 +193,7 @@ internal sealed class PeerLinkAnswers : UntypedActor, IWithTimers
             case ActorIdentity { MessageId: string question }: _links.Answered(question); break;
             case AssociationErrorEvent { RemoteAddress: { } peer }: _links.Note(peer, isConnected: false); break;
             case AssociatedEvent { RemoteAddress: { } peer }: _links.Note(peer, isConnected: true); break;
+            case DisassociatedEvent { RemoteAddress: { } peer }: _links.ReportDisassociated(peer); break;
             case AssociationEvent: break;
             case Tick:
                 TickLater();

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Links;
@@ -7,6 +8,10 @@ namespace AkkaPaxos.Links;
 /// Asks nodes over Akka's remoting for the ports of their direct links, and has the hub connect to them. An actor system has one such
 /// actor, and its links end with it.
 /// </summary>
+/// <remarks>
+/// A link that ends is dialed again at once, which tells a reset connection from a dead process within one round trip. The peer is
+/// reported lost if that fails or takes long.
+/// </remarks>
 internal sealed class LinkFinder : UntypedActor, IWithTimers
 {
     /// <summary>Tells the finder to connect to a node.</summary>
@@ -16,6 +21,8 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     // A peer that has come, or has come back, is found so soon; until then Akka's remoting takes the messages.
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
+    // A host or container that is gone may not refuse the connection.
+    private static readonly TimeSpan RedialTimeout = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
     // Most peers answer within so many attempts. One that does not may be down for long, or have no direct links at all.
     private const int OftenAsks = 25;
@@ -31,6 +38,12 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
         public static readonly Look Instance = new();
     }
 
+    private sealed record Arrived(LinkPeer Peer) : INodeMessage;
+
+    private sealed record Ended(LinkPeer Peer, int Port) : INodeMessage, IDeadLetterSuppression;
+
+    private sealed record CheckRedial(LinkPeer Peer) : INodeMessage;
+
     private readonly LinkHub _hub;
     private readonly Dictionary<Seek, long> _asked = []; // how often each was asked since its last connection
 
@@ -42,6 +55,8 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
+        var self = Self;
+        _hub.PeerArrived += peer => self.Tell(new Arrived(peer), ActorRefs.NoSender);
         _hub.Open();
         AskLater();
         LookLater();
@@ -58,7 +73,15 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
                 break;
             case LinkAt at:
                 if (_asked.Keys.FirstOrDefault(s => s.Peer.Address == $"{Sender.Path.Address}") is { } found)
-                    _ = _hub.Connect(found.Peer, at.Port);
+                    _ = Connect(found.Peer, at.Port, isRedial: false, Self);
+                break;
+            case Arrived { Peer: var peer }:
+                if (!peer.IsConnected && _asked.Keys.FirstOrDefault(s => s.Peer == peer) is { } arrived) SendFindLink(arrived);
+                break;
+            case Ended ended: Redial(ended.Peer, ended.Port); break;
+            case CheckRedial { Peer: var peer }:
+                // After a refusal this repeats the report, which a heartbeat that was still in flight may have undone.
+                if (!peer.IsConnected) _hub.ReportLost(peer.Address);
                 break;
             case Ask:
                 AskLater();
@@ -70,6 +93,19 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+    }
+
+    private async Task Connect(LinkPeer peer, int port, bool isRedial, IActorRef self)
+    {
+        if (await _hub.Connect(peer, port, isRedial).ConfigureAwait(false)) self.Tell(new Ended(peer, port), ActorRefs.NoSender);
+    }
+
+    private void Redial(LinkPeer peer, int port)
+    {
+        var check = new CheckRedial(peer);
+        if (Timers.IsTimerActive(check)) return; // a link that keeps ending must not cause a busy loop
+        Timers.StartSingleTimer(check, check, RedialTimeout);
+        _ = Connect(peer, port, isRedial: true, Self);
     }
 
     private void AskLater() => Timers.StartSingleTimer(Ask.Instance, Ask.Instance, AskInterval);
@@ -84,6 +120,8 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
             return;
         }
         var times = ++_asked[sought];
-        if (times <= OftenAsks || times % SeldomAsks == 0) sought.Peer.ByRemoting(sought.Whom).Tell(new FindLink(), Self);
+        if (times <= OftenAsks || times % SeldomAsks == 0) SendFindLink(sought);
     }
+
+    private void SendFindLink(Seek sought) => sought.Peer.ByRemoting(sought.Whom).Tell(new FindLink(), Self);
 }

@@ -66,6 +66,18 @@ internal sealed class LinkHub : IDisposable
     /// <summary>Counts what the links have sent.</summary>
     public LinkTraffic Traffic { get; } = new();
 
+    /// <summary>Raised, on any thread, with the Akka address of a node that is probably down.</summary>
+    public event Action<string>? PeerLost;
+
+    /// <summary>Raised, on any thread, when a node has connected to this one.</summary>
+    public event Action<LinkPeer>? PeerArrived;
+
+    /// <summary>Raises <see cref="PeerLost"/>, unless this node is the one that is stopping.</summary>
+    public void ReportLost(string address)
+    {
+        if (!_disposed.IsCancellationRequested) PeerLost?.Invoke(address);
+    }
+
     /// <summary>The node at an Akka address, whether or not there is a connection to it.</summary>
     public LinkPeer Node(string address) => _nodes.GetOrAdd(address, at => new LinkPeer(at, _system.Provider, Traffic));
 
@@ -142,6 +154,7 @@ internal sealed class LinkHub : IDisposable
             // A client does not listen, so answers go back on the connection that it made.
             var peer = hello.Node != 0 ? Node(hello.From) : new LinkPeer(hello.From, _system.Provider, Traffic);
             if (hello.Node == 0) peer.Connected(connection, connection);
+            else PeerArrived?.Invoke(peer);
             await Receive(connection, peer).ConfigureAwait(false);
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
@@ -164,9 +177,11 @@ internal sealed class LinkHub : IDisposable
     /// </summary>
     /// <param name="peer">The node.</param>
     /// <param name="port">Its port for links.</param>
-    public async Task Connect(LinkPeer peer, int port)
+    /// <param name="isRedial">Whether the link has just ended. A failure then means that the node is lost, and is not logged.</param>
+    /// <returns>Whether this call established the link, once that has ended.</returns>
+    public async Task<bool> Connect(LinkPeer peer, int port, bool isRedial = false)
     {
-        if (!peer.TryBegin()) return;
+        if (!peer.TryBegin()) return false;
         try
         {
             using var small = await Dial(peer, port).ConfigureAwait(false);
@@ -175,16 +190,19 @@ internal sealed class LinkHub : IDisposable
             peer.Connected(small, large);
             // A link is whole or not there: where one connection ends, so does the other.
             await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer))).ConfigureAwait(false);
+            return !_disposed.IsCancellationRequested;
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
         {
+            if (isRedial) ReportLost(peer.Address);
             // A node that cannot be reached may be down or starting, which is no news. One that refuses this node says why.
-            if (e is not (SocketException or OperationCanceledException))
+            else if (e is not (SocketException or OperationCanceledException))
                 _complaints.Say($"a connection to {peer.Address} (links port {port}) was closed", Reason(e));
             // Each attempt follows an answer by remoting, so that node is up.
             else if (!_disposed.IsCancellationRequested && peer.Failed() == ClosedAfter)
                 _complaints.Say("falling back to Akka.Remote, which is slower",
                     $"port {port} for direct links to {peer.Address} is unreachable: check whether a firewall blocks it");
+            return false;
         }
         finally
         {

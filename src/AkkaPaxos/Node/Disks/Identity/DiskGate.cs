@@ -31,6 +31,10 @@ internal sealed class DiskGate(PaxosSettings settings, bool hasPredecessor)
     /// <summary>Whether roles may run.</summary>
     public bool IsOpen => Admissibility is { MayRun: true, IsOver: false } && Memory is { IsWelcomed: true };
 
+    /// <summary>Whether this is the first start of an initial member, or the node is the only voter.</summary>
+    public bool ExpectsNoLeader =>
+        Memory is { IsFounded: true, Own.Number: 1 } || settings.Membership.Latest.Voters.SequenceEqual([settings.NodeId]);
+
     /// <summary>Whether <see cref="Pass"/> takes a message.</summary>
     public static bool Takes(object message) =>
         message is GetDisk or DiskMemory or Node.Admissibility or RecordPeer or RecordFounding or Found or Join or MembersLearned
