@@ -33,6 +33,7 @@ public sealed class FaultTests
         ["failed-write"] = new() { FailingDisks = Often },
         ["corrupt-record"] = new() { CorruptRecords = Often },
         ["clock-jump"] = new() { ClockJumps = Often },
+        ["lost-peer"] = new() { LostPeers = Often / 4, Crashes = Often },
         ["reconnect"] = new() { Reconnects = Often },
         ["threw-in-apply"] = new() { ThrowingCode = Often, Downtime = Often / 2 },
         ["threw-in-query"] = new() { ThrowingCode = Often, Downtime = Often / 2, HasFiles = true },

@@ -85,6 +85,31 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task One_offer_links_both_nodes_and_a_peer_that_stops_is_reported_lost()
+    {
+        var ((one, oneHub), (two, twoHub)) = (Node(1), Node(2));
+        var (toTwo, toOne) = (oneHub.Node(AddressOf(two)), twoHub.Node(AddressOf(one)));
+        var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        oneHub.PeerLost += address => lost.TrySetResult(address);
+        await StartFinder(one, oneHub, toTwo);
+        await StartFinder(two, twoHub, toOne);
+
+        one.EventStream.Publish(new LinkOffered(AddressOf(two), twoHub.Port));
+        await Until(() => toTwo.IsConnected && toOne.IsConnected);
+        Assert.False(lost.Task.IsCompleted);
+
+        twoHub.Dispose();
+        Assert.Equal(AddressOf(two), await lost.Task.WaitAsync(InTime));
+
+        static Task StartFinder(ActorSystem system, LinkHub hub, LinkPeer peer)
+        {
+            var finder = system.ActorOf(Props.Create(typeof(LinkFinder), hub));
+            finder.Tell(new LinkFinder.Seek(peer, "/user/nobody"));
+            return finder.Ask(new Identify(0), InTime);
+        }
+    }
+
+    [Fact]
     public async Task Messages_go_directly_and_so_do_answers_to_their_sender()
     {
         var (one, two, peer) = await Pair();

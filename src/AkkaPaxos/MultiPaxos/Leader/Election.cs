@@ -173,7 +173,7 @@ internal sealed class Election(RoleContext context)
         return Steps();
     }
 
-    /// <summary>As <see cref="Watch"/>, for a group that is not expected to have a leader: the node does not wait for a heartbeat.</summary>
+    /// <summary>As <see cref="Watch"/>, but it polls at once, because the group is not expected to have a leader.</summary>
     public IReadOnlyList<LeaderStep> WatchAndElect(long fromSlot)
     {
         WaitFor(_detector.Timeout.Next());
@@ -290,7 +290,7 @@ internal sealed class Election(RoleContext context)
     private void TryIfNext(long fromSlot)
     {
         if (_succession is { HasDeclined: false, AwaitsLease: false }
-            && _succession.Predecessors.All(_answers.HearsNobody) && _answers.IsNobodyHeard(fromSlot, Ticks))
+            && _succession.Awaited.All(_answers.HearsNobody) && _answers.IsNobodyHeard(fromSlot, Ticks))
             Do(new LeaderStep.TryToLead(Insists: false));
     }
 

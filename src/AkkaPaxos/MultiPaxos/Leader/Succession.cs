@@ -20,6 +20,7 @@ internal sealed class Succession
 {
     private readonly NodeId[] _order;
     private readonly int _place;
+    private readonly bool _isFirstElection;
     private readonly Dictionary<NodeId, long> _polls = [];
 
     /// <param name="context">The node's context.</param>
@@ -31,6 +32,7 @@ internal sealed class Succession
         var first = voters.Count == 0 ? 0 : context.Group.Sum(c => c) % voters.Count;
         _order = [.. voters.Skip(first).Concat(voters.Take(first)).OrderByDescending(context.Membership.PriorityOf)];
         _place = Array.IndexOf(_order, context.Self);
+        _isFirstElection = lost == NodeId.None;
         HasDeclined = _place < 0;
     }
 
@@ -40,11 +42,12 @@ internal sealed class Succession
     /// <summary>Whether the lost leader may still hold a read lease, during which acceptors would ignore a new ballot.</summary>
     public bool AwaitsLease { get; set; }
 
-    /// <summary>The nodes that may try before this one.</summary>
-    public IEnumerable<NodeId> Predecessors => _order.Take(_place);
+    /// <summary>The nodes that must have answered that they neither hear a leader nor will lead, before this one tries.</summary>
+    /// <remarks>In a new cluster these are all voters: they start together, and one that missed slot 1 would have to fetch it.</remarks>
+    public IEnumerable<NodeId> Awaited => _isFirstElection ? _order.Where((_, place) => place != _place) : _order.Take(_place);
 
     /// <summary>Whether <paramref name="node"/> has to wait for this one.</summary>
-    public bool Precedes(NodeId node) => !HasDeclined && !Predecessors.Contains(node);
+    public bool Precedes(NodeId node) => !HasDeclined && !_order.Take(_place).Contains(node);
 
     /// <summary>Records another node's poll; returns false if it is a repetition.</summary>
     public bool Add(Poll poll)

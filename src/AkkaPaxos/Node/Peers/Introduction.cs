@@ -159,6 +159,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
+        if (_linkPort is not null) Context.System.EventStream.Subscribe(Self, typeof(LinkEstablished));
         _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
@@ -214,8 +215,14 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 }
                 Decide();
                 break;
-            case FindLink:
-                if (_linkPort is { } port) Sender.Tell(new LinkAt(port), Self);
+            case FindLink find:
+                if (_linkPort is not { } port) break;
+                Sender.Tell(new LinkAt(port), Self);
+                if (find.Port != 0) Context.System.EventStream.Publish(new LinkOffered($"{Sender.Path.Address}", find.Port));
+                break;
+            case LinkEstablished link:
+                // Akka.Remote may have dropped the latest hello.
+                if (Others.Any(m => m.Address == link.Address)) SayHello();
                 break;
             case GetSeen:
                 Sender.Tell(Seen(), Self);

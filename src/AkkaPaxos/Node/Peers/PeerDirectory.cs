@@ -79,7 +79,14 @@ internal sealed class PeerDirectory : IPeerDirectory
             if (member.Address == address) Leader(_settings.NodeId).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
     }
 
-    public void SetOwn(string role, IActorRef actor) => _own[role] = actor;
+    /// <summary>Raised when this node's replica has a new actor.</summary>
+    public event Action? ReplicaStarted;
+
+    public void SetOwn(string role, IActorRef actor)
+    {
+        _own[role] = actor;
+        if (role == "replica" && !actor.IsNobody()) ReplicaStarted?.Invoke();
+    }
 }
 
 /// <summary>

@@ -38,8 +38,6 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
         public static readonly Look Instance = new();
     }
 
-    private sealed record Arrived(LinkPeer Peer) : INodeMessage;
-
     private sealed record Ended(LinkPeer Peer, int Port) : INodeMessage, IDeadLetterSuppression;
 
     private sealed record CheckRedial(LinkPeer Peer) : INodeMessage;
@@ -55,8 +53,7 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        var self = Self;
-        _hub.PeerArrived += peer => self.Tell(new Arrived(peer), ActorRefs.NoSender);
+        Context.System.EventStream.Subscribe(Self, typeof(LinkOffered));
         _hub.Open();
         AskLater();
         LookLater();
@@ -71,13 +68,8 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
             case Seek seek:
                 if (_asked.TryAdd(seek, 0)) AskFor(seek);
                 break;
-            case LinkAt at:
-                if (_asked.Keys.FirstOrDefault(s => s.Peer.Address == $"{Sender.Path.Address}") is { } found)
-                    _ = Connect(found.Peer, at.Port, isRedial: false, Self);
-                break;
-            case Arrived { Peer: var peer }:
-                if (!peer.IsConnected && _asked.Keys.FirstOrDefault(s => s.Peer == peer) is { } arrived) SendFindLink(arrived);
-                break;
+            case LinkAt at: ConnectIfSought($"{Sender.Path.Address}", at.Port); break;
+            case LinkOffered offer: ConnectIfSought(offer.Address, offer.Port); break;
             case Ended ended: Redial(ended.Peer, ended.Port); break;
             case CheckRedial { Peer: var peer }:
                 // After a refusal this repeats the report, which a heartbeat that was still in flight may have undone.
@@ -93,6 +85,11 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+    }
+
+    private void ConnectIfSought(string address, int port)
+    {
+        if (_asked.Keys.FirstOrDefault(s => s.Peer.Address == address) is { } found) _ = Connect(found.Peer, port, isRedial: false, Self);
     }
 
     private async Task Connect(LinkPeer peer, int port, bool isRedial, IActorRef self)
@@ -120,8 +117,7 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
             return;
         }
         var times = ++_asked[sought];
-        if (times <= OftenAsks || times % SeldomAsks == 0) SendFindLink(sought);
+        if (times <= OftenAsks || times % SeldomAsks == 0)
+            sought.Peer.ByRemoting(sought.Whom).Tell(new FindLink { Port = _hub.Port }, Self);
     }
-
-    private void SendFindLink(Seek sought) => sought.Peer.ByRemoting(sought.Whom).Tell(new FindLink(), Self);
 }

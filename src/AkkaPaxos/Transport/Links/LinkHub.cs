@@ -69,9 +69,6 @@ internal sealed class LinkHub : IDisposable
     /// <summary>Raised, on any thread, with the Akka address of a node that is probably down.</summary>
     public event Action<string>? PeerLost;
 
-    /// <summary>Raised, on any thread, when a node has connected to this one.</summary>
-    public event Action<LinkPeer>? PeerArrived;
-
     /// <summary>Raises <see cref="PeerLost"/>, unless this node is the one that is stopping.</summary>
     public void ReportLost(string address)
     {
@@ -154,7 +151,7 @@ internal sealed class LinkHub : IDisposable
             // A client does not listen, so answers go back on the connection that it made.
             var peer = hello.Node != 0 ? Node(hello.From) : new LinkPeer(hello.From, _system.Provider, Traffic);
             if (hello.Node == 0) peer.Connected(connection, connection);
-            else PeerArrived?.Invoke(peer);
+            else if (hello.Port != 0) _system.EventStream.Publish(new LinkOffered(hello.From, hello.Port));
             await Receive(connection, peer).ConfigureAwait(false);
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
@@ -188,6 +185,7 @@ internal sealed class LinkHub : IDisposable
             // One connection is enough for a client: its requests may wait for each other.
             using var large = _ownNode == 0 ? small : await Dial(peer, port).ConfigureAwait(false);
             peer.Connected(small, large);
+            if (_ownNode != 0) _system.EventStream.Publish(new LinkEstablished(peer.Address));
             // A link is whole or not there: where one connection ends, so does the other.
             await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer))).ConfigureAwait(false);
             return !_disposed.IsCancellationRequested;
@@ -220,8 +218,8 @@ internal sealed class LinkHub : IDisposable
         {
             await socket.ConnectAsync(host, port, patience.Token).ConfigureAwait(false);
             connection = await Over(socket, stream => _tls?.Connect(stream, host, patience.Token)).ConfigureAwait(false);
-            await connection.Introduce(new Proto.LinkHello { From = _ownAddress, To = peer.Address, Node = _ownNode }, patience.Token)
-                .ConfigureAwait(false);
+            var hello = new Proto.LinkHello { From = _ownAddress, To = peer.Address, Node = _ownNode, Port = Port };
+            await connection.Introduce(hello, patience.Token).ConfigureAwait(false);
             var welcome = await connection.Introduction(Proto.LinkWelcome.Parser, patience.Token).ConfigureAwait(false);
             return welcome.Problem.Length == 0 ? connection : throw new LinkProtocolException($"rejected by the peer: {welcome.Problem}");
         }

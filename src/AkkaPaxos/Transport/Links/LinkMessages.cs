@@ -13,7 +13,20 @@ namespace AkkaPaxos.Links;
 /// has no such port does not answer.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FindLink : IPaxosMessage;
+public sealed record FindLink : IPaxosMessage
+{
+    /// <summary>The sender's own port for direct links; 0 if it reports none.</summary>
+    internal int Port { get; init; }
+}
+
+/// <summary>
+/// Published when a node has reported its port unasked. The link to a node that has just started then need not wait for Akka.Remote, which
+/// drops messages for a while after a refused connection.
+/// </summary>
+internal sealed record LinkOffered(string Address, int Port) : INodeMessage;
+
+/// <summary>Published when a link to the node at this Akka address is established.</summary>
+internal sealed record LinkEstablished(string Address) : INodeMessage;
 
 /// <summary>Answers <see cref="FindLink"/>: the node listens at the host of its address.</summary>
 /// <param name="Port">The TCP port.</param>
@@ -26,7 +39,7 @@ internal sealed class LinkCodecs : ICodecs
     /// <inheritdoc/>
     public static IEnumerable<Codec> All { get; } =
     [
-        Codec.Of<FindLink, Proto.FindLink>("FindLink/1", _ => new(), _ => new()),
+        Codec.Of<FindLink, Proto.FindLink>("FindLink/1", m => new() { Port = m.Port }, p => new() { Port = p.Port }),
         Codec.Of<LinkAt, Proto.LinkAt>("LinkAt/1", m => new() { Port = m.Port }, p => new(p.Port)),
     ];
 }
