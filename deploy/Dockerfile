@@ -9,13 +9,17 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 2379 --home-dir /var/lib/akkapaxos --create-home akkapaxos
 
-# Installs the program that matches the architecture of the base image.
+# Installs the programs that match the architecture of the base image. The native one executes akkapaxos-jit for what needs the JIT.
+# scripts/pack cannot cross-compile the native one; without it, the image runs the JIT build.
 RUN --mount=type=bind,source=.build/programs,target=/programs \
     platform=linux-$(dpkg --print-architecture | sed s/amd64/x64/) \
  && { test -f /programs/akkapaxos-$platform || { echo "Run scripts/pack --program $platform first." >&2; exit 1; }; } \
- && install -m 755 /programs/akkapaxos-$platform /usr/local/bin/akkapaxos
+ && install -m 755 /programs/akkapaxos-$platform /usr/local/bin/akkapaxos-jit \
+ && if test -f /programs/akkapaxos-$platform-native; \
+    then install -m 755 /programs/akkapaxos-$platform-native /usr/local/bin/akkapaxos; \
+    else ln -s akkapaxos-jit /usr/local/bin/akkapaxos; fi
 
-# The program unpacks its native libraries once. A 64 MiB gen0 budget saves a seventh of the CPU time.
+# The JIT build unpacks its native libraries once. A 64 MiB gen0 budget saves a seventh of the CPU time.
 ENV DOTNET_BUNDLE_EXTRACT_BASE_DIR=/tmp/akkapaxos
 ENV DOTNET_GCgen0size=4000000
 ENV AKKAPAXOS__DATA_DIRECTORY=/var/lib/akkapaxos/data

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
@@ -51,6 +52,7 @@ internal static class Program
         }
         catch (Exception e) when (Expected(e) is { } failure)
         {
+            if (e is JitBuild.JitRequiredException) JitBuild.Execute();
             terminal.Error.WriteLine($"akkapaxos: {OneLine(failure.Message)}");
             return failure.ExitCode;
         }
@@ -60,7 +62,7 @@ internal static class Program
     internal static CliException? Expected(Exception e) => e switch
     {
         CliException failure => failure,
-        ConfigurationException or HoconFileException => new(e.Message, NodeCommand.CannotStart),
+        ConfigurationException or HoconFileException or JitBuild.JitRequiredException => new(e.Message, NodeCommand.CannotStart),
         IOException or HttpRequestException or SocketException or TimeoutException or UnauthorizedAccessException
             or InvalidOperationException or KvException => new(e.Message),
         OutOfMemoryException => new("out of memory: run the command with as much memory as a node needs for this data"),
@@ -74,6 +76,7 @@ internal static class Program
     {
         var root = Root(terminal);
         var arguments = CommandFirst(root, given);
+        if (arguments is [var name, ..] && JitBuild.Commands.Contains(name)) JitBuild.Require($"the command {name}");
         var parsed = root.Parse(arguments, Parsing);
         if (Errors(parsed, arguments) is { Count: > 0 } errors)
         {
@@ -133,14 +136,7 @@ internal static class Program
                 ImportCommand.Create(terminal), SnapshotCommand.Create(terminal), JournalCommand.Create(terminal),
                 RecoverCommand.Create(terminal),
             ]),
-            ("Tests and experiments",
-            [
-                ClusterCommands.Demo(), PlayCommand.Create(terminal), BenchCommand.Create(terminal), TraceCommand.Create(terminal),
-                ScenarioCommands.Create(terminal), ExploreCommand.Create(terminal), SimulateCommand.Create(terminal),
-                GradeCommand.Create(terminal),
-                SweepCommand.Create(terminal), CheckHistoryCommand.Create(terminal),
-                ExperimentCommand.Create(terminal),
-            ]),
+            ("Tests and experiments", LabCommands(terminal)),
         ];
         // A RootCommand would be called what the dll is called.
         var root = new Command("akkapaxos", "Runs and manages AkkaPaxos, a replicated key-value store.")
@@ -152,6 +148,18 @@ internal static class Program
         root.Add(CompletionCommand.Create(terminal));
         root.Add(CompletionCommand.Answer(terminal, root));
         return root;
+    }
+
+    private static Command[] LabCommands(Terminal terminal)
+    {
+        var (demo, bench, trace) = (ClusterCommands.Demo(), BenchCommand.Create(terminal), TraceCommand.Create(terminal));
+        if (!RuntimeFeature.IsDynamicCodeSupported) return [demo, bench, trace, .. JitBuild.Commands.Select(JitBuild.Placeholder)];
+        return
+        [
+            demo, PlayCommand.Create(terminal), bench, trace, ScenarioCommands.Create(terminal), ExploreCommand.Create(terminal),
+            SimulateCommand.Create(terminal), GradeCommand.Create(terminal), SweepCommand.Create(terminal),
+            CheckHistoryCommand.Create(terminal), ExperimentCommand.Create(terminal),
+        ];
     }
 
     /// <summary>The errors of a command line, a line each.</summary>

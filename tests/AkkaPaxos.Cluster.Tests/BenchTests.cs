@@ -8,6 +8,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// scripts/bench and scripts/soak: what they make of their options and figures, and that nothing that they start outlives them.
 /// </summary>
 [Trait("Pair", "neither")]
+[Trait("Build", "jit")]
 public class BenchTests : RealProcesses
 {
     [Fact]

@@ -241,6 +241,7 @@ public sealed class DiskTests : RealProcesses
 
     /// <summary>As a release left them that knew no disks: what the roles have promised, and no word of whose disk it is.</summary>
     [Fact]
+    [Trait("Build", "jit")]
     public async Task Folders_of_an_earlier_release_are_taken_over_and_known_from_then_on()
     {
         using var cluster = await Founded("akkapaxos.journal=sql");

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using AkkaPaxos.Cli;
 
 namespace AkkaPaxos.Cluster.Tests;
 
@@ -143,8 +144,7 @@ public sealed partial class PodsTests : RealProcesses
             .. host.CommandPrefix, "unshare", "--mount", "sh", "-c",
             $"mount --bind {Folder}/hosts /etc/hosts && mount --bind {Folder}/nsswitch.conf /etc/nsswitch.conf "
                 + $"&& mount --bind {Folder}/{pod} /var/lib && exec \"$@\" >> {Folder}/{pod}.log 2>&1",
-            "sh", "dotnet",
-            Path.Combine(Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") ?? AppContext.BaseDirectory, "AkkaPaxos.Cli.dll"),
+            "sh", .. LocalNodeProcess.CommandOf(Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") ?? AppContext.BaseDirectory),
             .. JsonSerializer.Deserialize<string[]>(image.Split("\nCMD ")[1])!,
         ];
         var start = new ProcessStartInfo(line[0], line[1..]) { Environment = { ["AKKAPAXOS__NODE_ID"] = $"{pod}" } };

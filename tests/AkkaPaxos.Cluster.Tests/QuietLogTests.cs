@@ -76,7 +76,7 @@ public sealed partial class QuietLogTests : RealProcesses
         var said = Lines().Where(line => !Waits().IsMatch(line)).ToList();
         Assert.InRange(said.Count, 5, 8);
         Assert.All(said, line => Assert.Matches(LogLine(), line));
-        string[] inOrder = [$"AkkaPaxos {VersionOf(cluster)}, node 1 of group default", Path.Combine(node.Folder, "data"),
+        string[] inOrder = [$"AkkaPaxos {await VersionOf(cluster)}, node 1 of group default", Path.Combine(node.Folder, "data"),
             node.Address, "node 1 leads with ballot 1.1", "is ready"];
         var at = 0;
         foreach (var text in inOrder)
@@ -92,14 +92,14 @@ public sealed partial class QuietLogTests : RealProcesses
     }
 
     // scripts/build does not build a program again of which only the version is another.
-    private static string VersionOf(LocalCluster cluster) =>
-        FileVersionInfo.GetVersionInfo(Path.Combine(cluster.ProgramFolder, "AkkaPaxos.dll")).ProductVersion!;
+    private async Task<string> VersionOf(LocalCluster cluster) =>
+        (await Programs.Run(Folder, [.. LocalNodeProcess.CommandOf(cluster.ProgramFolder), "--version"])).Output.Trim();
 
     private static Process Client(LocalCluster cluster, LocalNode node)
     {
-        var dll = Path.Combine(cluster.ProgramFolder, "AkkaPaxos.Cli.dll");
-        return Process.Start(new ProcessStartInfo("dotnet",
-            [dll, "bench", "--contact-points", node.Address, "--clients", "2", "--seconds", "600"])
+        var program = LocalNodeProcess.CommandOf(cluster.ProgramFolder);
+        return Process.Start(new ProcessStartInfo(program[0],
+            [.. program[1..], "bench", "--contact-points", node.Address, "--clients", "2", "--seconds", "600"])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

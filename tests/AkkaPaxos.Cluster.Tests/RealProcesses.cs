@@ -21,7 +21,8 @@ public sealed class Alone
 /// A base for tests with node processes: a folder that goes with the test, an address of the cluster's own, and generous patience. Nodes
 /// run on one of two pairs: Akka's remoting and SQL, or direct links and the log. The inner circle has each test on one of them; with
 /// AKKAPAXOS_PAIR=other all are on the one that they are not on there. A class that takes neither is <c>[Trait("Pair", "neither")]</c>,
-/// and does not run twice.
+/// and does not run twice. The full suite runs the tests once more on the native program, always with direct links and the log; a test that
+/// needs the JIT is <c>[Trait("Build", "jit")]</c>.
 /// </summary>
 public abstract class RealProcesses : IDisposable
 {
@@ -30,13 +31,17 @@ public abstract class RealProcesses : IDisposable
     private static readonly bool IsOther = Environment.GetEnvironmentVariable("AKKAPAXOS_PAIR") == "other";
     private static int _addresses;
 
+    /// <summary>The executable that nodes run, if it is the native program; otherwise null.</summary>
+    internal static string? NativeProgram { get; } =
+        Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") is var program && File.Exists(program) ? program : null;
+
     protected string Folder { get; } = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
     /// <summary>Whether the inner circle has this class on direct links and the log.</summary>
     protected virtual bool IsOnLog => false;
 
     /// <summary>Whether nodes take direct links to each other.</summary>
-    protected bool IsLinked => IsOnLog != IsOther;
+    protected bool IsLinked => NativeProgram is not null || IsOnLog != IsOther;
 
     /// <summary>What the nodes keep their journal in.</summary>
     protected string Journal => IsLinked ? "log" : "sql";

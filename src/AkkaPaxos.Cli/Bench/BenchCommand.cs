@@ -17,7 +17,7 @@ internal static class BenchCommand
     private const string Loopback = "127.0.0.1";
 
     /// <summary>The results of a run.</summary>
-    private sealed record Figures(
+    internal sealed record Figures(
         string Op,
         int Clients,
         double Seconds,
@@ -37,7 +37,7 @@ internal static class BenchCommand
         KindFigures? Writes);
 
     /// <summary>The results of the reads or the writes in a mixed workload.</summary>
-    private sealed record KindFigures(long Operations, double P50Ms, double P99Ms);
+    internal sealed record KindFigures(long Operations, double P50Ms, double P99Ms);
 
     private sealed record Plan(Workload Workload, int Clients, double Seconds, double WarmUp, int ValueSize);
 
@@ -122,7 +122,7 @@ internal static class BenchCommand
             using var endpoints = parsed.GetValue(profile) ? endpointOptions.Open(parsed) : null;
             var (measured, before, after) = await Run(nodes, parsed.GetRequiredValue(group), links, plan, endpoints, timeout, cancel);
             var figures = measured with { Durable = durability.IsDurable, Durability = durability.Text };
-            terminal.Text.WriteLine(parsed.GetValue(json) ? JsonSerializer.Serialize(figures, JsonSerializerOptions.Web) : Text(figures));
+            terminal.Text.WriteLine(parsed.GetValue(json) ? JsonSerializer.Serialize(figures, CliJson.Default.Figures) : Text(figures));
             if (endpoints is not null)
                 foreach (var table in await BenchProfile.Tables(endpoints, before!, after!, figures.Operations, cancel))
                     terminal.Write(table);

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace AkkaPaxos.Cli;
 
@@ -243,13 +243,18 @@ internal static class ClusterCommands
 
     private static string Written(int i) => $"value {i}";
 
-    private static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
+    private static StringContent Body(params (string Name, string Text)[] fields)
+    {
+        var json = new JsonObject();
+        foreach (var (name, text) in fields) json[name] = Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
+        return new StringContent(json.ToJsonString(), Encoding.UTF8, "application/json");
+    }
 
     private static async Task<bool> Put(LocalNode node, string key, string value, CancellationToken cancel)
     {
         try
         {
-            using var response = await node.Http.PostAsJsonAsync("/v3/kv/put", new { key = Base64(key), value = Base64(value) }, cancel);
+            using var response = await node.Http.PostAsync("/v3/kv/put", Body(("key", key), ("value", value)), cancel);
             return response.IsSuccessStatusCode;
         }
         catch (HttpRequestException)
@@ -260,7 +265,7 @@ internal static class ClusterCommands
 
     private static async Task<string?> Get(LocalNode node, string key, CancellationToken cancel)
     {
-        using var response = await node.Http.PostAsJsonAsync("/v3/kv/range", new { key = Base64(key) }, cancel);
+        using var response = await node.Http.PostAsync("/v3/kv/range", Body(("key", key)), cancel);
         response.EnsureSuccessStatusCode();
         using var json = JsonDocument.Parse(await response.Content.ReadAsStreamAsync(cancel));
         return json.RootElement.TryGetProperty("kvs", out var kvs)

@@ -129,8 +129,8 @@ public sealed class LocalCluster : IDisposable
             CertificateAuthority.CertificateIn(Certificates, "root"), CertificateAuthority.KeyIn(Certificates, "root"));
 
     /// <summary>
-    /// The folder of the program that nodes run. scripts/test and scripts/bench name the one that was compiled ahead in the environment
-    /// variable AKKAPAXOS_PROGRAM; otherwise it is this assembly's folder.
+    /// The program that nodes run: a directory with AkkaPaxos.Cli.dll, or an executable. scripts/test and scripts/bench name a
+    /// precompiled or native one in the environment variable AKKAPAXOS_PROGRAM; otherwise it is this program.
     /// </summary>
     internal string ProgramFolder { get; set; } =
         Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") is { Length: > 0 } named ? named : AppContext.BaseDirectory;

@@ -40,13 +40,14 @@ internal sealed class LocalNodeProcess
 
     public Process Process { get; }
 
-    /// <summary>The command that runs the program in <paramref name="folder"/>.</summary>
-    public static string[] CommandOf(string folder)
+    /// <summary>The command that runs a program: an executable, or a directory with AkkaPaxos.Cli.dll.</summary>
+    public static string[] CommandOf(string program)
     {
+        if (File.Exists(program)) return [program];
         // The runtime is in shared/Microsoft.NETCore.App/VERSION below its host, which need not be on the PATH.
         var host = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", "..",
             OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet"));
-        var dll = Path.Combine(folder, "AkkaPaxos.Cli.dll");
+        var dll = Path.Combine(program, "AkkaPaxos.Cli.dll");
         return File.Exists(dll) && File.Exists(host) ? [host, dll] : [Environment.ProcessPath!]; // a self-contained program starts itself
     }
 

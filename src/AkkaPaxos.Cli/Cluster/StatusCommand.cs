@@ -9,6 +9,9 @@ namespace AkkaPaxos.Cli;
 /// <summary><c>akkapaxos status</c>: shows a table of the nodes, and what is wrong with them.</summary>
 internal static class StatusCommand
 {
+    /// <summary>What <c>--json</c> prints for a node.</summary>
+    internal sealed record JsonLine(string Endpoint, Gateway.NodeReport? Status, string? Failure);
+
     public static Command Create(Terminal terminal)
     {
         var options = new GroupOptions();
@@ -41,7 +44,7 @@ internal static class StatusCommand
                 var answers = group.InGroup(nodes).Where((a, i) => !isAll || a.Answer is not null || nodes[i].Answer is null).ToList();
                 if (isJson)
                     foreach (var (endpoint, status, failure) in answers)
-                        terminal.Text.WriteLine(JsonSerializer.Serialize(new { endpoint, status, failure }, JsonSerializerOptions.Web));
+                        terminal.Text.WriteLine(JsonSerializer.Serialize(new(endpoint, status, failure), CliJson.Default.JsonLine));
                 else
                     Print(terminal, answers, groups.Count > 1 ? group.Group : null);
                 wrong.AddRange(Wrong(answers).Select(what => groups.Count > 1 ? $"group {group.Group}: {what}" : what));

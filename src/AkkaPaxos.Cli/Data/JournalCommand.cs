@@ -36,8 +36,10 @@ internal static class JournalCommand
         where.AddTo(convert);
         convert.SetAction(async (parsed, cancel) =>
         {
+            var toLog = parsed.GetRequiredValue(to) == "log";
+            if (!toLog) JitBuild.Require("converting to a SQLite journal");
             using var place = JournalPlace.Of(where, parsed);
-            return await Run(place, parsed.GetRequiredValue(to) == "log", terminal);
+            return await Run(place, toLog, terminal);
         });
         return new Command("journal", """
             Converts, shows or checks a node's journal.

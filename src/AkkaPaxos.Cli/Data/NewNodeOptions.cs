@@ -76,6 +76,7 @@ internal sealed class NewNodeOptions
                 PaxosSettings.OfGroups(config); // a mistake that is found here is reported with its line
                 return (config, isAlone);
             });
+            JitBuild.RequireForStores(config);
             var result = await SnapshotCommand.Call(() => fill(source(parsed), config, options, cancel));
             foreach (var line in BackupText.Describe(result)) terminal.Text.WriteLine(line);
             if (isAlone)

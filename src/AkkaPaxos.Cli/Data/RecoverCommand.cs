@@ -30,8 +30,14 @@ internal static class RecoverCommand
         {
             from,
         };
-        new NewNodeOptions()
-            .AddTo(command, terminal, parsed => parsed.GetRequiredValue(from), PaxosBackup.RecoverAsync, "paxos recover --from DIR");
+        new NewNodeOptions().AddTo(command, terminal, Source, PaxosBackup.RecoverAsync, "paxos recover --from DIR");
         return command;
+
+        string Source(ParseResult parsed)
+        {
+            var files = new JournalFiles(parsed.GetRequiredValue(from));
+            if (files.IsInSqlite || File.Exists(files.PathOf(isLog: false))) JitBuild.Require("recovering from a SQLite journal");
+            return files.Folder;
+        }
     }
 }

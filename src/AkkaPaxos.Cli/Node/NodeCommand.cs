@@ -76,6 +76,7 @@ internal static class NodeCommand
         }
         catch (Exception e) when (isJson && e is not OperationCanceledException)
         {
+            if (e is JitBuild.JitRequiredException) JitBuild.Execute();
             var failure = Program.Expected(e);
             new NodeLogSetup(terminal.Error, isJson).Write(DateTime.UtcNow, LogLevel.ErrorLevel, (failure ?? e).Message,
                 failure is null ? e : null);
@@ -105,6 +106,7 @@ internal static class NodeCommand
         {
             throw new CliException(user.Describe(e), CannotStart);
         }
+        JitBuild.RequireForStores(config);
         using var spans = SpanExport.Begin(store);
         foreach (var ignored in user.Warnings) Warn(ignored);
         using var storage = Stores.Create(config, node, Warn);
@@ -179,6 +181,7 @@ internal static class NodeCommand
             {
                 gateway.ServeIn(system, settings.Group);
                 log.Info("listening at {0} for peers", settings.Address);
+                using var heap = new IdleHeap();
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);
                 // If only the replica has stopped, the acceptor keeps voting.

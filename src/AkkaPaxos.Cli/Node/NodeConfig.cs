@@ -33,6 +33,7 @@ internal static class NodeConfig
         var user = HoconFile.Load(file, Environment.GetEnvironmentVariables(), set);
         try
         {
+            JitBuild.RequireForClasses(user);
             UserAssemblies.Load(user.Config);
         }
         catch (SettingException e)

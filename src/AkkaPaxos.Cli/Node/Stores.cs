@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Persistence.Sql.Config;
@@ -22,7 +23,8 @@ internal static class Stores
 
     /// <summary>The storage that a node's configuration describes, not yet locked or opened.</summary>
     public static NodeStorage Create(Config config, NodeSettings settings, Action<string> warn) =>
-        new(config.WithFallback(PaxosSettings.DefaultConfig()), settings, warn, new PostgresServer());
+        new(config.WithFallback(PaxosSettings.DefaultConfig()), settings, warn,
+            RuntimeFeature.IsDynamicCodeSupported ? new PostgresServer() : null);
 
     /// <summary>Opens the stores for a command that works on one group, and does its own locking.</summary>
     public static Task<ActorSystemSetup> Open(Config config, PaxosSettings settings, Action<string> report, CancellationToken cancel) =>
@@ -44,7 +46,7 @@ internal static class Stores
             {
                 // Connecting to a server blocks for many seconds if the server drops packets.
                 await Task.Run(storage.Open, cancel).WaitAsync(cancel);
-                return ActorSystemSetup.Create(storage, SqlConnections(config, isRelaxed));
+                return WithSqlConnections(ActorSystemSetup.Create(storage), config, isRelaxed);
             }
             // SQLite's codes are SQLITE_BUSY and SQLITE_LOCKED.
             catch (ConfigurationException e) when (e.InnerException is SqliteException { SqliteErrorCode: 5 or 6 }
@@ -58,8 +60,9 @@ internal static class Stores
     }
 
     // Whether a commit is synced is a setting of each connection, so the plugins' connections must be like the one that was verified.
-    private static MultiDataOptionsSetup SqlConnections(Config config, bool isRelaxed)
+    private static ActorSystemSetup WithSqlConnections(ActorSystemSetup others, Config config, bool isRelaxed)
     {
+        if (!RuntimeFeature.IsDynamicCodeSupported) return others;
         var setup = new MultiDataOptionsSetup();
         var pragmas = isRelaxed ? StoreFiles.WithoutSync : OperatingSystem.IsMacOS() ? DiskSync.SqlitePragmas : null;
         foreach (var plugin in (string[])[Durability.PluginOf(config, "journal"), Durability.PluginOf(config, "snapshot-store")])
@@ -72,6 +75,6 @@ internal static class Stores
             else if (isRelaxed && PostgresServer.IsProvider(provider))
                 setup.AddDataOptions(plugin, new DataOptions().UseConnectionString(provider, PostgresServer.WithoutSync(database)));
         }
-        return setup;
+        return others.And(setup);
     }
 }

@@ -15,7 +15,6 @@ namespace AkkaPaxos.Cli;
 /// </summary>
 internal sealed class Endpoints : IDisposable
 {
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
     // The next gateway is tried when one has said nothing for this long.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     // Each line of a stream begins so; other answers have no such head.
@@ -365,7 +364,7 @@ internal sealed class Endpoints : IDisposable
             using var response = await _http.GetAsync($"{Url(endpoint)}{path}", patience.Token);
             var text = await response.Content.ReadAsStringAsync(patience.Token);
             return response.IsSuccessStatusCode
-                ? (endpoint, JsonSerializer.Deserialize<T>(text, Json), null)
+                ? (endpoint, (T?)JsonSerializer.Deserialize(text, typeof(T), CliJson.Default), null)
                 : (endpoint, default, ErrorIn(text) ?? Why(response));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

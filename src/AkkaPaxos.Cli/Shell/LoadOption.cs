@@ -19,9 +19,11 @@ internal sealed partial class LoadOption : Option<string[]>
     /// <exception cref="CliException">A file cannot be loaded.</exception>
     public IReadOnlyList<string> Load(ParseResult parsed)
     {
+        if (parsed.GetValue(this) is not [_, ..] files) return [];
+        JitBuild.Require(Name);
         try
         {
-            return [.. (parsed.GetValue(this) ?? []).Select(UserAssemblies.Load)];
+            return [.. files.Select(UserAssemblies.Load)];
         }
         catch (FileLoadException e)
         {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 
@@ -11,7 +12,9 @@ namespace AkkaPaxos.Hocon;
 /// </summary>
 internal static partial class AkkaSettings
 {
-    private static readonly string[] Assemblies = ["Akka", "Akka.Remote", "Akka.Cluster", "Akka.Persistence", "Akka.Persistence.Sql"];
+    private static readonly string[] Core = ["Akka", "Akka.Remote", "Akka.Cluster", "Akka.Persistence"];
+    // Akka.Persistence.Sql generates code, so a native program does not contain it.
+    private static readonly string[] Assemblies = RuntimeFeature.IsDynamicCodeSupported ? [.. Core, "Akka.Persistence.Sql"] : Core;
     private static readonly string[] LogLevels = ["debug", "info", "warning", "error"];
 
     private static readonly Lazy<KnownKeys> Known = new(() => new KnownKeys(Assemblies.Select(Assembly.Load)

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace AkkaPaxos.StateMachine;
 
 /// <summary>
@@ -29,6 +31,9 @@ public interface IStateInOnePart
 
         bool Has(Type of)
         {
+            // A native program has no complete interface maps.
+            if (!RuntimeFeature.IsDynamicCodeSupported)
+                return type.GetMethod(nameof(Snapshot), [])?.ReturnType == of.GetMethod(nameof(Snapshot), [])!.ReturnType;
             var map = type.GetInterfaceMap(of);
             return map.TargetMethods[Array.FindIndex(map.InterfaceMethods,
                 m => m.Name == nameof(IStateMachine.Snapshot))].DeclaringType != of;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 
 namespace AkkaPaxos.Node;
 
@@ -9,19 +8,13 @@ namespace AkkaPaxos.Node;
 /// (StateStream.cs) per group, and then by the XXH128 of everything before.
 /// </summary>
 /// <param name="Format">The file's format.</param>
-internal sealed record BackupHeader(int Format)
+internal sealed partial record BackupHeader(int Format)
 {
     /// <summary>The format that holds any number of groups.</summary>
     public const int CurrentFormat = 3;
 
     /// <summary>The format of the gateway's <c>/snapshot</c>: one state stream, and optionally the trailer that etcdctl expects.</summary>
     public const int SingleGroupFormat = 2;
-
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
-    {
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver(), // a host may have turned off the default one
-    };
 
     public DateTimeOffset? Created { get; init; }
 
@@ -41,18 +34,22 @@ internal sealed record BackupHeader(int Format)
     /// <param name="StateMachine">The name of its state machine.</param>
     public sealed record Entry(string Name, string? StateMachine = null);
 
-    public byte[] ToLine() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json), (byte)'\n'];
+    public byte[] ToLine() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json.Default.BackupHeader), (byte)'\n'];
 
     /// <summary>Parses a line; null if it is not a header.</summary>
     public static BackupHeader? Parse(ReadOnlySpan<byte> line)
     {
         try
         {
-            return JsonSerializer.Deserialize<BackupHeader>(line, Json) is { Format: > 0 } header ? header : null;
+            return JsonSerializer.Deserialize(line, Json.Default.BackupHeader) is { Format: > 0 } header ? header : null;
         }
         catch (JsonException)
         {
             return null;
         }
     }
+
+    [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonSerializable(typeof(BackupHeader))]
+    private sealed partial class Json : JsonSerializerContext;
 }

@@ -1,0 +1,16 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using AkkaPaxos.Gateway;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary>The types that commands read and print as JSON. The native build cannot serialize any others.</summary>
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(NodeReport))]
+[JsonSerializable(typeof(TraceReport))]
+[JsonSerializable(typeof(ResourceReport))]
+[JsonSerializable(typeof(JsonElement))]
+[JsonSerializable(typeof(Endpoints.VersionPage))]
+[JsonSerializable(typeof(StatusCommand.JsonLine))]
+[JsonSerializable(typeof(BenchCommand.Figures))]
+internal sealed partial class CliJson : JsonSerializerContext;
