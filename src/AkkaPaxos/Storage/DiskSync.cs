@@ -14,8 +14,11 @@ namespace AkkaPaxos.Storage;
 /// </remarks>
 internal static class DiskSync
 {
-    /// <summary>Makes a SQLite connection flush the drive's cache on macOS. It has no effect elsewhere.</summary>
-    public const string SqlitePragmas = "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON";
+    /// <summary>
+    /// Makes a SQLite connection flush the drive's cache on macOS. It also keeps Debian's SQLite, which the native program contains, from
+    /// overwriting every deleted page with zeros.
+    /// </summary>
+    public const string SqlitePragmas = "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON; PRAGMA secure_delete = OFF";
 
     private const int Interrupted = 4, AccessDenied = 13, Invalid = 22; // EINTR, EACCES, EINVAL
     private const int MacWrongDevice = 25, MacNotSupported = 45; // ENOTTY, ENOTSUP
