@@ -36,7 +36,8 @@ internal static partial class JitBuild
     public static void RequireForClasses(HoconFile user)
     {
         if (RuntimeFeature.IsDynamicCodeSupported) return;
-        if (user.Config.HasPath(UserAssemblies.Key) && Section.Of(user.Config, "akkapaxos").Texts("load").Any()) Require(UserAssemblies.Key);
+        if (user.Config.HasPath(UserAssemblies.Key) && Section.Of(user.Config, "akkapaxos").Texts("load").Any())
+            Require(UserAssemblies.Key);
         if (user.HasOwnRoles) Require("a custom role");
         if (!user.Config.IsEmpty && OmittedAssembly().Match(user.Config.Root.ToString()) is { Success: true } named)
             Require($"a class of {named.Groups[1].Value}");
