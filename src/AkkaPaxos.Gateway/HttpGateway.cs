@@ -12,6 +12,7 @@ using AkkaPaxos.Links;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -71,10 +72,8 @@ public sealed class HttpGateway : IAsyncDisposable
         var budget = new CallBudget(settings.MaxBytesUnderWay);
         _grpc = new GrpcServices(_services, settings, budget, _meter, log);
         _json = new JsonServices(_services, settings, budget, _meter, _answers);
-        var transport = new SocketTransportOptions { CreateBoundListenSocket = _ => _socket };
         var options = Limits();
-        _port = new SharedPort(new SocketTransportFactory(Options.Create(transport), NullLoggerFactory.Instance),
-            address, options.Limits.KeepAliveTimeout);
+        _port = new SharedPort(_socket, options.Limits.KeepAliveTimeout);
         if (settings.Certificates is not null) _tls = new TlsListener(backend.Node, settings, tlsLog);
         if (_tls is not null)
         {
@@ -244,15 +243,29 @@ public sealed class HttpGateway : IAsyncDisposable
 
     // Requests -----------------------------------------------------------------------------------------------------------
 
-    private sealed class Application(HttpGateway gateway) : IHttpApplication<HttpContext>
+    private sealed class Application(HttpGateway gateway) : IHttpApplication<DefaultHttpContext>
     {
-        public HttpContext CreateContext(IFeatureCollection features) => new DefaultHttpContext(features);
+        // Kestrel reuses its connections and streams for later requests, and keeps a context with each.
+        public DefaultHttpContext CreateContext(IFeatureCollection features)
+        {
+            if (features is not IHostContextContainer<DefaultHttpContext> kept) return new(features);
+            kept.HostContext?.Initialize(features);
+            return kept.HostContext ??= new(features);
+        }
 
-        public Task ProcessRequestAsync(HttpContext context) => gateway.Process(context);
+        public Task ProcessRequestAsync(DefaultHttpContext context) => gateway.ServeUnary(context) ?? gateway.Process(context);
 
-        public void DisposeContext(HttpContext context, Exception? exception)
+        public void DisposeContext(DefaultHttpContext context, Exception? exception)
         {
         }
+    }
+
+    // A shortcut for nearly all requests. A unary call reports its own failures.
+    private Task? ServeUnary(HttpContext context)
+    {
+        if (_node.Leader.IsUnmetFor(context.Request) || _grpc.Unary.Serve(context) is not { } call) return null;
+        _answers.NoteAnswer();
+        return call;
     }
 
     private async Task Process(HttpContext context)
@@ -265,7 +278,7 @@ public sealed class HttpGateway : IAsyncDisposable
         {
             await _answers.Refuse(context, e.StatusCode, Refusal.Invalid(e.Message));
         }
-        catch (Exception e) when (HalfClosableConnection.IsCausedByDisconnect(e, context))
+        catch (Exception e) when (ClientConnection.IsCausedByDisconnect(e, context))
         {
             // The client has left, and nobody waits for an answer.
         }
@@ -311,7 +324,7 @@ public sealed class HttpGateway : IAsyncDisposable
     public async Task Drain(TimeSpan quiet, TimeSpan patience)
     {
         _answers.IsDraining = true;
-        await _port.Refuse();
+        _port.Refuse();
         await _port.Drain();
         await _services.DisposeAsync(); // watches and leases' renewals go on at other nodes
         for (var clock = Stopwatch.StartNew(); _port.Open > 0 && clock.Elapsed < patience; await Task.Delay(5))

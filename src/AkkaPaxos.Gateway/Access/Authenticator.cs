@@ -47,6 +47,9 @@ internal sealed class Authenticator(GatewaySettings settings, Func<string, Cance
         return new AuthenticateResponse { Header = present.Header, Token = _tokens.Issue(request.Name, present, node) };
     }
 
+    /// <summary>Whether a call has neither a token nor a certificate that names a user.</summary>
+    public bool IsAnonymous(ServerCallContext context) => TokenOf(context) is not { Length: > 0 } && Certified(context) is ("", 0);
+
     /// <summary>Identifies the user who makes a call.</summary>
     /// <param name="context">The call.</param>
     /// <param name="haveChanged">Whether users or roles have changed since he was identified last.</param>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -15,10 +16,9 @@ namespace AkkaPaxos.Gateway;
 /// endpoints, and the port hands each connection to one of them by its first bytes (RFC 9113, 3.4). The port also counts the open
 /// connections, and can refuse new ones while the open ones go on, which Kestrel cannot.
 /// </summary>
-/// <param name="transport">Listens for the connections.</param>
-/// <param name="address">The address to listen on.</param>
+/// <param name="socket">A bound socket, which listens once Kestrel starts.</param>
 /// <param name="silence">A connection that has sent nothing for so long is closed.</param>
-internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoint address, TimeSpan silence) : IConnectionListenerFactory
+internal sealed class SharedPort(Socket socket, TimeSpan silence) : IConnectionListenerFactory
 {
     /// <summary>Where Kestrel gets the connections that speak HTTP/1.1.</summary>
     public static readonly EndPoint Http1 = new Half("HTTP/1.1");
@@ -29,8 +29,10 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
     /// <summary>Where Kestrel gets the connections that begin with TLS, whatever they speak then.</summary>
     public static readonly EndPoint Tls = new Half("HTTP over TLS");
 
+    private const int Backlog = 512;
+    private static readonly TimeSpan AcceptRetry = TimeSpan.FromMilliseconds(100);
+
     private readonly CancellationTokenSource _draining = new();
-    private Task<IConnectionListener>? _listener;
     private Listener? _http1;
     private Listener? _http2;
     private int _open;
@@ -39,22 +41,19 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
     public int Open => Volatile.Read(ref _open);
 
     /// <inheritdoc/>
-    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        _listener ??= transport.BindAsync(address, cancellationToken).AsTask();
-        var half = new Listener(await _listener, endpoint);
+        socket.Listen(Backlog);
+        var half = new Listener(this, endpoint);
         if (endpoint == Http1) _http1 = half;
         else if (endpoint == Http2) _http2 = half;
-        else _ = Accept(await _listener, connection => Hand(connection, () => ValueTask.FromResult(half)));
-        if (_http1 is not null && _http2 is not null) _ = Accept(await _listener, connection => Sort(connection, _http1, _http2));
-        return half;
+        else _ = Accept(connection => Hand(connection, () => ValueTask.FromResult(half)));
+        if (_http1 is not null && _http2 is not null) _ = Accept(connection => Sort(connection, _http1, _http2));
+        return new(half);
     }
 
     /// <summary>Refuses new connections from now on.</summary>
-    public async Task Refuse()
-    {
-        if (_listener is not null) await (await _listener).UnbindAsync();
-    }
+    public void Refuse() => socket.Dispose();
 
     /// <summary>Tells clients over HTTP/2 that their connections end once their requests have been answered.</summary>
     public Task Drain() => _draining.CancelAsync();
@@ -68,6 +67,7 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
             await next(connection);
             return;
         }
+        connection.Features.GetRequiredFeature<ClientConnection>().ReadInline();
         var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
         var transport = connection.Transport;
         connection.Transport = new KeptOpen(transport);
@@ -97,14 +97,41 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
         }
     }
 
-    private async Task Accept(IConnectionListener listener, Func<ConnectionContext, Task> hand)
+    private async Task Accept(Func<ConnectionContext, Task> hand)
     {
-        while (await listener.AcceptAsync() is { } connection)
+        while (true)
         {
-            Interlocked.Increment(ref _open);
-            connection.ConnectionClosed.Register(() => Interlocked.Decrement(ref _open));
-            _ = hand(connection);
+            try
+            {
+                _ = Serve(await socket.AcceptAsync(), hand);
+            }
+            catch (Exception e) when (e is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
+            {
+                return;
+            }
+            catch (Exception e) when (e is SocketException or OutOfMemoryException)
+            {
+                await Task.Delay(AcceptRetry); // the process may have no file descriptor left
+            }
         }
+    }
+
+    private async Task Serve(Socket accepted, Func<ConnectionContext, Task> hand)
+    {
+        ClientConnection connection;
+        try
+        {
+            connection = new ClientConnection(accepted);
+        }
+        catch (SocketException)
+        {
+            accepted.Dispose(); // the client has already reset it
+            return;
+        }
+        Interlocked.Increment(ref _open);
+        _ = hand(connection);
+        await connection.Receiving;
+        Interlocked.Decrement(ref _open);
     }
 
     private async Task Sort(ConnectionContext connection, Listener http1, Listener http2)
@@ -173,23 +200,24 @@ internal sealed class SharedPort(IConnectionListenerFactory transport, IPEndPoin
     }
 
     /// <summary>One of Kestrel's endpoints: accepts the connections that the port hands to it.</summary>
-    private sealed class Listener(IConnectionListener port, EndPoint endpoint) : IConnectionListener
+    private sealed class Listener(SharedPort port, EndPoint endpoint) : IConnectionListener
     {
         private readonly Channel<ConnectionContext> _accepted = Channel.CreateUnbounded<ConnectionContext>();
 
         public EndPoint EndPoint => endpoint;
 
-        public bool Take(ConnectionContext connection) => _accepted.Writer.TryWrite(new HalfClosableConnection(connection));
+        public bool Take(ConnectionContext connection) => _accepted.Writer.TryWrite(connection);
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
             await _accepted.Reader.WaitToReadAsync(cancellationToken) && _accepted.Reader.TryRead(out var connection) ? connection : null;
 
-        public async ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
         {
-            await port.UnbindAsync(cancellationToken);
+            port.Refuse();
             _accepted.Writer.TryComplete();
+            return ValueTask.CompletedTask;
         }
 
-        public ValueTask DisposeAsync() => port.DisposeAsync();
+        public ValueTask DisposeAsync() => UnbindAsync();
     }
 }

@@ -12,8 +12,8 @@ namespace AkkaPaxos.Gateway;
 /// <param name="limit">Bytes for all calls; the reserve has as many again.</param>
 internal sealed class CallBudget(long limit)
 {
-    // A response of this size costs less than the call's own buffers.
-    private const int AlwaysSentBytes = 4 << 10;
+    /// <summary>A response of this size costs less than the call's own buffers.</summary>
+    public const int AlwaysSentBytes = 4 << 10;
 
     // Large responses take memory of their own only for keys that the store replaces while they are sent, so their budget is larger.
     private const int LargeFactor = 8;

@@ -24,7 +24,6 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     private static readonly string[] Packages = ["/etcdserverpb.", "/v3lockpb.", "/v3electionpb.", "/grpc."];
 
     private readonly Action<Exception, string> _log;
-    private readonly UnaryCalls _unary;
     // To set the library up takes a fifth of a node's start, so the first stream does that.
     private readonly Lazy<Library> _library;
 
@@ -37,9 +36,12 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     public GrpcServices(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter,
         Action<Exception, string> log)
     {
-        (_log, _unary) = (log, new UnaryCalls(services, settings, budget, meter, log));
+        (_log, Unary) = (log, new UnaryCalls(services, settings, budget, meter, log));
         _library = new(() => SetUp(services, settings));
     }
+
+    /// <summary>Serves the calls with one request and one response.</summary>
+    public UnaryCalls Unary { get; }
 
     private Library SetUp(EtcdServices services, GatewaySettings settings)
     {
@@ -86,14 +88,11 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
         || (request.Path.Value is { } path && Packages.Any(package => path.StartsWith(package, StringComparison.Ordinal)));
 
     /// <summary>Serves a request.</summary>
-    public Task Serve(HttpContext context)
-    {
-        UnaryCalls.AnnounceCompression(context);
-        return _unary.Serve(context) ?? ServeStream(context);
-    }
+    public Task Serve(HttpContext context) => Unary.Serve(context) ?? ServeStream(context);
 
     private Task ServeStream(HttpContext context)
     {
+        UnaryCalls.AnnounceCompression(context);
         var (provider, route, methods) = _library.Value;
         context.RequestServices = provider;
         if (!UnaryCalls.IsCall(context.Request)) return route(context); // the library refuses it with an HTTP status

@@ -23,7 +23,6 @@ internal sealed class UnaryCalls
     public const string ContentType = "application/grpc";
 
     private const int Head = 5; // bytes before a message: whether it is compressed, and its length
-    private const string Compression = "grpc-encoding";
     private const string Gzip = "gzip";
     private const int LongResponse = 64 << 10; // bytes; shorter ones fit in the buffers on the way
     private const string AcceptedCompression = "grpc-accept-encoding";
@@ -33,7 +32,11 @@ internal sealed class UnaryCalls
     private readonly CallBudget _budget;
     private readonly GatewayMeter _meter;
     private readonly Action<Exception, string> _log;
-    private readonly Dictionary<string, Func<HttpContext, Task>> _methods = []; // by path
+    private readonly Dictionary<string, Handler> _methods = []; // by path
+
+    // It is not generic, because shared generic code is slow in a native build.
+    private sealed record Handler(
+        string Name, MessageParser Parser, Func<IMessage, ServerCallContext, Task> Invoke, Func<Task, IMessage> ResponseOf);
 
     /// <param name="services">etcd's services.</param>
     /// <param name="settings">The limits.</param>
@@ -51,7 +54,8 @@ internal sealed class UnaryCalls
 
     /// <summary>Serves a call; null where it is none of these.</summary>
     public Task? Serve(HttpContext http) =>
-        IsCall(http.Request) && http.Request.Path.Value is { } path && _methods.TryGetValue(path, out var method) ? method(http) : null;
+        IsCall(http.Request) && http.Request.Path.Value is { } path && _methods.TryGetValue(path, out var method)
+            ? Call(http, method) : null;
 
     /// <summary>Whether a request has the protocol, method and content type of a gRPC call.</summary>
     public static bool IsCall(HttpRequest request) =>
@@ -62,11 +66,11 @@ internal sealed class UnaryCalls
     /// <summary>Lists the supported compressions for a client that names one, as gRPC requires.</summary>
     public static void AnnounceCompression(HttpContext http)
     {
-        if (http.Request.Headers.ContainsKey(Compression)) http.Response.Headers[AcceptedCompression] = $"identity,{Gzip}";
+        if (http.Request.Headers.GrpcEncoding.Count > 0) http.Response.Headers[AcceptedCompression] = $"identity,{Gzip}";
     }
 
     /// <summary>As with etcd, a client that compresses gets compressed responses, unless it lists only other compressions.</summary>
-    public static bool WantsGzip(IHeaderDictionary headers) => headers[Compression] == Gzip
+    public static bool WantsGzip(IHeaderDictionary headers) => headers.GrpcEncoding == Gzip
         && (!headers.ContainsKey(AcceptedCompression) || headers.GetCommaSeparatedValues(AcceptedCompression).Contains(Gzip));
 
     /// <summary>Is given the services' methods, as gRPC's server is.</summary>
@@ -76,7 +80,8 @@ internal sealed class UnaryCalls
             UnaryServerMethod<TRequest, TResponse>? handler)
         {
             var parser = ((IMessage)Activator.CreateInstance<TRequest>()).Descriptor.Parser;
-            calls._methods.Add(method.FullName, http => calls.Call(http, method.FullName, parser, handler!));
+            calls._methods.Add(method.FullName, new Handler(method.FullName, parser,
+                (request, context) => handler!((TRequest)request, context), done => (IMessage)((Task<TResponse>)done).Result));
         }
 
         // Streams are the library's.
@@ -91,13 +96,11 @@ internal sealed class UnaryCalls
         }
     }
 
-    private async Task Call<TRequest, TResponse>(
-        HttpContext http, string name, MessageParser parser, UnaryServerMethod<TRequest, TResponse> method)
-        where TRequest : class where TResponse : class
+    private async Task Call(HttpContext http, Handler method)
     {
-        var (begun, status) = (_meter.Begin(), Status.DefaultCancelled);
-        var room = _budget.Begin();
-        http.Response.RegisterForDispose(room); // gives the room back once the response has been sent
+        var (name, begun, status) = (method.Name, _meter.Begin(), Status.DefaultCancelled);
+        var (room, holdsRoom) = (_budget.Begin(), false);
+        AnnounceCompression(http);
         using var span = _meter.BeginSpan(name, http.Request.Headers);
         var ended = http.RequestAborted;
         CancellationTokenSource? deadline = null;
@@ -105,9 +108,13 @@ internal sealed class UnaryCalls
         {
             deadline = DeadlineOf(http);
             ended = deadline?.Token ?? ended;
-            var request = await Read(http.Request, parser, room, ended);
-            var response = (IMessage)await method((TRequest)request, new GrpcCallContext(http, name, ended));
+            var request = await Read(http.Request, method.Parser, room, ended);
+            var call = method.Invoke(request, new GrpcCallContext(http, name, ended));
+            await call;
+            var response = method.ResponseOf(call);
             var length = response.CalculateSize();
+            holdsRoom = length > CallBudget.AlwaysSentBytes;
+            if (holdsRoom) http.Response.RegisterForDispose(room); // once the response has been sent
             if (LargeResponse.IsFor(request, length))
             {
                 room.TakeForLargeResponse(response, length);
@@ -141,6 +148,7 @@ internal sealed class UnaryCalls
         }
         finally
         {
+            if (!holdsRoom) room.Dispose();
             deadline?.Dispose();
             RequestSpans.Record(span, http, status);
             _meter.End(name, begun, status.StatusCode);
@@ -151,7 +159,7 @@ internal sealed class UnaryCalls
     /// <exception cref="RpcException">The timeout is malformed, or is zero.</exception>
     private static CancellationTokenSource? DeadlineOf(HttpContext http)
     {
-        if (http.Request.Headers["grpc-timeout"] is not [{ } timeout, ..]) return null;
+        if (http.Request.Headers.GrpcTimeout is not [{ } timeout, ..]) return null;
         if (timeout.Length is < 2 or > 9
             || !int.TryParse(timeout.AsSpan(0, timeout.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
             throw Malformed(timeout);
@@ -179,13 +187,14 @@ internal sealed class UnaryCalls
 
     private async ValueTask<IMessage> Read(HttpRequest request, MessageParser parser, CallBudget.Share room, CancellationToken ended)
     {
-        if (request.Headers[Compression] is [{ } encoding, ..] && encoding is not (Gzip or "identity"))
+        var compression = request.Headers.GrpcEncoding;
+        if (compression is [{ } encoding, ..] && encoding is not (Gzip or "identity"))
             throw Refusal.Of(StatusCode.Unimplemented,
                 $"grpc: Decompressor is not installed for grpc-encoding \"{encoding}\"; use {Gzip} or identity");
-        var mayBeCompressed = request.Headers[Compression] == Gzip;
+        var (body, mayBeCompressed) = (request.BodyReader, compression == Gzip);
         while (true)
         {
-            var read = await request.BodyReader.ReadAsync(ended);
+            if (!body.TryRead(out var read)) read = await body.ReadAsync(ended);
             IMessage? message = null;
             try
             {
@@ -194,7 +203,7 @@ internal sealed class UnaryCalls
             }
             finally
             {
-                request.BodyReader.AdvanceTo(message is null ? read.Buffer.Start : read.Buffer.End, read.Buffer.End);
+                body.AdvanceTo(message is null ? read.Buffer.Start : read.Buffer.End, read.Buffer.End);
             }
         }
     }
@@ -276,7 +285,7 @@ internal sealed class UnaryCalls
         // For an empty message GZipStream writes no bytes, which is not valid gzip.
         if (length > 0 && WantsGzip(http.Request.Headers))
         {
-            response.Headers[Compression] = Gzip;
+            response.Headers.GrpcEncoding = Gzip;
             var compressed = new MemoryStream();
             using (var to = new GZipStream(compressed, CompressionLevel.Fastest, leaveOpen: true)) message.WriteTo(to);
             WriteHead(body, isCompressed: true, (int)compressed.Length);
@@ -284,8 +293,11 @@ internal sealed class UnaryCalls
         }
         else
         {
-            WriteHead(body, isCompressed: false, length);
-            message.WriteTo(body);
+            // One buffer for all: the writer's own are 4 KiB each.
+            var frame = body.GetSpan(Head + length);
+            WriteHead(frame, isCompressed: false, length);
+            message.WriteTo(frame.Slice(Head, length));
+            body.Advance(Head + length);
         }
         response.AppendTrailer("grpc-status", "0");
         if (length > LongResponse)
@@ -295,10 +307,14 @@ internal sealed class UnaryCalls
 
     private static void WriteHead(PipeWriter body, bool isCompressed, int length)
     {
-        var head = body.GetSpan(Head);
+        WriteHead(body.GetSpan(Head), isCompressed, length);
+        body.Advance(Head);
+    }
+
+    private static void WriteHead(Span<byte> head, bool isCompressed, int length)
+    {
         head[0] = isCompressed ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32BigEndian(head[1..], length);
-        body.Advance(Head);
     }
 
     /// <summary>Ends a call that has no response message, so that its status comes in the headers.</summary>

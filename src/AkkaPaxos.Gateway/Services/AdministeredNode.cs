@@ -47,21 +47,37 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted,
         TimeSpan minTimeout = default)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        timeout.CancelAfter(minTimeout > RequestTimeout ? minTimeout : RequestTimeout);
+        using var timeout = StartTimeout(aborted, minTimeout);
         try
         {
             return await work(timeout.Token);
         }
-        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        catch (Exception e) when (IsRefusal(e, aborted))
         {
-            var detail = string.Join("; ", ((string?[])[open, await Problems()]).Where(why => why is not null));
-            throw Refusal.Of(StatusCode.Unavailable, timeout.IsCancellationRequested
-                ? "etcdserver: request timed out" : "etcdserver: server stopped", detail);
+            throw await Explain(e, open, timeout.IsCancellationRequested);
         }
-        catch (Exception e) when (e is not RpcException && Refusal.Of(e) is { } refusal)
-        {
-            throw refusal;
-        }
+    }
+
+    /// <summary>Starts a request's timeout, whose token is also cancelled when the client leaves.</summary>
+    protected CancellationTokenSource StartTimeout(CancellationToken aborted, TimeSpan minTimeout = default)
+    {
+        var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+        timeout.CancelAfter(minTimeout > RequestTimeout ? minTimeout : RequestTimeout);
+        return timeout;
+    }
+
+    /// <summary>Whether <see cref="Explain"/> has an error for the client.</summary>
+    protected static bool IsRefusal(Exception e, CancellationToken aborted) =>
+        (e is OperationCanceledException && !aborted.IsCancellationRequested) || (e is not RpcException && Refusal.Of(e) is not null);
+
+    /// <summary>etcd's error for a request that failed or timed out.</summary>
+    /// <param name="e">The failure.</param>
+    /// <param name="open">What may still happen after a timeout.</param>
+    /// <param name="hasTimedOut">Whether the request's timeout has passed.</param>
+    protected async Task<RpcException> Explain(Exception e, string? open, bool hasTimedOut)
+    {
+        if (e is not OperationCanceledException) return Refusal.Of(e)!;
+        var detail = string.Join("; ", ((string?[])[open, await Problems()]).Where(why => why is not null));
+        return Refusal.Of(StatusCode.Unavailable, hasTimedOut ? "etcdserver: request timed out" : "etcdserver: server stopped", detail);
     }
 }

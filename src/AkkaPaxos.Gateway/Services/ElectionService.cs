@@ -10,7 +10,7 @@ internal sealed class ElectionService(ServedNode node, WatchHub hub) : Election.
 {
     public override Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
-        HalfClosableConnection.CancelAtOnceOnClose(context);
+        ClientConnection.CancelAtOnceOnClose(context);
         return Serve(context, (elections, cancel) => elections.Campaign(request, cancel));
     }
 

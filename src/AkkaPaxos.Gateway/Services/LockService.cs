@@ -10,7 +10,7 @@ internal sealed class LockService(ServedNode node, WatchHub hub) : Kv.Services.L
 {
     public override Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
-        HalfClosableConnection.CancelAtOnceOnClose(context);
+        ClientConnection.CancelAtOnceOnClose(context);
         return new StoreForCaller(node, hub, context).Serve((store, cancel) => new Locks(store).Lock(request, cancel));
     }
 

@@ -61,6 +61,11 @@ internal sealed class ServedNode : AdministeredNode
 
     /// <summary>The same, until <paramref name="cancel"/> ends it instead of the end of the call.</summary>
     public Task<T> Ask<T>(Operation op, ServerCallContext context, CancellationToken cancel) where T : class, IMessage =>
+        op.AuthRevision == 0 && op.User == "" && Authenticator.IsAnonymous(context)
+            ? Ask<T>(op, cancel) : AskAsCaller<T>(op, context, cancel);
+
+    // A separate method, so that anonymous calls do not allocate its closure.
+    private Task<T> AskAsCaller<T>(Operation op, ServerCallContext context, CancellationToken cancel) where T : class, IMessage =>
         AsCaller(context, op, () => Ask<T>(op, cancel));
 
     /// <summary>Reads from this node's own state with the client's rights.</summary>
@@ -121,23 +126,21 @@ internal sealed class ServedNode : AdministeredNode
     {
         if (KvEpochs.Check(op) is { } invalid) throw Refusal.Of(invalid);
         var (bytes, epoch, isSerializable) = (KvOperations.Encode(op), KvEpochs.Of(op), op.Range?.Serializable ?? false);
-        if (epoch > 0 || KvRules.Writes(op))
+        var isWrite = epoch > 0 || KvRules.Writes(op);
+        using var timeout = StartTimeout(aborted);
+        try
         {
-            var answer = await Within(cancel => epoch > 0 ? Backend.Submit(bytes, epoch, cancel) : Backend.Submit(bytes, cancel),
-                "the write may still be applied", aborted);
-            try
-            {
-                return Answer<T>(answer);
-            }
-            catch (RpcException e) when (KvErrors.AfterExecution(op, e.Status.Detail) is { } dropped)
-            {
-                throw Refusal.Of(dropped);
-            }
+            if (isWrite)
+                return Answer<T>(
+                    await (epoch > 0 ? Backend.Submit(bytes, epoch, timeout.Token) : Backend.Submit(bytes, timeout.Token)), written: op);
+            if (op.Range?.WithEpoch != true) return Answer<T>(await Backend.Query(bytes, isSerializable, timeout.Token));
+            var read = await Backend.QueryWithEpoch(bytes, isSerializable, timeout.Token);
+            return KvEpochs.Told(Answer<T>(read.Result), read.Epoch);
         }
-        if (op.Range?.WithEpoch != true)
-            return Answer<T>(await Within(cancel => Backend.Query(bytes, isSerializable, cancel), null, aborted));
-        var read = await Within(cancel => Backend.QueryWithEpoch(bytes, isSerializable, cancel), null, aborted);
-        return KvEpochs.Told(Answer<T>(read.Result), read.Epoch);
+        catch (Exception e) when (IsRefusal(e, aborted))
+        {
+            throw await Explain(e, isWrite ? "the write may still be applied" : null, timeout.IsCancellationRequested);
+        }
     }
 
     /// <summary>Reads from this node's own state, without a time-out.</summary>
@@ -151,14 +154,18 @@ internal sealed class ServedNode : AdministeredNode
 
     /// <summary>The same and those that follow, as the node executes them; see <see cref="IKvBackend.Subscribe"/>.</summary>
     public IAsyncEnumerable<EventsResponse> Subscribe(EventsRequest request, CancellationToken cancel) =>
-        Backend.Subscribe(KvOperations.Encode(new Operation { Events = request, InProcess = true }), cancel).Select(Answer<EventsResponse>);
+        Backend.Subscribe(KvOperations.Encode(new Operation { Events = request, InProcess = true }), cancel)
+            .Select(answer => Answer<EventsResponse>(answer));
 
-    private T Answer<T>(ReadOnlyMemory<byte> answer) where T : class, IMessage
+    private T Answer<T>(ReadOnlyMemory<byte> answer, Operation? written = null) where T : class, IMessage
     {
         var result = SharedAnswer.ResultIn(answer) ?? KvOperations.Decode(answer);
-        if (result.Error is { } refused) throw Refusal.Of(refused);
+        if (result.Error is { } refused)
+            throw Refusal.Of((written is null ? null : KvErrors.AfterExecution(written, refused.Message)) ?? refused);
         var response = KvOperations.Response<T>(result);
-        Header((ResponseHeader)response.Descriptor.Fields.InFieldNumberOrder()[0].Accessor.GetValue(response));
+        // Reflection is slow in a native build, so the frequent responses avoid it.
+        Header(result.ResponseRange?.Header ?? result.ResponsePut?.Header ?? result.ResponseTxn?.Header
+            ?? (ResponseHeader)response.Descriptor.Fields.InFieldNumberOrder()[0].Accessor.GetValue(response));
         return response;
     }
 

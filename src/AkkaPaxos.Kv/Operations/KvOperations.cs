@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Google.Protobuf.Reflection;
 
 namespace AkkaPaxos.Kv;
 
@@ -88,9 +87,11 @@ public static class KvOperations
     public static T Decode<T>(ReadOnlyMemory<byte> result) where T : class, IMessage => Response<T>(Granted(result));
 
     internal static T Response<T>(Result result) where T : class, IMessage =>
-        Outcome.Accessor.GetCaseFieldDescriptor(result).Accessor.GetValue(result) as T ?? throw Other(typeof(T).Name);
+        OutcomeOf(result) as T ?? throw Other(typeof(T).Name);
 
-    private static readonly OneofDescriptor Outcome = Result.Descriptor.Oneofs[0];
+    // Reflection is slow in a native build, so the frequent responses avoid it.
+    private static object OutcomeOf(Result result) => (object?)result.ResponseRange ?? (object?)result.ResponsePut ?? result.ResponseTxn
+        ?? Result.Descriptor.Oneofs[0].Accessor.GetCaseFieldDescriptor(result).Accessor.GetValue(result);
 
     private static Result Granted(ReadOnlyMemory<byte> result)
     {
