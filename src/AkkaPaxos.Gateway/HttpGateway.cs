@@ -245,13 +245,9 @@ public sealed class HttpGateway : IAsyncDisposable
 
     private sealed class Application(HttpGateway gateway) : IHttpApplication<DefaultHttpContext>
     {
-        // Kestrel reuses its connections and streams for later requests, and keeps a context with each.
-        public DefaultHttpContext CreateContext(IFeatureCollection features)
-        {
-            if (features is not IHostContextContainer<DefaultHttpContext> kept) return new(features);
-            kept.HostContext?.Initialize(features);
-            return kept.HostContext ??= new(features);
-        }
+        // Kestrel reuses its connections and streams for later requests. A context notices that by the revision of their features.
+        public DefaultHttpContext CreateContext(IFeatureCollection features) =>
+            features is IHostContextContainer<DefaultHttpContext> kept ? kept.HostContext ??= new(features) : new(features);
 
         public Task ProcessRequestAsync(DefaultHttpContext context) => gateway.ServeUnary(context) ?? gateway.Process(context);
 

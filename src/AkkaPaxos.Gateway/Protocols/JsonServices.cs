@@ -375,11 +375,11 @@ internal sealed class JsonServices
             {
                 await stream(upgraded);
             }
-            catch (OperationCanceledException) when (left.IsCancellationRequested)
+            catch (Exception e) when (e is WebSocketException || (e is OperationCanceledException && left.IsCancellationRequested))
             {
                 // The client has left.
             }
-            if (socket.State is WebSocketState.Open or WebSocketState.CloseReceived)
+            if (socket.State is WebSocketState.Open)
                 await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None);
             await left.CancelAsync();
             await receiving;
@@ -404,6 +404,8 @@ internal sealed class JsonServices
                 to.Advance(part.Count);
                 await to.FlushAsync(left.Token);
             }
+            // Before the stream is cancelled, because cancelling a write in flight resets the connection.
+            await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, left.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or WebSocketException)
         {
