@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Cli;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
-using Grpc.Core;
 using KVClient = AkkaPaxos.Kv.Services.KV.KVClient;
 
 namespace AkkaPaxos.Benchmarks;
@@ -18,6 +16,7 @@ namespace AkkaPaxos.Benchmarks;
 internal static partial class H2Load
 {
     private const int FrameHead = 5; // of a message in gRPC: whether it is compressed, and its length
+    private static readonly TimeSpan Overtime = TimeSpan.FromMinutes(2);
 
     /// <summary>Why it cannot be run here, and what to install; null where it can.</summary>
     public static string? Missing { get; } = EtcdContender.Installed("h2load")
@@ -28,15 +27,21 @@ internal static partial class H2Load
     /// Of the node that they ask, to find out how much of it was done: of what h2load counts as answered some may be errors.
     /// </param>
     /// <param name="url">Of the same node.</param>
-    /// <param name="work">What they do; its warm-up is not.</param>
+    /// <param name="work">
+    /// What they do: <c>put</c>, <c>get</c> or <c>page</c>. The load continues from the warm-up into the measurement, so that the requests
+    /// in flight at its start make up for those at its end. Rejections during the warm-up count as errors too.
+    /// </param>
+    /// <param name="requests">The number of requests; null: as many as fit in the work's duration.</param>
     /// <param name="perConnection">Callers that share a connection, at most.</param>
     /// <exception cref="InvalidOperationException">It failed.</exception>
-    public static async Task<ClosedLoop.Outcome> Run(KVClient kv, string url, Work work, int perConnection, CancellationToken cancel)
+    public static async Task<ClosedLoop.Outcome> Run(KVClient kv, string url, Work work, int? requests, int perConnection,
+        CancellationToken cancel)
     {
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8("bench"), Value = ByteString.CopyFrom(new byte[work.ValueSize]) };
-        var get = new RangeRequest { Key = put.Key };
-        // a channel that found the node starting pauses before it tries again
-        await kv.PutAsync(put, new CallOptions(cancellationToken: cancel).WithWaitForReady());
+        var (value, isPut, warmUp) = (new byte[work.ValueSize], work.Op == "put", TimeSpan.FromSeconds(work.WarmUp));
+        new Random(1).NextBytes(value);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("bench"), Value = ByteString.CopyFrom(value) };
+        var get = work.Op == "page" ? KeySpace.Page(work.Keys) : new RangeRequest { Key = put.Key, CountOnly = isPut };
+        if (work.Op == "get") await kv.PutAsync(put, cancellationToken: cancel);
         var before = await kv.RangeAsync(get, cancellationToken: cancel);
 
         var folder = Directory.CreateTempSubdirectory("h2load-");
@@ -44,44 +49,59 @@ internal static partial class H2Load
         {
             var (request, answers, said) =
                 (Path.Combine(folder.FullName, "request"), Path.Combine(folder.FullName, "answers"), Path.Combine(folder.FullName, "said"));
-            await File.WriteAllBytesAsync(request, Frame(work.Op == "get" ? get : put), cancel);
+            await File.WriteAllBytesAsync(request, Frame(isPut ? put : get), cancel);
             var connections = Enumerable.Range((work.Clients + perConnection - 1) / perConnection, work.Clients)
                 .First(c => work.Clients % c == 0);
             string[] arguments =
             [
-                "--duration", work.Seconds.ToString(CultureInfo.InvariantCulture), "--clients", $"{connections}",
+                requests is null ? $"--duration={Math.Ceiling(1000 * (work.WarmUp + work.Seconds))}ms" : $"--requests={requests}",
+                "--clients", $"{connections}",
                 "--max-concurrent-streams", $"{work.Clients / connections}", "--data", request,
                 "--log-file", answers, "--header", "content-type: application/grpc", "--header", "te: trailers",
-                $"{url}/etcdserverpb.KV/{(work.Op == "get" ? "Range" : "Put")}",
+                $"{url}/etcdserverpb.KV/{(isPut ? "Put" : "Range")}",
             ];
-            var clock = Stopwatch.StartNew();
             var process = Started.Start(said, "h2load", arguments);
             try
             {
-                await process.WaitForExitAsync(cancel);
+                await process.WaitForExitAsync(cancel).WaitAsync(warmUp + TimeSpan.FromSeconds(work.Seconds) + Overtime, cancel);
             }
             finally
             {
                 Started.Kill(process);
             }
-            var took = clock.Elapsed;
             if (process.ExitCode != 0) throw new InvalidOperationException($"h2load: {Started.LastLine(said)}");
-            var latencies = new Latencies();
-            await foreach (var line in File.ReadLinesAsync(answers, cancel))
-                if (line.Split('\t') is [_, "200", var micros])
-                    latencies.Add(TimeSpan.FromMicroseconds(long.Parse(micros, CultureInfo.InvariantCulture)));
-
+            var (latencies, answered) = await ReadLog(answers, warmUp, cancel);
             var after = await kv.RangeAsync(get, cancellationToken: cancel);
-            var bytes = long.Parse(DataBytes().Match(await File.ReadAllTextAsync(said, cancel)).Groups[1].Value,
-                CultureInfo.InvariantCulture);
-            var done = work.Op == "get" ? bytes / (FrameHead + before.CalculateSize()) : after.Header.Revision - before.Header.Revision;
-            var refused = Math.Max(0, latencies.Count - done);
-            return new ClosedLoop.Outcome(latencies, refused, refused > 0 ? "rejected by the node; h2load reports no reason" : null, took);
+            var summary = Summary().Match(await File.ReadAllTextAsync(said, cancel));
+            if (!summary.Success) throw new InvalidOperationException($"h2load printed no summary: {Started.LastLine(said)}");
+            var took = double.Parse(summary.Groups["time"].Value, CultureInfo.InvariantCulture)
+                * TimeSpan.FromMicroseconds(summary.Groups["unit"].Value switch { "us" => 1, "ms" => 1000, _ => 1_000_000 });
+            var bytes = long.Parse(summary.Groups["bytes"].Value, CultureInfo.InvariantCulture);
+            var done = isPut ? after.Header.Revision - before.Header.Revision : bytes / (FrameHead + before.CalculateSize());
+            var refused = Math.Clamp(answered - done, 0, latencies.Count);
+            var error = refused > 0 ? "rejected by the node; h2load reports no reason" : null;
+            return new ClosedLoop.Outcome(latencies, refused, error, took - warmUp);
         }
         finally
         {
             folder.Delete(recursive: true);
         }
+    }
+
+    // Each line has a request's start and duration in microseconds, and its HTTP status.
+    private static async Task<(Latencies AfterWarmUp, long Answered)> ReadLog(string log, TimeSpan warmUp, CancellationToken cancel)
+    {
+        var (latencies, answered, first) = (new Latencies(), 0L, (long?)null);
+        await foreach (var line in File.ReadLinesAsync(log, cancel))
+        {
+            if (line.Split('\t') is not [var startText, "200", var microsText, ..]) continue;
+            var start = long.Parse(startText, CultureInfo.InvariantCulture);
+            var micros = long.Parse(microsText, CultureInfo.InvariantCulture);
+            first ??= start;
+            answered++;
+            if (start + micros - first >= warmUp.TotalMicroseconds) latencies.Add(TimeSpan.FromMicroseconds(micros));
+        }
+        return (latencies, answered);
     }
 
     private static byte[] Frame(IMessage message)
@@ -92,6 +112,7 @@ internal static partial class H2Load
         return frame;
     }
 
-    [GeneratedRegex(@"\((\d+)\) data$", RegexOptions.Multiline)]
-    private static partial Regex DataBytes();
+    [GeneratedRegex(@"^finished in (?<time>[\d.]+)(?<unit>[mu]?s),.*\((?<bytes>\d+)\) data$",
+        RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Summary();
 }

@@ -58,8 +58,8 @@ internal sealed record Options(
         };
         var against = new Option<string?>("--against")
         {
-            Description = "Compares with another commit of this repository, built in a temporary worktree; each is measured by its own "
-                + "akkapaxos bench.",
+            Description = "Compares with another commit of this repository, or with a directory that holds a built program; each is "
+                + "measured by its own akkapaxos bench.",
             HelpName = "REV",
         };
         var json = new Option<bool>("--json") { Description = "Prints all results of every round as JSON." };
@@ -169,10 +169,10 @@ internal sealed record Options(
         return option;
     }
 
-    private static Option<string?> List(string name, string description, string? value) =>
+    internal static Option<string?> List(string name, string description, string? value) =>
         new(name) { Description = description, HelpName = "A,B,...", DefaultValueFactory = _ => value };
 
-    private static void Each(System.CommandLine.Parsing.OptionResult result, Option option, Func<string, bool> isGood, string what)
+    internal static void Each(System.CommandLine.Parsing.OptionResult result, Option option, Func<string, bool> isGood, string what)
     {
         if (result.Tokens is [var given] && given.Value.Split(',', StringSplitOptions.TrimEntries) is var parts && !parts.All(isGood))
             result.AddError($"{option.Name}: {given.Value} is not {what}");

@@ -20,6 +20,7 @@ Hosts.AddTo(root);
 Soak.AddTo(root);
 GroupBenches.AddTo(root);
 Restart.AddTo(root);
+ScorecardOptions.AddTo(root, (options, cancel) => Scorecard.Run(options, Console.Out, Console.Error, cancel));
 try
 {
     var parsed = root.Parse(args, AkkaPaxos.Cli.Program.Parsing);
@@ -65,8 +66,7 @@ static async Task<int> Run(Options options, CancellationToken cancel)
         await join.Run(Console.Out, cancel);
         return 0;
     }
-    if (options.Against is not null) Console.Error.WriteLine($"building {options.Against}");
-    using var other = options.Against is { } revision ? await OtherRevision.Build(revision, cancel) : null;
+    var other = options.Against is { } revision ? await Build.OfRevision(revision, cancel) : null;
     await Compare(options, Contenders.Of(options, other), cancel);
     if (options.IsSmoke)
         await Compare(options with { Embedded = true }, Contenders.Of(options with { Embedded = true, Only = [] }, null), cancel);

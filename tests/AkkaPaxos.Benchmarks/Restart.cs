@@ -40,10 +40,10 @@ internal static class Restart
                 await nodes.Cluster.WaitForAgreement(Patience, cancel);
                 var status = (await node.Http.GetFromJsonAsync<NodeReport>("/status", cancel))!;
                 var before = await SentByOthers(node.Id);
-                Started.Kill(node.Process!);
+                nodes.Kill(node.Process!);
                 await Task.Delay(Away, cancel);
                 var clock = Stopwatch.StartNew();
-                nodes.StartAgain(node);
+                nodes.StartNode(node);
                 while (!await IsReady(node.Http, cancel))
                 {
                     if (!node.IsRunning || clock.Elapsed > Patience)
@@ -59,16 +59,16 @@ internal static class Restart
         Comparison.EmptyFolder(folder);
     }
 
-    private static async Task<bool> IsReady(HttpClient node, CancellationToken cancel)
+    internal static async Task<bool> IsReady(HttpClient node, CancellationToken cancel)
     {
         try
         {
             using var answer = await node.GetAsync("/readyz", cancel);
             return answer.IsSuccessStatusCode;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancel.IsCancellationRequested)
         {
-            return false; // the node does not listen before it can serve
+            return false; // the node does not listen yet, or is too busy to answer
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using System.Globalization;
 using AkkaPaxos.Benchmarks;
 
 namespace AkkaPaxos.Cluster.Tests;
@@ -68,6 +69,59 @@ public class BenchTests : RealProcesses
     }
 
     [Fact]
+    public void Score_table_shows_medians_and_ratios_within_each_round()
+    {
+        var table = new ScoreTable(("native", "etcd"), ("jit", "etcd"));
+        foreach (var (round, jit, etcd) in ((int, double, double)[])[(1, 3000, 1000), (2, 400, 200), (3, 2000, 500)])
+        {
+            table.Add("puts/s", "jit", round, jit);
+            table.Add("puts/s", "etcd", round, etcd);
+        }
+        table.Add("start, s", "jit", 2, 1.234);
+        var text = new StringWriter { NewLine = "\n" };
+        table.Print(["native", "jit", "etcd"], text);
+        Assert.Equal("""
+
+            | | jit | jit / etcd | etcd |
+            |---|---:|---:|---:|
+            | puts/s | 2,000 | 3.00 (2.00-4.00) | 500 |
+            | start, s | 1.23 |  |  |
+
+            """, text.ToString());
+    }
+
+    [Theory]
+    [InlineData("--rows idle,get --seconds 0.5", "idle,get-1,get-64,get-256 for 0.5")]
+    [InlineData("--rows put-1m", "put-1m for 1.5")]
+    [InlineData("--rows put-2", "--rows: put-2 is not a list of rows")]
+    [InlineData("--seconds NaN", "--seconds: NaN is not a number from 0.1 to 3600")]
+    public async Task Scorecard_options_select_rows_or_are_rejected(string line, string expected)
+    {
+        var (command, selected) = (new RootCommand(), "");
+        ScorecardOptions.AddTo(command, (options, _) =>
+        {
+            selected = FormattableString.Invariant($"{string.Join(',', options.Rows)} for {options.Seconds}");
+            return Task.FromResult(0);
+        });
+        var parsed = command.Parse($"etcd {line}");
+        if (parsed.Errors.Count == 0) await parsed.InvokeAsync();
+        Assert.Equal(expected, parsed.Errors.SingleOrDefault()?.Message ?? selected);
+    }
+
+    [Trait("Circle", "outer")]
+    [FactWithH2Load]
+    public async Task Scorecard_measures_each_selected_row()
+    {
+        var output = new StringWriter();
+        var options = new ScorecardOptions(["start", "pages", "put-64k", "failover", "restart"], ["jit"], 1, 3, 0, 1000, 1, null, Folder);
+        Assert.True(await Scorecard.Run(options, output, TextWriter.Null, default) == 0, output.ToString());
+        var figures = output.ToString().Split('\n').Where(line => line.StartsWith("| ", StringComparison.Ordinal)).Skip(1)
+            .Select(line => double.Parse(line.Split('|')[2], CultureInfo.InvariantCulture)).ToList();
+        Assert.Equal(5, figures.Count);
+        Assert.All(figures, figure => Assert.True(figure > 0, output.ToString()));
+    }
+
+    [Fact]
     public void A_soak_names_what_has_grown_and_takes_no_wait_for_other_programs_for_it()
     {
         var tenth = new Soak.Taken(200_000, 10_000, Disk: 100, Memory: 100, Restart: 2, RestartWork: 3);
@@ -105,6 +159,11 @@ public class BenchTests : RealProcesses
         {
             if (!bench.HasExited) bench.Kill(entireProcessTree: true);
         }
+    }
+
+    private sealed class FactWithH2LoadAttribute : FactAttribute
+    {
+        public FactWithH2LoadAttribute() => Skip = H2Load.Missing;
     }
 
     /// <summary>The processes whose command line names a file in this test's folder.</summary>

@@ -29,7 +29,8 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
     public override async Task Start(string folder, int nodes, CancellationToken cancel)
     {
         _cluster = new LocalCluster(hosts ?? [.. Enumerable.Repeat(LocalHost.Loopback, nodes)], folder, [.. settings]);
-        (var leader, var report, Durability) = await Start(_cluster, cancel);
+        foreach (var node in _cluster.Nodes) StartNode(node);
+        (var leader, var report, Durability) = await Inspect(_cluster, cancel);
         _addresses = [leader.Address, .. _cluster.Nodes.Where(n => n != leader).Select(n => n.Address)];
         _system = ActorSystem.Create("bench",
             ConfigurationFactory.ParseString($"akka {{ loglevel = OFF, stdout-loglevel = OFF }}\nakkapaxos.links = {report.Links}")
@@ -38,8 +39,8 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
         await UntilDone("AkkaPaxos accepted no write", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop), cancel);
     }
 
-    /// <summary>Starts a node that was killed.</summary>
-    public void StartAgain(LocalNode node)
+    /// <summary>Starts a node that is new or was killed.</summary>
+    public void StartNode(LocalNode node)
     {
         Cluster.Start(node);
         Own(node.Process!);

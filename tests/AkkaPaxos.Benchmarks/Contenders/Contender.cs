@@ -61,15 +61,11 @@ internal abstract class Contender : IAsyncDisposable
         return process;
     }
 
-    /// <summary>Starts nodes of the akkapaxos program, and returns once one leads.</summary>
-    /// <returns>Which, what a node says of itself, and what is durable.</returns>
-    protected async Task<(LocalNode Leader, NodeReport Report, string Durability)> Start(LocalCluster cluster, CancellationToken cancel)
+    /// <summary>Waits until one of the nodes of the akkapaxos program leads.</summary>
+    /// <returns>The leader, the first node's report, and a description of what is durable.</returns>
+    protected static async Task<(LocalNode Leader, NodeReport Report, string Durability)> Inspect(LocalCluster cluster,
+        CancellationToken cancel)
     {
-        foreach (var node in cluster.Nodes)
-        {
-            cluster.Start(node);
-            Own(node.Process!);
-        }
         var leader = await cluster.WaitForLeader(Patience, cancel);
         var reports = await Task.WhenAll(cluster.Nodes.Select(async n => (await n.Http.GetFromJsonAsync<NodeReport>("/status", cancel))!));
         return (leader, reports[0], $"AkkaPaxos: {BenchDurability.Of(reports).Text} (from /status: {reports[0].Durability?.Detail})");
@@ -84,12 +80,37 @@ internal abstract class Contender : IAsyncDisposable
         return (Cpu() - before) / clock.Elapsed / _processes.Count;
     }
 
-    /// <summary>The processor time that the nodes have taken so far.</summary>
-    protected TimeSpan Cpu() => _processes.Aggregate(TimeSpan.Zero, (sum, p) =>
+    /// <summary>Waits until the nodes have finished the work that a load left behind, or until <paramref name="deadline"/>.</summary>
+    public async Task Settle(TimeSpan deadline, CancellationToken cancel)
+    {
+        const double Quiet = 0.05;
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < deadline;)
+            if (await IdleShare(TimeSpan.FromMilliseconds(100), cancel) < Quiet) return;
+    }
+
+    /// <summary>The mean resident memory of the nodes, in bytes.</summary>
+    public double ResidentBytes() => _processes.Average(p =>
     {
         p.Refresh();
-        return sum + p.TotalProcessorTime;
+        return p.WorkingSet64;
     });
+
+    /// <summary>Sends a signal, such as <c>STOP</c>, to all nodes.</summary>
+    public void Signal(string name)
+    {
+        using var kill = Process.Start("/bin/sh", ["-c", $"kill -s {name} {string.Join(' ', _processes.Select(p => p.Id))}"]);
+        kill.WaitForExit();
+    }
+
+    /// <summary>Ends a node with SIGKILL.</summary>
+    public void Kill(Process process)
+    {
+        Started.Kill(process);
+        _processes.Remove(process);
+    }
+
+    /// <summary>The CPU time that the nodes have used so far.</summary>
+    protected TimeSpan Cpu() => _processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + ProcessClock.Read(p));
 
     public virtual ValueTask DisposeAsync()
     {

@@ -10,7 +10,7 @@ internal static class Contenders
 
     /// <summary>Those of a comparison, in the order in which they run, and whom the others stand beside.</summary>
     /// <exception cref="CliException">--only names one that there is not.</exception>
-    public static (IReadOnlyList<Entry> Entries, string Beside) Of(Options options, OtherRevision? other)
+    public static (IReadOnlyList<Entry> Entries, string Beside) Of(Options options, Build? other)
     {
         var (all, beside) = All(options, other);
         if (options.Only.FirstOrDefault(name => all.All(e => e.Name != name)) is { } unknown)
@@ -18,7 +18,7 @@ internal static class Contenders
         return ([.. all.Where(e => options.Only.Length == 0 || options.Only.Contains(e.Name))], beside);
     }
 
-    private static (List<Entry> All, string Beside) All(Options options, OtherRevision? other)
+    private static (List<Entry> All, string Beside) All(Options options, Build? other)
     {
         if (options.Embedded)
             return ([

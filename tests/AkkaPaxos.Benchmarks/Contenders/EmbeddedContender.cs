@@ -47,7 +47,7 @@ internal sealed class EmbeddedContender : Contender
     public static EmbeddedContender Entities(string kind, int groups)
     {
         string? ports = null;
-        return new(kind, "durable", (folder, nodes) =>
+        return new($"entities ({kind})", "durable", (folder, nodes) =>
         {
             ports ??= string.Join(',', LocalPorts.Free(nodes));
             return [.. Enumerable.Range(0, nodes).Select(i => (string[])["host", "entities", ports, $"{i}", folder, kind, $"{groups}"])];
@@ -97,10 +97,11 @@ internal sealed class EmbeddedContender : Contender
         if (work.WarmUp > 0)
             await Ask<Figures>(await FindLeader(cancel), JsonSerializer.Serialize(work with { Seconds = work.WarmUp, WarmUp = 0 }), cancel);
         var leader = await FindLeader(cancel);
-        var before = await Allocated(cancel);
+        var (before, cpu) = (await Allocated(cancel), Cpu());
         var figures = await Ask<Figures>(leader, JsonSerializer.Serialize(work with { WarmUp = 0 }), cancel);
         return figures with
         {
+            NodeMicros = figures.Operations > 0 ? (Cpu() - cpu).TotalMicroseconds / figures.Operations : null,
             AllocatedBytes = figures.Operations > 0
             ? Math.Round((await Allocated(cancel) - before) / (double)figures.Operations) : null
         };

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Globalization;
 using AkkaPaxos.Cli;
+using AkkaPaxos.Kv;
 
 namespace AkkaPaxos.Benchmarks;
 
@@ -7,6 +9,8 @@ namespace AkkaPaxos.Benchmarks;
 internal sealed class EtcdContender : GrpcContender
 {
     private readonly HttpClient _http = new();
+    private string _folder = "";
+    private string[] _clients = [], _peers = [];
 
     /// <summary>How it stands in a list of contenders.</summary>
     public static Entry Entry { get; } =
@@ -16,23 +20,25 @@ internal sealed class EtcdContender : GrpcContender
         Environment.GetEnvironmentVariable("PATH")?.Split(':').Any(p => File.Exists(Path.Combine(p, program))) == true;
 
     /// <inheritdoc/>
-    public override async Task Start(string folder, int nodes, CancellationToken cancel)
+    protected override IEnumerable<string> Configure(string folder, int nodes)
     {
         var urls = LocalPorts.Free(2 * nodes).Select(p => $"http://127.0.0.1:{p}").ToArray();
-        var (clients, peers) = (urls[..nodes], urls[nodes..]);
-        var status = await Serve([.. Enumerable.Range(0, nodes).Select(i =>
-        {
-            string[] arguments =
-            [
-                "--name", $"e{i}", "--data-dir", Path.Combine(folder, $"etcd{i}"), "--listen-client-urls",
-                clients[i], "--advertise-client-urls", clients[i],
-                "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
-                "--initial-cluster", string.Join(',', peers.Select((peer, n) => $"e{n}={peer}")), "--log-level", "error",
-            ];
-            return (clients[i], Own(Started.Start(Path.Combine(folder, $"etcd{i}.log"), "etcd", arguments)));
-        })], cancel);
-        Durability = $"etcd {status.Version}: durable by default, it syncs its log before it replies (no option disables this)";
+        (_folder, _clients, _peers) = (folder, urls[..nodes], urls[nodes..]);
+        return _clients;
     }
+
+    /// <inheritdoc/>
+    protected override Process StartNode(int node) => Started.Start(Path.Combine(_folder, $"etcd{node}.log"), "etcd",
+    [
+        "--name", $"e{node}", "--data-dir", Path.Combine(_folder, $"etcd{node}"),
+        "--listen-client-urls", _clients[node], "--advertise-client-urls", _clients[node],
+        "--listen-peer-urls", _peers[node], "--initial-advertise-peer-urls", _peers[node],
+        "--initial-cluster", string.Join(',', _peers.Select((peer, n) => $"e{n}={peer}")), "--log-level", "error",
+    ]);
+
+    /// <inheritdoc/>
+    protected override Task<string> DescribeDurability(StatusResponse leader, CancellationToken cancel) =>
+        Task.FromResult($"etcd {leader.Version}: durable by default, it syncs its log before it replies (no option disables this)");
 
     /// <inheritdoc/>
     public override async Task Look(CancellationToken cancel)

@@ -17,29 +17,80 @@ internal abstract class GrpcContender : ClientContender
     private const int WatchesPerStream = 100;
 
     private readonly List<GrpcChannel> _channels = [];
-    private IReadOnlyList<(string Url, Process Process)> _nodes = [];
+    private (string Url, Process Process)[] _nodes = [];
     private KVClient[][] _clients = []; // by node and connection
     private int _target;
 
     /// <summary>Where the one that leads serves.</summary>
     protected string Leader => _nodes[_target].Url;
 
-    /// <summary>Goes on once the nodes, which have been started, take writes.</summary>
-    protected async Task<StatusResponse> Serve(IReadOnlyList<(string Url, Process Process)> nodes, CancellationToken cancel)
+    /// <summary>A client of the leader.</summary>
+    public KVClient Kv => _clients[_target][0];
+
+    /// <summary>The time from the start of the first process until every node had acknowledged a write.</summary>
+    public TimeSpan StartTime { get; private set; }
+
+    /// <summary>Configures a new cluster, and returns the URL of each node's API.</summary>
+    protected abstract IEnumerable<string> Configure(string folder, int nodes);
+
+    /// <summary>Starts the process of a node, numbered from 0.</summary>
+    protected abstract Process StartNode(int node);
+
+    /// <summary>Describes what the running cluster makes durable.</summary>
+    protected abstract Task<string> DescribeDurability(StatusResponse leader, CancellationToken cancel);
+
+    /// <inheritdoc/>
+    public override async Task Start(string folder, int nodes, CancellationToken cancel)
     {
-        _nodes = nodes;
-        _clients = [.. nodes.Select(_ => Array.Empty<KVClient>())];
+        string[] urls = [.. Configure(folder, nodes)];
+        var began = Stopwatch.GetTimestamp();
+        _nodes = [.. urls.Select((url, i) => (url, Own(StartNode(i))))];
+        StartTime = Stopwatch.GetElapsedTime(began, (await Task.WhenAll(_nodes.Select(node => FirstWrite(node, cancel)))).Max());
+        _clients = [.. urls.Select(_ => Array.Empty<KVClient>())];
         await Connect(1, cancel);
-        await UntilDone($"{GetType().Name}: no write succeeded", stop => Put(0, ByteString.CopyFromUtf8("ready"), ByteString.Empty, stop),
-            cancel);
         (_target, var status) = await FindLeader(cancel);
-        return status;
+        Durability = await DescribeDurability(status, cancel);
+    }
+
+    /// <summary>Waits until every node serves writes, and directs the load at the current leader.</summary>
+    public async Task Reconnect(CancellationToken cancel)
+    {
+        await Task.WhenAll(_nodes.Select(node => FirstWrite(node, cancel)));
+        (_target, _) = await FindLeader(cancel);
+    }
+
+    /// <summary>Runs h2load against the leader.</summary>
+    /// <param name="requests">The number of requests; null: as many as fit in the work's duration.</param>
+    public Task<ClosedLoop.Outcome> Load(Work work, int? requests, CancellationToken cancel) =>
+        H2Load.Run(Kv, Leader, work, requests, ClientsPerConnection, cancel);
+
+    /// <summary>Kills a follower, and returns the time from the start of its new process until it acknowledges a write.</summary>
+    public async Task<TimeSpan> RestartFollower(CancellationToken cancel)
+    {
+        var follower = (_target + 1) % _nodes.Length;
+        Kill(_nodes[follower].Process);
+        var began = Stopwatch.GetTimestamp();
+        _nodes[follower].Process = Own(StartNode(follower));
+        return Stopwatch.GetElapsedTime(began, await FirstWrite(_nodes[follower], cancel));
+    }
+
+    /// <summary>Kills the leader, and returns the longest time for which a follower acknowledges no write.</summary>
+    public async Task<TimeSpan> StallAtFollower(CancellationToken cancel)
+    {
+        using var probe = new NodeProbe(_nodes[(_target + 1) % _nodes.Length].Url);
+        return await probe.LongestStall(() => Kill(_nodes[_target].Process), cancel);
+    }
+
+    private static async Task<long> FirstWrite((string Url, Process Process) node, CancellationToken cancel)
+    {
+        using var probe = new NodeProbe(node.Url);
+        return await probe.FirstWrite(node.Process, cancel);
     }
 
     /// <inheritdoc/>
     protected override Task Connect(int clients, CancellationToken cancel)
     {
-        for (var node = 0; node < _nodes.Count; node++)
+        for (var node = 0; node < _nodes.Length; node++)
             while (_clients[node].Length * ClientsPerConnection < clients)
                 _clients[node] = [.. _clients[node], new KVClient(Channel(_nodes[node].Url))];
         return Task.CompletedTask;
@@ -59,19 +110,16 @@ internal abstract class GrpcContender : ClientContender
         if (work.Op == "get-follower") return await MeasureAtFollower(work with { Op = "get" }, cancel) with { Op = work.Op };
         if (work.Op == "put-told") return await MeasureUntilTold(work, cancel);
         if (!work.ByH2Load) return await base.Measure(work, cancel);
-        await Connect(1, cancel);
-        Task<ClosedLoop.Outcome> Run(double seconds) =>
-            H2Load.Run(_clients[_target][0], Leader, work with { Seconds = seconds }, ClientsPerConnection, cancel);
-        if (work.WarmUp > 0) await Run(work.WarmUp);
+        if (work.WarmUp > 0) await Load(work with { Seconds = work.WarmUp, WarmUp = 0 }, null, cancel);
         var cpu = Cpu();
-        var run = await Run(work.Seconds);
+        var run = await Load(work with { WarmUp = 0 }, null, cancel);
         return Figures.Of(work, run, null, Cpu() - cpu);
     }
 
     private async Task<Figures> MeasureAtFollower(Work work, CancellationToken cancel)
     {
         var leader = _target;
-        _target = (leader + 1) % _nodes.Count;
+        _target = (leader + 1) % _nodes.Length;
         var figures = await Measure(work, cancel);
         _target = leader;
         return figures;
@@ -145,22 +193,22 @@ internal abstract class GrpcContender : ClientContender
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled)
         {
-            Interlocked.CompareExchange(ref _target, (target + 1) % _nodes.Count, target);
+            Interlocked.CompareExchange(ref _target, (target + 1) % _nodes.Length, target);
             throw;
         }
     }
 
     private async Task<(int Node, StatusResponse Status)> FindLeader(CancellationToken cancel)
     {
-        var maintenance = _nodes.Select(n => new MaintenanceClient(Channel(n.Url))).ToList();
-        while (true)
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience;)
         {
-            foreach (var (i, node) in maintenance.Index())
+            foreach (var (i, node) in _nodes.Index())
             {
                 cancel.ThrowIfCancellationRequested();
+                using var channel = GrpcChannel.ForAddress(node.Url);
                 try
                 {
-                    var status = await node.StatusAsync(new StatusRequest(), cancellationToken: cancel);
+                    var status = await new MaintenanceClient(channel).StatusAsync(new StatusRequest(), cancellationToken: cancel);
                     if (status.Leader != 0 && status.Leader == status.Header.MemberId) return (i, status);
                 }
                 catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
@@ -170,6 +218,7 @@ internal abstract class GrpcContender : ClientContender
             }
             await Task.Delay(TimeSpan.FromMilliseconds(50), cancel);
         }
+        throw new TimeoutException($"no leader within {Patience.TotalSeconds:0} s");
     }
 
     /// <summary>Watches that are there until this is disposed.</summary>

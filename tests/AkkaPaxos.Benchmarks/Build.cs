@@ -1,0 +1,79 @@
+using System.Diagnostics;
+
+namespace AkkaPaxos.Benchmarks;
+
+/// <summary>A build of the akkapaxos program other than this checkout's JIT build.</summary>
+/// <param name="Name">Its name in tables and for <c>--only</c>.</param>
+/// <param name="Program">Its directory, or its native executable.</param>
+internal sealed record Build(string Name, string Program)
+{
+    private const string Assembly = "AkkaPaxos.Cli.dll";
+
+    /// <summary>The native executable that AKKAPAXOS_NATIVE names, or else this checkout's, which is compiled if necessary.</summary>
+    /// <exception cref="InvalidOperationException">It does not exist, or cannot be built.</exception>
+    public static async Task<Build> Native(CancellationToken cancel)
+    {
+        if (Environment.GetEnvironmentVariable("AKKAPAXOS_NATIVE") is { Length: > 0 } named)
+            return File.Exists(named) ? new("native", Path.GetFullPath(named))
+                : throw new InvalidOperationException($"AKKAPAXOS_NATIVE: {named} is not a file");
+        Console.Error.WriteLine("building the native program unless it is up to date; this can take ten minutes");
+        return new("native", await Run(null, "scripts/build", ["--native"], "the native build failed", cancel));
+    }
+
+    /// <summary>The JIT program of another commit, which is built once and kept in <c>.build</c>.</summary>
+    /// <param name="revision">A commit, or a directory that holds a built program.</param>
+    /// <exception cref="InvalidOperationException">There is no such commit, or it cannot be built.</exception>
+    public static async Task<Build> OfRevision(string revision, CancellationToken cancel)
+    {
+        if (File.Exists(Path.Combine(revision, Assembly))) return new(new DirectoryInfo(revision).Name, Path.GetFullPath(revision));
+        var failed = $"--against {revision}";
+        var commit = await Run(null, "git", ["rev-parse", "--verify", "--quiet", "--end-of-options", $"{revision}^{{commit}}"],
+            $"{failed}: neither a commit of this repository nor a directory with {Assembly}", cancel);
+        var name = await Run(null, "git", ["rev-parse", "--short=7", commit], failed, cancel);
+        var build = new Build(name, Path.GetFullPath(Path.Combine(".build", $"against-{commit}")));
+        if (Directory.Exists(build.Program)) return build;
+
+        Console.Error.WriteLine($"building {name}");
+        var (worktree, unfinished) = (Directory.CreateTempSubdirectory("akkapaxos-against-").FullName, $"{build.Program}-unfinished");
+        try
+        {
+            await Run(null, "git", ["worktree", "add", "--quiet", "--detach", worktree, commit], failed, cancel);
+            await Run(worktree, "dotnet",
+            [
+                "publish", "src/AkkaPaxos.Cli/AkkaPaxos.Cli.csproj", "-c", "Release", "-v", "quiet", "-nologo", "--use-current-runtime",
+                "--self-contained", "false", "-p:PublishReadyToRun=true", "-p:RunAnalyzers=false", "-o", Comparison.EmptyFolder(unfinished),
+            ], $"{failed}: the build failed", cancel);
+            Directory.Move(unfinished, build.Program);
+            return build;
+        }
+        finally
+        {
+            using var remove = Process.Start("git", ["worktree", "remove", "--force", worktree]);
+            remove.WaitForExit();
+            if (Directory.Exists(worktree)) Directory.Delete(worktree, recursive: true);
+        }
+    }
+
+    private static async Task<string> Run(string? folder, string program, string[] arguments, string failed, CancellationToken cancel)
+    {
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = folder ?? ""
+        };
+        using var process = Started.Add(Process.Start(start)!);
+        try
+        {
+            var errors = process.StandardError.ReadToEndAsync(cancel);
+            var said = await process.StandardOutput.ReadToEndAsync(cancel);
+            await process.WaitForExitAsync(cancel);
+            var wrong = (await errors).Trim() is { Length: > 0 } text ? text : said.Trim();
+            return process.ExitCode == 0 ? said.Trim() : throw new InvalidOperationException($"{failed}: {wrong}".TrimEnd(' ', ':'));
+        }
+        finally
+        {
+            Started.Kill(process);
+        }
+    }
+}
