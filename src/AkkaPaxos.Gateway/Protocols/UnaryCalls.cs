@@ -25,6 +25,7 @@ internal sealed class UnaryCalls
     private const int Head = 5; // bytes before a message: whether it is compressed, and its length
     private const string Gzip = "gzip";
     private const int LongResponse = 64 << 10; // bytes; shorter ones fit in the buffers on the way
+    private const int MaxContiguous = 2 << 20; // bytes that are encoded into one pooled buffer, instead of into 4 KiB pieces
     private const string AcceptedCompression = "grpc-accept-encoding";
     private const int MaxTrailerLength = 3000; // characters of an error's text and of its details; clients accept 8 KiB of trailers in all
 
@@ -291,9 +292,13 @@ internal sealed class UnaryCalls
             WriteHead(body, isCompressed: true, (int)compressed.Length);
             body.Write(compressed.GetBuffer().AsSpan(0, (int)compressed.Length));
         }
+        else if (length > MaxContiguous)
+        {
+            WriteHead(body, isCompressed: false, length);
+            message.WriteTo(body);
+        }
         else
         {
-            // One buffer for all: the writer's own are 4 KiB each.
             var frame = body.GetSpan(Head + length);
             WriteHead(frame, isCompressed: false, length);
             message.WriteTo(frame.Slice(Head, length));
