@@ -9,7 +9,7 @@ public sealed class FailoverTests(ITestOutputHelper output) : RealProcesses
     // The election timeout outlasts the test, so every ballot here is due to the start of the cluster or to a lost peer.
     [Theory]
     [InlineData("auto")]
-    [InlineData("off")]
+    [InlineData("akka")]
     public async Task A_start_and_a_killed_leader_cost_one_ballot_each_and_a_restart_costs_none(string links)
     {
         using var cluster = Cluster(3, "akkapaxos.leader.timeout=1h", "akkapaxos.leader.timeout-max=1h", $"akkapaxos.links={links}");
