@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Dispatch;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Threads;
@@ -71,6 +72,65 @@ public class PromptExecutorTests() : Akka.TestKit.Xunit2.TestKit(PaxosSettings.D
         Assert.Equal(1001, turns.Count);
         Prompt().Tell(new Pass(0));
         Threads(1);
+    }
+
+    private sealed class Work(Action work) : IRunnable
+    {
+        public void Run() => work();
+
+        public void Execute() => work();
+    }
+
+    private static readonly PromptExecutor Short = new("short", TurnKind.Short), Long = new("long", TurnKind.Long);
+
+    [Fact]
+    public async Task Deferred_output_follows_all_short_turns_and_precedes_long_ones()
+    {
+        var (steps, done) = (new ConcurrentQueue<string>(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        PromptExecutor.Run(_ =>
+        {
+            Long.Execute(new Work(() =>
+            {
+                steps.Enqueue("long");
+                done.SetResult();
+            }));
+            PromptExecutor.Defer(new Work(() => steps.Enqueue("output")));
+            Short.Execute(new Work(() => steps.Enqueue("first")));
+            Short.Execute(new Work(() => steps.Enqueue("second")));
+        }, 0);
+        await done.Task.WaitAsync(InTime);
+        Assert.Equal(["first", "second", "output", "long"], steps);
+    }
+
+    [Fact]
+    public async Task A_blocked_long_turn_holds_back_no_read_turn_or_output()
+    {
+        var (read, release) = (new TaskCompletionSource<int>(), new TaskCompletionSource());
+        const TaskCreationOptions Async = TaskCreationOptions.RunContinuationsAsynchronously;
+        TaskCompletionSource output = new(Async), other = new(Async), blocked = new(Async);
+        Action<int> receive = _ =>
+        {
+            Long.Execute(new Work(() =>
+            {
+                Short.Execute(new Work(() => PromptExecutor.Defer(new Work(output.SetResult))));
+                blocked.SetResult();
+                release.Task.Wait();
+            }));
+            Long.Execute(new Work(other.SetResult));
+        };
+        var result = new TaskCompletionSource<int>(Async);
+        ThreadPool.QueueUserWorkItem(async _ =>
+            result.SetResult(await PromptExecutor.WhileAwaiting(new(read.Task), PromptExecutor.RunShortTurns(receive, 0))));
+        try
+        {
+            await Task.WhenAll(output.Task, other.Task, blocked.Task).WaitAsync(InTime);
+            read.SetResult(7);
+            Assert.Equal(7, await result.Task.WaitAsync(InTime));
+        }
+        finally
+        {
+            release.SetResult();
+        }
     }
 
     private sealed class Returner(ConcurrentQueue<int> turns, IActorRef reader) : UntypedActor

@@ -11,7 +11,7 @@ internal static class UnknownKeys
     private const string Ours = "akkapaxos";
 
     // Akka reads further keys in the sections of plugins and dispatchers, so only typos of ours are refused there.
-    private static readonly string[] Plugins = ["dispatcher", "journal-log", "journal-log-query", "snapshot-store"];
+    private static readonly string[] Plugins = ["dispatcher", "journal-log", "journal-log-query", "replica-dispatcher", "snapshot-store"];
 
     // These packages have sections of their own, which are checked if the service references the package.
     private static readonly (string Section, string Assembly)[] Packages = [("gateway", "AkkaPaxos.Gateway"), ("kv", "AkkaPaxos.Kv")];

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Journal;
 /// The thread completes the tasks of writes itself, so that none waits for another thread. A continuation must therefore be short, as
 /// telling an actor is.
 /// </remarks>
-internal sealed class LogWriter : IDisposable
+internal sealed class LogWriter : IDisposable, IThreadPoolWorkItem
 {
     // A larger commit would take so long that others should not wait for it.
     private const long CommitBytes = 8 << 20;
@@ -131,16 +131,19 @@ internal sealed class LogWriter : IDisposable
 
     private void Add(LogRequest request)
     {
+        bool isClosed, isFirst;
         lock (_gate)
         {
-            if (!_closing)
-            {
-                _asked.Add(request);
-                if (_asked.Count == 1) Monitor.Pulse(_gate);
-                return;
-            }
+            (isClosed, isFirst) = (_closing, _asked.Count == 0);
+            if (!isClosed) _asked.Add(request);
         }
-        request.Fail(new ObjectDisposedException("journal", "the journal is closed"));
+        if (isClosed) request.Fail(new ObjectDisposedException("journal", "the journal is closed"));
+        else if (isFirst) PromptExecutor.Defer(this); // so that the writes of all groups in this run of turns share the commit
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        lock (_gate) Monitor.Pulse(_gate);
     }
 
     /// <summary>Closes the log, after all requests before.</summary>

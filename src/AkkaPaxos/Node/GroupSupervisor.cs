@@ -284,7 +284,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     }
 
     private static Props DispatchedBy(Props role) =>
-        role.Type.IsAssignableTo(typeof(JournaledRole)) ? role.WithDispatcher(ProtocolSettings.Dispatcher) : role;
+        role.Type.IsAssignableTo(typeof(JournaledRole)) ? role.WithDispatcher(ProtocolSettings.Dispatcher)
+        : role.Type.IsAssignableTo(typeof(Replica)) ? role.WithDispatcher(ProtocolSettings.ReplicaDispatcher)
+        : role;
 
     private void StartDisk()
     {
@@ -324,6 +326,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Health = _health,
             Versions = _versions,
             Skips = _skips,
+            ReusesChildren = true,
         };
     }
 

@@ -9,6 +9,9 @@ public sealed record ProtocolSettings
     /// <summary>The dispatcher of actors whose turns are short; reference.conf says which those are.</summary>
     internal const string Dispatcher = "akkapaxos.dispatcher";
 
+    /// <summary>The dispatcher of replicas, which run user code.</summary>
+    internal const string ReplicaDispatcher = "akkapaxos.replica-dispatcher";
+
     /// <summary>Reads the settings.</summary>
     /// <param name="config">The section <c>akkapaxos</c>, with reference.conf behind it.</param>
     /// <exception cref="ConfigurationException">

@@ -59,6 +59,11 @@ public sealed record RoleContext(
     /// <summary>The commands that the replica leaves out on an operator's request.</summary>
     internal SkipAgreement Skips { get; init; } = new();
 
+    /// <summary>
+    /// Whether the standard leader gives finished commanders and confirmers new work. Off in explorations, whose states would multiply.
+    /// </summary>
+    internal bool ReusesChildren { get; init; }
+
     /// <summary>Where the replica finds those in its own process whom it tells what it executes.</summary>
     internal Subscriptions Subscriptions { get; init; } = new();
 

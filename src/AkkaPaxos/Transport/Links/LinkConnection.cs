@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.IO.Pipelines;
 using System.Net.Sockets;
+using Akka.Dispatch;
 using AkkaPaxos.Threads;
 using AkkaPaxos.Wire;
 using Google.Protobuf;
@@ -21,28 +21,27 @@ internal enum Sending
 }
 
 /// <summary>
-/// One connection of a link, for any number of senders at once. A sender that finds nobody writing writes its message itself, and then what
-/// others left meanwhile. So a lone message wakes no thread, and messages of the same moment travel together.
+/// One connection of a link, for any number of senders at once. The first sender writes at the end of its run of turns
+/// (<see cref="PromptExecutor"/>), together with what others have added meanwhile. So a lone message wakes no thread, and the messages of
+/// all groups share a write.
 /// </summary>
 /// <param name="stream">The connection, which this object closes.</param>
 /// <param name="limit">
 /// So many bytes may wait to be written, or a single larger message. Others are dropped, as Paxos lives with lost messages.
 /// </param>
-internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
+internal sealed class LinkConnection(Stream stream, long limit) : IDisposable, IThreadPoolWorkItem
 {
     /// <summary>A value of so many bytes is dropped while the same value still waits to be written.</summary>
     public const int LargeBytes = 64 << 10;
 
-    private const int ReadBytes = 64 << 10;
-    private const int KeptBytes = 1 << 20; // a buffer that a large message has made larger is given up
-    private const int TurnsOfOneSender = 16;
+    private const int WritesPerSender = 16;
 
-    private readonly PipeReader _reader = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: ReadBytes, leaveOpen: true));
+    private readonly ReceiveBuffer _received = new();
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<string> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<object> _large = new(ReferenceEqualityComparer.Instance);
-    private (ArrayBufferWriter<byte> Bytes, List<object> Large) _waiting = (new(), []), _written = (new(), []);
-    private bool _isWriting;
+    private SendBuffer _waiting = new(), _written = new();
+    private bool _isWriting; // or a write is deferred
     private bool _hasWritten; // since the last sign of life
     private long _heardAt = Environment.TickCount64;
 
@@ -57,7 +56,7 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
     {
         get
         {
-            lock (_gate) return _waiting.Bytes.WrittenCount + _written.Bytes.WrittenCount;
+            lock (_gate) return _waiting.Length + _written.Length;
         }
     }
 
@@ -73,20 +72,23 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
         lock (_gate)
         {
             if (Closed.IsCompleted) return Sending.Closed;
-            var waiting = _waiting.Bytes.WrittenCount + _written.Bytes.WrittenCount;
+            var waiting = _waiting.Length + _written.Length;
             if (waiting > 0 && waiting + frame > limit) return Sending.Dropped;
             if (large is not null)
             {
                 if (!_large.Add(large)) return Sending.Dropped;
                 _waiting.Large.Add(large);
             }
-            LinkFrame.Write(_waiting.Bytes, frame, form, manifest, target, sender);
+            LinkFrame.Write(_waiting, frame, form, manifest, target, sender);
             if (_isWriting) return Sending.Sent;
             _isWriting = true;
         }
-        _ = WriteAll();
+        if (frame >= LargeBytes) _ = WriteAll(); // it gains nothing from company, and the local journal takes long to encode it
+        else PromptExecutor.Defer(this);
         return Sending.Sent;
     }
+
+    void IThreadPoolWorkItem.Execute() => _ = WriteAll();
 
     /// <summary>Sends this side's half of the introduction.</summary>
     public async Task Introduce(IMessage form, CancellationToken cancel)
@@ -103,7 +105,7 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
         {
             (var hasWritten, _hasWritten) = (_hasWritten, false);
             if (hasWritten || _isWriting || Closed.IsCompleted) return;
-            _waiting.Bytes.Write((ReadOnlySpan<byte>)[0, 0, 0, 0]);
+            _waiting.Write((ReadOnlySpan<byte>)[0, 0, 0, 0]);
             _isWriting = true;
         }
         _ = WriteAll();
@@ -118,15 +120,15 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
                 lock (_gate)
                 {
                     Written();
-                    if (_waiting.Bytes.WrittenCount == 0)
+                    if (_waiting.Length == 0)
                     {
                         _isWriting = false;
                         return;
                     }
                     (_waiting, _written, _hasWritten) = (_written, _waiting, true);
                 }
-                if (turn % TurnsOfOneSender == 0) await Task.Yield(); // the sender has other work than others' messages
-                await stream.WriteAsync(_written.Bytes.WrittenMemory).ConfigureAwait(false);
+                if (turn % WritesPerSender == 0) await Task.Yield(); // the sender has other work than others' messages
+                for (var i = 0; i < _written.Chunks.Count; i++) await stream.WriteAsync(_written.Chunks[i]).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or SocketException or InvalidOperationException
@@ -139,9 +141,7 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
     private void Written()
     {
         foreach (var value in _written.Large) _large.Remove(value);
-        _written.Large.Clear();
-        if (_written.Bytes.Capacity > KeptBytes) _written.Bytes = new ArrayBufferWriter<byte>();
-        else _written.Bytes.ResetWrittenCount();
+        _written.Clear();
     }
 
     /// <summary>Receives the other side's half of the introduction.</summary>
@@ -151,47 +151,41 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
         var isBehindPreface = false;
         while (true)
         {
-            var came = await _reader.ReadAsync(cancel).ConfigureAwait(false);
-            var buffer = came.Buffer;
-            isBehindPreface = isBehindPreface || LinkFrame.TryTakePreface(ref buffer);
-            if (isBehindPreface && LinkFrame.TryTake(ref buffer, LinkFrame.MaxIntroduction, out var body))
+            var count = await stream.ReadAsync(_received.MakeRoom(), cancel).ConfigureAwait(false);
+            if (count == 0) throw new LinkProtocolException("the peer disconnected during the handshake");
+            _received.Advance(count);
+            isBehindPreface = isBehindPreface || _received.TryTakePreface();
+            if (!isBehindPreface || !_received.TryTakeFrame(LinkFrame.MaxIntroduction, out var body)) continue;
+            try
             {
-                T introduction;
-                try
-                {
-                    introduction = parser.ParseFrom(body);
-                }
-                catch (InvalidProtocolBufferException e)
-                {
-                    throw new LinkProtocolException($"its handshake is malformed: {e.Message}");
-                }
-                _reader.AdvanceTo(buffer.Start);
-                return introduction;
+                return parser.ParseFrom(body);
             }
-            _reader.AdvanceTo(buffer.Start, buffer.End);
-            if (came.IsCompleted) throw new LinkProtocolException("the peer disconnected during the handshake");
+            catch (InvalidProtocolBufferException e)
+            {
+                throw new LinkProtocolException($"its handshake is malformed: {e.Message}");
+            }
         }
     }
 
     /// <summary>Delivers the messages that come, on the thread on which they come, until the connection ends.</summary>
     /// <param name="max">The largest body of a frame.</param>
     /// <param name="deliver">Gets the body of each message. The bytes are valid until it returns.</param>
-    public async Task Receive(int max, Action<ReadOnlySequence<byte>> deliver)
+    public async Task Receive(int max, Action<ReadOnlySpan<byte>> deliver)
     {
-        Action<ReadOnlySequence<byte>> deliverAll = buffer =>
+        Action<ReceiveBuffer> deliverAll = received =>
         {
-            while (LinkFrame.TryTake(ref buffer, max, out var body))
+            while (received.TryTakeFrame(max, out var body))
                 if (!body.IsEmpty) deliver(body);
-            _reader.AdvanceTo(buffer.Start, buffer.End);
         };
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the caller's thread must not run a long turn
         try
         {
             while (true)
             {
-                var came = await _reader.ReadAsync().ConfigureAwait(false);
+                var count = await Read(PromptExecutor.RunShortTurns(deliverAll, _received));
+                if (count == 0) break;
                 Volatile.Write(ref _heardAt, Environment.TickCount64);
-                PromptExecutor.Run(deliverAll, came.Buffer);
-                if (came.IsCompleted) break;
+                _received.Advance(count);
             }
             Close("closed by the peer");
         }
@@ -199,6 +193,21 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable
         {
             Close(e.Message);
         }
+    }
+
+    // The turn must run even if the read cannot start, or its actor would never run again.
+    private PromptExecutor.ReadAwaiter Read(IRunnable? longTurn)
+    {
+        ValueTask<int> read;
+        try
+        {
+            read = stream.ReadAsync(_received.MakeRoom());
+        }
+        catch (Exception e)
+        {
+            read = ValueTask.FromException<int>(e);
+        }
+        return PromptExecutor.WhileAwaiting(read, longTurn);
     }
 
     /// <summary>Closes the connection.</summary>

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Wire;
@@ -21,27 +20,7 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
     /// <param name="senders">The connection's senders so far, by name. This method adds to them; one thread at a time may call it.</param>
     /// <exception cref="LinkProtocolException">The body is not that of a message.</exception>
     /// <exception cref="System.Runtime.Serialization.SerializationException">This program does not know the message.</exception>
-    public void Deliver(ReadOnlySequence<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders)
-    {
-        if (body.IsSingleSegment)
-        {
-            Deliver(body.FirstSpan, from, senders);
-            return;
-        }
-        var length = (int)body.Length;
-        var bytes = ArrayPool<byte>.Shared.Rent(length);
-        try
-        {
-            body.CopyTo(bytes);
-            Deliver(bytes.AsSpan(0, length), from, senders);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(bytes);
-        }
-    }
-
-    private void Deliver(ReadOnlySpan<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders)
+    public void Deliver(ReadOnlySpan<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders)
     {
         Span<char> text = stackalloc char[ShortText];
         LinkFrame.Split(body, out var manifest, out var target, out var sender, out var bytes);

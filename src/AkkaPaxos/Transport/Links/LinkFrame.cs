@@ -72,20 +72,27 @@ internal static class LinkFrame
         to.Advance(span.Length);
     }
 
-    /// <summary>Takes the preface off the received bytes; false while it is not all there.</summary>
+    /// <summary>Whether the received bytes start with the whole preface.</summary>
     /// <exception cref="LinkProtocolException">The other side speaks another protocol, or another version of this one.</exception>
-    public static bool TryTakePreface(ref ReadOnlySequence<byte> buffer)
+    public static bool HasPreface(ReadOnlySpan<byte> received)
     {
-        Span<byte> came = stackalloc byte[Preface.Length];
-        var length = (int)Math.Min(came.Length, buffer.Length);
-        buffer.Slice(0, length).CopyTo(came);
-        if (!came[..length].SequenceEqual(Preface[..length]))
-            throw new LinkProtocolException(length == Preface.Length && came[..^1].SequenceEqual(Preface[..^1])
-                ? $"the peer uses link protocol version {came[^1]}, but this node uses version {Preface[^1]}"
+        var start = received[..Math.Min(received.Length, Preface.Length)];
+        if (!Preface.StartsWith(start))
+            throw new LinkProtocolException(start.Length == Preface.Length && start[..^1].SequenceEqual(Preface[..^1])
+                ? $"the peer uses link protocol version {start[^1]}, but this node uses version {Preface[^1]}"
                 : "the peer does not use the AkkaPaxos link protocol");
-        if (length < Preface.Length) return false;
-        buffer = buffer.Slice(length);
-        return true;
+        return start.Length == Preface.Length;
+    }
+
+    /// <summary>The size of the frame that the received bytes start with, or of its length while that is incomplete.</summary>
+    /// <param name="received">The received bytes.</param>
+    /// <param name="max">The largest body that is allowed.</param>
+    /// <exception cref="LinkProtocolException">The frame's body is larger.</exception>
+    public static long SizeOfNext(ReadOnlySpan<byte> received, int max)
+    {
+        if (!BinaryPrimitives.TryReadUInt32LittleEndian(received, out var length)) return LengthBytes;
+        if (length > max) throw new LinkProtocolException($"a frame of {length} bytes exceeds the limit of {max}");
+        return LengthBytes + (long)length;
     }
 
     /// <summary>Takes a whole frame off the received bytes; false while there is none.</summary>
@@ -99,10 +106,9 @@ internal static class LinkFrame
         if (buffer.Length < LengthBytes) return false;
         Span<byte> number = stackalloc byte[LengthBytes];
         buffer.Slice(0, LengthBytes).CopyTo(number);
-        var length = BinaryPrimitives.ReadUInt32LittleEndian(number);
-        if (length > max) throw new LinkProtocolException($"a frame of {length} bytes exceeds the limit of {max}");
-        if (buffer.Length - LengthBytes < length) return false;
-        body = buffer.Slice(LengthBytes, length);
+        var size = SizeOfNext(number, max);
+        if (buffer.Length < size) return false;
+        body = buffer.Slice(LengthBytes, size - LengthBytes);
         buffer = buffer.Slice(body.End);
         return true;
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using AkkaPaxos.Wire;
 
@@ -14,6 +15,9 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
 {
     /// <summary>A message of more bytes takes the connection for large ones.</summary>
     private const int SmallBytes = 16 << 10;
+
+    // The names of recent senders, by the hash of their path. A collision only costs formatting the name again.
+    private static readonly SenderName?[] Names = new SenderName?[1024];
 
     private volatile LinkConnection? _small;
     private volatile LinkConnection? _large;
@@ -72,9 +76,16 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     private static string Name(IActorRef sender)
     {
         if (sender.IsNobody()) return "";
-        var path = sender.Path.ToSerializationFormat();
-        return sender.Path.Address.HasLocalScope ? path[path.IndexOf('/', path.IndexOf("//", StringComparison.Ordinal) + 2)..] : path;
+        var path = sender.Path;
+        ref var cached = ref Names[(uint)RuntimeHelpers.GetHashCode(path) % Names.Length];
+        if (cached is { } known && ReferenceEquals(known.Path, path)) return known.Name;
+        var name = path.ToSerializationFormat();
+        if (path.Address.HasLocalScope) name = name[name.IndexOf('/', name.IndexOf("//", StringComparison.Ordinal) + 2)..];
+        cached = new SenderName(path, name);
+        return name;
     }
+
+    private sealed record SenderName(ActorPath Path, string Name);
 }
 
 /// <summary>A reference to an actor at the other end of a link, as roles and sessions have it.</summary>
