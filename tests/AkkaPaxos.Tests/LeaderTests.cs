@@ -522,6 +522,53 @@ public class LeaderTests() : RoleTestBase(GatedJournal.Hocon, virtualTime: true)
         }
     }
 
+    // ---- reused children ----
+
+    private IActorRef ReusingLeader(out Ballot ballot)
+    {
+        var leader = Sys.ActorOf(Props.Create(typeof(Leader), Node() with { ReusesChildren = true }), "leader");
+        Settle(leader);
+        ballot = Adopt(leader, 1);
+        return leader;
+    }
+
+    [Fact]
+    public void A_reused_commander_counts_no_vote_for_its_previous_slot_and_stops_with_its_ballot()
+    {
+        var leader = ReusingLeader(out var ballot);
+        leader.Tell(new Propose(1, V("a")));
+        Accept();
+        var commander = Watch(ExpectAccept(3).Commander);
+        leader.Tell(new Propose(2, V("b")));
+        Assert.Equal((P(ballot, 2, "b"), commander), ExpectAccept(3));
+        commander.Tell(new Accepted(new NodeId(3), ballot, 1));
+        commander.Tell(new Accepted(new NodeId(2), ballot, 2));
+        ExpectNoMsg(AMoment);
+        Assert.Empty(Peers.ReplicaProbe(1).FishAll<Decision>());
+        commander.Tell(new Accepted(new NodeId(3), ballot, 2));
+        Assert.Equal(new Decision(2, ballot, V("b")), Peers.ReplicaProbe(1).FishForMessage(m => m is Decision, InTime));
+        leader.Tell(new Preempted(B(9, 2)));
+        ExpectTerminated(commander, InTime);
+    }
+
+    [Fact]
+    public void A_reused_confirmer_counts_no_reply_to_its_previous_probe()
+    {
+        var leader = ReusingLeader(out var ballot);
+        leader.Tell(new ReadIndex(7), TestActor);
+        Confirm(1, ballot);
+        Confirm(2, ballot);
+        ExpectMsg(new ReadIndexResult(7, 0, ballot.Round), InTime);
+        var confirmer = Peers.AcceptorProbe(1).LastSender;
+        leader.Tell(new ReadIndex(8), TestActor);
+        Confirm(1, ballot);
+        Assert.Equal(confirmer, Peers.AcceptorProbe(1).LastSender);
+        Confirm(3, ballot); // the late reply to the first probe
+        ExpectNoMsg(AMoment);
+        Confirm(3, ballot);
+        ExpectMsg(new ReadIndexResult(8, 0, ballot.Round), InTime);
+    }
+
     // ---- linearizable reads ----
 
     private void Confirm(int node, Ballot promised, TimeSpan lease = default)

@@ -32,7 +32,7 @@ public class QuorumProbeTests
         {
             _spawned.Add((id, slot));
             return new LeaderChild(null!, ActorRefs.Nobody, 0);
-        });
+        }, _ => { });
     }
 
     [Fact]

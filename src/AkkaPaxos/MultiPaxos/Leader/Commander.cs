@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 
@@ -17,18 +18,25 @@ public class Commander : UntypedActor
     private readonly RoleContext _context;
     private readonly RoleLink _link;
     private readonly IActorRef _leader;
-    private readonly PValue _pvalue;
-    private readonly Configuration _configuration; // governs the slot: the leader waits until it is known
     private readonly HashSet<NodeId> _accepted = []; // PMMC's waitfor, turned round
+    private PValue _pvalue;
+    private Configuration _configuration; // governs the slot: the leader waits until it is known
     private IReadOnlyList<NodeId> _asked = [];
-    private readonly DateTimeOffset _begunAt; // set only where somebody traces a command of the pvalue
+    private DateTimeOffset _begunAt; // set only where somebody traces a command of the pvalue
 
     /// <summary>A commander for <paramref name="pvalue"/>.</summary>
     public Commander(RoleContext context, IActorRef leader, PValue pvalue)
     {
-        (_context, _leader, _pvalue) = (context, leader, pvalue);
-        _configuration = context.Membership.At(pvalue.Slot);
+        (_context, _leader) = (context, leader);
         _link = new RoleLink(Context, context, "commander");
+        Assign(pvalue);
+    }
+
+    [MemberNotNull(nameof(_pvalue), nameof(_configuration))]
+    private protected void Assign(PValue pvalue)
+    {
+        (_pvalue, _configuration) = (pvalue, _context.Membership.At(pvalue.Slot));
+        _accepted.Clear();
         if (pvalue.Value.IsTraced) _begunAt = _link.Now;
     }
 
@@ -47,7 +55,7 @@ public class Commander : UntypedActor
     }
 
     // p2a, to those that owe an answer.
-    private void AskAll()
+    private protected void AskAll()
     {
         var accept = new Accept(_pvalue);
         _asked = ToAsk(_configuration);
@@ -100,9 +108,36 @@ public class Commander : UntypedActor
         var whole = known with { Value = _pvalue.Value };
         foreach (var node in ToTell(_context.Membership.Replicas(_pvalue.Slot)))
             _link.Tell(node, "replica", _context.Peers.Replica(node), MayKnow(node) ? known : whole, _pvalue.Slot);
-        Context.Stop(Self);
+        OnDecided();
     }
+
+    private protected virtual void OnDecided() => Context.Stop(Self);
 
     private bool MayKnow(NodeId node) =>
         _accepted.Contains(node) || (_pvalue.Value.Encoded.Length > SentAgainBytes && _asked.Contains(node));
 }
+
+/// <summary>
+/// A commander that waits for another pvalue after its slot is chosen, because creating an actor costs more than a slot's messages. It
+/// serves one ballot, under which a slot is assigned only once (C1), so a late reply never counts for another pvalue.
+/// </summary>
+internal sealed class ReusableCommander(RoleContext context, IActorRef leader, PValue pvalue) : Commander(context, leader, pvalue)
+{
+    private bool _isIdle;
+
+    protected override void OnReceive(object message)
+    {
+        if (!_isIdle) base.OnReceive(message);
+        else if (message is NextSlot next)
+        {
+            _isIdle = false;
+            Assign(next.PValue);
+            AskAll();
+        }
+    }
+
+    private protected override void OnDecided() => _isIdle = true;
+}
+
+/// <summary>Leader to an idle <see cref="ReusableCommander"/>: get this pvalue chosen.</summary>
+internal sealed record NextSlot(PValue PValue) : INodeMessage;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 
@@ -16,14 +17,14 @@ public class Confirmer : UntypedActor
     private readonly RoleContext _context;
     private readonly RoleLink _link;
     private readonly IActorRef _leader;
-    private readonly Ballot _ballot;
-    private readonly long _id;
-    private readonly Configuration _configuration;
     private readonly HashSet<NodeId> _confirmed = [];
+    private Ballot _ballot;
+    private long _id;
+    private Configuration _configuration;
     private TimeSpan _lease; // what each of them has granted at least
 
     // The lease to ask for. A leader that asks about another one's ballot only wants to know who answers, and binds nobody to that one.
-    private readonly TimeSpan _wished;
+    private TimeSpan _wished;
 
     /// <summary>A confirmer of <paramref name="ballot"/>.</summary>
     /// <param name="context">The node's.</param>
@@ -33,10 +34,17 @@ public class Confirmer : UntypedActor
     /// <param name="slot">The slot whose acceptors are asked: the first that another leader might have had decided.</param>
     public Confirmer(RoleContext context, IActorRef leader, Ballot ballot, long id, long slot)
     {
-        (_context, _leader, _ballot, _id) = (context, leader, ballot, id);
-        _configuration = context.Membership.At(slot);
-        _lease = _wished = ballot.Leader == context.Self ? context.Settings.ReadLease : TimeSpan.Zero;
+        (_context, _leader) = (context, leader);
         _link = new RoleLink(Context, context, "confirmer");
+        Assign(ballot, id, slot);
+    }
+
+    [MemberNotNull(nameof(_configuration))]
+    private protected void Assign(Ballot ballot, long id, long slot)
+    {
+        (_ballot, _id, _configuration) = (ballot, id, _context.Membership.At(slot));
+        _lease = _wished = ballot.Leader == _context.Self ? _context.Settings.ReadLease : TimeSpan.Zero;
+        _confirmed.Clear();
     }
 
     /// <inheritdoc/>
@@ -53,7 +61,7 @@ public class Confirmer : UntypedActor
         }
     }
 
-    private void AskAll()
+    private protected void AskAll()
     {
         var confirm = new Confirm(_ballot, _id, _wished);
         foreach (var node in ToAsk(_configuration))
@@ -88,6 +96,35 @@ public class Confirmer : UntypedActor
     private void Finish(object outcome)
     {
         _link.Tell(_context.Self, "leader", _leader, outcome);
-        Context.Stop(Self);
+        if (outcome is BallotConfirmed) OnBallotConfirmed();
+        else Context.Stop(Self);
     }
+
+    private protected virtual void OnBallotConfirmed() => Context.Stop(Self);
 }
+
+/// <summary>
+/// A confirmer that waits for another probe after a successful one. Its leader never repeats an id, so a late reply counts for no later
+/// probe.
+/// </summary>
+internal sealed class ReusableConfirmer(RoleContext context, IActorRef leader, Ballot ballot, long id, long slot)
+    : Confirmer(context, leader, ballot, id, slot)
+{
+    private bool _isIdle;
+
+    protected override void OnReceive(object message)
+    {
+        if (!_isIdle) base.OnReceive(message);
+        else if (message is NextProbe next)
+        {
+            _isIdle = false;
+            Assign(next.Ballot, next.Id, next.Slot);
+            AskAll();
+        }
+    }
+
+    private protected override void OnBallotConfirmed() => _isIdle = true;
+}
+
+/// <summary>Leader to an idle <see cref="ReusableConfirmer"/>: confirm this ballot.</summary>
+internal sealed record NextProbe(Ballot Ballot, long Id, long Slot) : INodeMessage;

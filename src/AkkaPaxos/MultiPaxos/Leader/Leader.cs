@@ -29,6 +29,7 @@ public class Leader : JournaledRole, IWithTimers
     private readonly QuorumProbe _probes;
     private readonly LeaderReads _reads;
     private readonly long _resendTicks;
+    private readonly IdleChildren? _idleCommanders, _idleConfirmers; // null if every slot and probe gets a new actor
 
     private Ballot _ballot; // the figure's ballot_num; valid while scouting or active
     private long _round; // the highest round in this leader's journal
@@ -38,10 +39,12 @@ public class Leader : JournaledRole, IWithTimers
     public Leader(RoleContext context) : base(context, "leader")
     {
         _context = context;
+        // A derived leader may choose its children's classes, and expects a call of NewCommander for each slot.
+        if (context.ReusesChildren && GetType() == typeof(Leader)) (_idleCommanders, _idleConfirmers) = (new(), new());
         _slots = new LeaderSlots(context.Window, context.Settings.WindowBytes);
         _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Ticks.TryJoinIdle(Self));
-        _probes = new QuorumProbe(context, _clock, () => HearsFirst ? _slots.Answerable : _slots.Highest,
-            (ballot, id, slot) => Spawn($"confirmer-{ballot.Round}-{id}", NewConfirmer(ballot, id, slot)));
+        _probes = new QuorumProbe(context, _clock, () => HearsFirst ? _slots.Answerable : _slots.Highest, SpawnConfirmer,
+            confirmer => _idleConfirmers?.Add(confirmer));
         _reads = new LeaderReads(context, Link, _clock, _slots, _probes);
         _resendTicks = 1 + (long)Math.Ceiling(context.Settings.ResendInterval / context.Settings.HeartbeatInterval);
     }
@@ -102,7 +105,7 @@ public class Leader : JournaledRole, IWithTimers
         {
             if (_context.Membership.Version.HasStamps) value = _slots.Stamp(slot, NewStamp);
             if (value.IsReconfiguration) _leadership.OnReconfiguring(slot);
-            _slots.AddCommander(slot, Spawn($"commander-{_ballot.Round}-{slot}", NewCommander(new PValue(_ballot, slot, value))));
+            _slots.AddCommander(slot, SpawnCommander(new PValue(_ballot, slot, value)));
         }
     }
 
@@ -113,6 +116,7 @@ public class Leader : JournaledRole, IWithTimers
         _scout?.Stop();
         _scout = null;
         foreach (var commander in _slots.EndBallot()) commander.Stop();
+        _idleCommanders?.StopAll();
         _reads.CancelReadsAndProbes();
     }
 
@@ -159,7 +163,7 @@ public class Leader : JournaledRole, IWithTimers
     {
         if (!IsActive || chosen.Ballot != _ballot) return;
         _leadership.OnSlotChosen();
-        _slots.MarkChosen(chosen.Slot);
+        if (_slots.MarkChosen(chosen.Slot) is { } commander) _idleCommanders?.Add(commander);
         SpawnCommanders();
     }
 
@@ -209,9 +213,18 @@ public class Leader : JournaledRole, IWithTimers
 
     private Stamp NewStamp => new(_ballot.Epoch, _clock.Now);
 
+    private long FirstResendAt => _leadership.Ticks + _resendTicks;
+
+    private LeaderChild SpawnCommander(PValue pvalue) => _idleCommanders?.Take()?.Reuse(new NextSlot(pvalue), FirstResendAt)
+        ?? Spawn($"commander-{_ballot.Round}-{pvalue.Slot}", NewCommander(pvalue));
+
+    private LeaderChild SpawnConfirmer(Ballot ballot, long id, long slot) =>
+        _idleConfirmers?.Take()?.Reuse(new NextProbe(ballot, id, slot), FirstResendAt)
+        ?? Spawn($"confirmer-{ballot.Round}-{id}", NewConfirmer(ballot, id, slot));
+
     // Akka would give a child the default dispatcher, not its parent's.
     private LeaderChild Spawn(string name, Props role) =>
-        new(Context, Context.ActorOf(role.WithDispatcher(Context.Props.Dispatcher), name), _leadership.Ticks + _resendTicks);
+        new(Context, Context.ActorOf(role.WithDispatcher(Context.Props.Dispatcher), name), FirstResendAt);
 
     /// <summary>A failing child is a bug, and its slot must not hang: the leader fails with it and restarts in a new round.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
@@ -257,9 +270,10 @@ public class Leader : JournaledRole, IWithTimers
     protected virtual Props NewScout(Ballot ballot, long fromSlot) => Props.Create(typeof(Scout), _context, Self, ballot, fromSlot);
 
     /// <summary>The props of a pvalue's commander, which replies <see cref="SlotChosen"/> or <see cref="Preempted"/>.</summary>
-    protected virtual Props NewCommander(PValue pvalue) => Props.Create(typeof(Commander), _context, Self, pvalue);
+    protected virtual Props NewCommander(PValue pvalue) =>
+        Props.Create(_idleCommanders is null ? typeof(Commander) : typeof(ReusableCommander), _context, Self, pvalue);
 
     /// <summary>The props of a ballot's confirmer, which replies <see cref="BallotConfirmed"/> or <see cref="Preempted"/>.</summary>
     protected virtual Props NewConfirmer(Ballot ballot, long id, long slot) =>
-        Props.Create(typeof(Confirmer), _context, Self, ballot, id, slot);
+        Props.Create(_idleConfirmers is null ? typeof(Confirmer) : typeof(ReusableConfirmer), _context, Self, ballot, id, slot);
 }

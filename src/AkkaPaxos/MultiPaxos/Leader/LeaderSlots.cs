@@ -136,12 +136,14 @@ internal sealed class LeaderSlots(long window, long windowBytes)
     }
 
     /// <summary>Records that a commander succeeded. The proposal stays until it is executed, so that the slot takes no other.</summary>
-    public void MarkChosen(long slot)
+    /// <returns>The commander; null if it was stopped before.</returns>
+    public LeaderChild? MarkChosen(long slot)
     {
-        if (!_proposals.TryGetValue(slot, out var value)) return;
-        if (_commanders.Remove(slot)) _bytesInFlight -= value.Encoded.Length;
+        if (!_proposals.TryGetValue(slot, out var value)) return null;
+        if (_commanders.Remove(slot, out var commander)) _bytesInFlight -= value.Encoded.Length;
         _chosen.Add(slot);
         AdvanceAnswerable();
+        return commander;
     }
 
     // Replicas execute and respond in slot order, so no response comes from beyond a gap.

@@ -47,8 +47,9 @@ internal readonly record struct ProbeResult(ProbeReason Reason, Ballot Ballot, l
 /// <param name="clock">The node's clock.</param>
 /// <param name="readSlot">Returns <see cref="ReadSlot"/>.</param>
 /// <param name="spawnConfirmer">Spawns a confirmer, given the ballot, the probe's id and the slot whose acceptors it asks.</param>
+/// <param name="finished">Gets each confirmer that has succeeded.</param>
 internal sealed class QuorumProbe(RoleContext context, ITimeProvider clock, Func<long> readSlot,
-    Func<Ballot, long, long, LeaderChild> spawnConfirmer)
+    Func<Ballot, long, long, LeaderChild> spawnConfirmer, Action<LeaderChild> finished)
 {
     private sealed record Probe(ProbeReason Reason, Ballot Ballot, long Slot, IActorRef? Replica, long ReadId, Configuration Governing,
         TimeSpan StartedAt, LeaderChild Confirmer)
@@ -98,6 +99,7 @@ internal sealed class QuorumProbe(RoleContext context, ITimeProvider clock, Func
     public ProbeResult? Complete(BallotConfirmed confirmed)
     {
         if (!_probes.Remove(confirmed.Id, out var probe)) return null;
+        finished(probe.Confirmer);
         Lease.Granted(probe.StartedAt, confirmed.Lease, probe.Governing); // acceptors may have counted from the start of the probe
         return new ProbeResult(probe.Reason, probe.Ballot, probe.Slot, probe.Read);
     }
