@@ -35,7 +35,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private bool _forgotten;    // the cluster has forgotten the session, so no command gets a number in it
     private readonly Dictionary<long, ClientCall> _commands = [];    // commands without an answer, by their number
     private long _bytesInFlight;                                     // of their operations
-    private readonly SortedDictionary<long, ClientCall> _reads = []; // reads without an answer, by their number
+    private readonly Dictionary<long, ClientCall> _reads = [];       // reads without an answer, by their number
     private readonly List<ClientCall> _newReads = [];
     private long _session;      // 0: none yet
     private long _token;        // names the request for a session that is under way; 0: none is
@@ -169,8 +169,9 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     {
         // The answer finds its asker by this number, which no other client picks; 0 means none.
         if (_token == 0) _token = BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue | 1;
-        _tokenSentAt = SentNow;
-        Contact().Tell(new Request([new Command(0, _token, 0, default)]), Self);
+        var contact = Contact();
+        _tokenSentAt = SentNowTo(contact);
+        contact.Tell(new Request([new Command(0, _token, 0, default)]), Self);
     }
 
     private void SendAll(List<ClientCall> calls)
@@ -178,13 +179,19 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         var commands = new List<Command>();
         var queries = new List<Query>();
         var bytes = 0L;
+        var contact = Contact();
+        var now = SentNowTo(contact);
         foreach (var call in calls)
         {
-            if (bytes > 0 && bytes + call.Operation.Length > _settings.RequestBytes) SendBatch();
+            if (bytes > 0 && bytes + call.Operation.Length > _settings.RequestBytes)
+            {
+                SendBatch();
+                (commands, queries, bytes) = ([], [], 0);
+            }
             bytes += call.Operation.Length;
-            call.SentAt = SentNow;
-            call.WentToSeveral |= _replicas.Count > 1 && call.SentTo?.Equals(Contact()) == false;
-            call.SentTo = Contact();
+            call.SentAt = now;
+            call.WentToSeveral |= _replicas.Count > 1 && call.SentTo?.Equals(contact) == false;
+            call.SentTo = contact;
             if (call.Message is Command command) commands.Add(command);
             else queries.Add((Query)call.Message!);
         }
@@ -192,9 +199,8 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
 
         void SendBatch()
         {
-            if (commands.Count > 0) Contact().Tell(new Request(commands), Self);
-            if (queries.Count > 0) Contact().Tell(new QueryRequest(queries), Self);
-            (commands, queries, bytes) = ([], [], 0);
+            if (commands.Count > 0) contact.Tell(new Request(commands), Self);
+            if (queries.Count > 0) contact.Tell(new QueryRequest(queries), Self);
         }
     }
 
@@ -202,9 +208,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
 
     // A call that is sent while the node's replica has not started reaches nobody. It counts as late at once, so that it waits for the
     // replica and no longer.
-    private long SentNow => IsNobodyThere ? long.MinValue / 2 : _tick;
-
-    private bool IsNobodyThere => Contact().IsNobody();
+    private long SentNowTo(IActorRef contact) => contact.IsNobody() ? long.MinValue / 2 : _tick;
 
     private void Answered(Response response)
     {
@@ -363,11 +367,12 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             if (call.Task.IsCompleted) _calls.Left(call); // its caller has given up, so it takes no room
             else _waiting.Enqueue(call);
         }
-        if (IsNobodyThere) return;
+        if (Contact().IsNobody()) return;
         var late = new List<ClientCall>();
         for (var sequence = _oldest; sequence < _next; sequence++)
             if (_commands.TryGetValue(sequence, out var call) && IsLate(call.SentAt)) late.Add(call);
-        late.AddRange(_reads.Values.Where(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt)));
+        late.AddRange(_reads.Values.Where(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt))
+            .OrderBy(call => call.ReadId));
         var sessionLate = _token != 0 && IsLate(_tokenSentAt);
         if (late.Count == 0 && !sessionLate) return;
         _contact = (_contact + 1) % _replicas.Count;

@@ -376,6 +376,7 @@ internal sealed class ClientCalls(SessionSettings settings)
     private volatile bool _closed;
     private volatile Func<Exception>? _failure;
     private long _round;
+    private Action<object?, CancellationToken>? _cancel; // cached, so that a call allocates no delegate
 
     /// <summary>See <see cref="PaxosSession.OnCrash"/>.</summary>
     public Action<Exception>? Crashed { get; set; }
@@ -432,7 +433,7 @@ internal sealed class ClientCalls(SessionSettings settings)
                     + $"{settings.WaitingBytes}"));
             return call.Task;
         }
-        if (cancellation.CanBeCanceled) call.Cancellation = cancellation.UnsafeRegister((_, token) => Cancel(call, token), null);
+        if (cancellation.CanBeCanceled) call.Cancellation = cancellation.UnsafeRegister(_cancel ??= Cancel, call);
         _queue.Enqueue(call);
         if (_closed) Close(); // a call that came while the actor stopped must not wait for ever
         else Wake();
@@ -440,8 +441,9 @@ internal sealed class ClientCalls(SessionSettings settings)
     }
 
     // A cancelled command goes on, as it may have been sent. A cancelled read needs no answer.
-    private void Cancel(ClientCall call, CancellationToken token)
+    private void Cancel(object? state, CancellationToken token)
     {
+        var call = (ClientCall)state!;
         if (!call.TrySetCanceled(token) || call.Kind == CallKind.Command) return;
         _canceled.Enqueue(call);
         Wake();

@@ -17,7 +17,7 @@ namespace AkkaPaxos.MultiPaxos;
 internal sealed class Clients(RoleContext context, RoleLink link, Leadership leadership, Requests requests, DecisionLog log)
 {
     private readonly Dictionary<IActorRef, List<Reply>> _replies = []; // that are to be sent
-    private readonly List<IActorRef> _order = []; // their clients, in the order of their first replies
+    private readonly List<(IActorRef Client, List<Reply> Replies)> _order = []; // the same, in the order of the clients' first replies
     private readonly List<(Command Command, long Slot, DateTimeOffset From)> _traced = []; // whose replies are among them
 
     /// <summary>Takes commands.</summary>
@@ -85,12 +85,14 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
 
     private void Add(IActorRef client, Reply reply)
     {
-        if (!_replies.TryGetValue(client, out var replies))
+        // Most replies go to the client of the previous one.
+        if (_order is [.., var last] && ReferenceEquals(last.Client, client)) last.Replies.Add(reply);
+        else if (_replies.TryGetValue(client, out var replies)) replies.Add(reply);
+        else
         {
-            _replies.Add(client, replies = []);
-            _order.Add(client);
+            _replies.Add(client, replies = [reply]);
+            _order.Add((client, replies));
         }
-        replies.Add(reply);
     }
 
     /// <summary>Drops the replies that have gathered. Their clients retry.</summary>
@@ -106,8 +108,8 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
     public void SendReplies(long slot)
     {
         if (_order.Count == 0 || log.IsUnverified) return;
-        foreach (var client in _order)
-            foreach (var page in Pages(_replies[client]))
+        foreach (var (client, replies) in _order)
+            foreach (var page in Pages(replies))
                 link.Tell(NodeId.None, "client", client, new Response(page, leadership.Round), slot);
         foreach (var (command, of, from) in _traced) link.Done("answer", command, of, from);
         DropReplies();

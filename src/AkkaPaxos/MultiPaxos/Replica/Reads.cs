@@ -100,22 +100,28 @@ internal sealed class Reads
 
     private void Answer(List<PendingRead> reads)
     {
-        foreach (var ofClient in reads.GroupBy(r => r.Client)) // in the order of the clients' first reads
+        if (reads.Count == 0) return;
+        var first = reads[0].Client;
+        if (reads.TrueForAll(read => ReferenceEquals(read.Client, first))) Answer(first, reads);
+        else
+            foreach (var ofClient in reads.GroupBy(r => r.Client)) Answer(ofClient.Key, [.. ofClient]); // in the order of first reads
+    }
+
+    private void Answer(IActorRef client, List<PendingRead> reads)
+    {
+        var (results, bytes) = (new List<QueryResult>(reads.Count), 0L);
+        foreach (var read in reads)
         {
-            var (results, bytes) = (new List<QueryResult>(), 0L);
-            foreach (var read in ofClient)
+            if (AnswerAtOnce(read) is not { } result) continue;
+            if (results.Count > 0 && bytes + result.Result.Length > _settings.PageBytes)
             {
-                if (AnswerAtOnce(read) is not { } result) continue;
-                if (results.Count > 0 && bytes + result.Result.Length > _settings.PageBytes)
-                {
-                    Send(ofClient.Key, results);
-                    (results, bytes) = ([], 0);
-                }
-                results.Add(result);
-                bytes += result.Result.Length;
+                Send(client, results);
+                (results, bytes) = ([], 0);
             }
-            if (results.Count > 0) Send(ofClient.Key, results);
+            results.Add(result);
+            bytes += result.Result.Length;
         }
+        if (results.Count > 0) Send(client, results);
     }
 
     private QueryResult? AnswerAtOnce(PendingRead read)
@@ -186,7 +192,7 @@ internal sealed class Reads
     public void AnswerReady()
     {
         if (_log.IsUnverified) return;
-        Answer(_linearizable.TakeReady(_log.SlotOut));
+        if (_linearizable.Bytes > 0) Answer(_linearizable.TakeReady(_log.SlotOut));
         AnswerHeld();
         Push();
     }
@@ -219,6 +225,7 @@ internal sealed class Reads
 
     private void AnswerHeld()
     {
+        if (_held.Bytes == 0) return;
         foreach (var (read, answer) in _held.TakeReady(_tick - _heldTicks, Failed)) Send(AsOfNow(read), answer);
     }
 
@@ -316,7 +323,7 @@ internal sealed class LinearizableReads(long firstId)
 {
     private List<PendingRead> _waiting = []; // for the next question to the leader
     private List<PendingRead> _asked = [];   // for the leader's answer
-    private readonly SortedDictionary<long, List<PendingRead>> _bySlot = []; // for this slot to be executed
+    private readonly SortedList<long, List<PendingRead>> _bySlot = []; // for this slot to be executed
     private long _id = firstId;
     private long _askedAt;
 
@@ -363,11 +370,12 @@ internal sealed class LinearizableReads(long firstId)
     public List<PendingRead> TakeReady(long slotOut)
     {
         var ready = new List<PendingRead>();
-        while (_bySlot.Count > 0 && _bySlot.First() is var (slot, reads) && slot < slotOut)
+        while (_bySlot.Count > 0 && _bySlot.GetKeyAtIndex(0) < slotOut)
         {
+            var reads = _bySlot.GetValueAtIndex(0);
             ready.AddRange(reads);
             foreach (var read in reads) Bytes -= read.Bytes;
-            _bySlot.Remove(slot);
+            _bySlot.RemoveAt(0);
         }
         return ready;
     }

@@ -43,10 +43,10 @@ internal sealed class Requests(ProtocolSettings settings)
         if (_byId.TryGetValue(command.Id, out var known)) known.Client = client ?? known.Client;
         else if (_bytes + command.Operation.Length <= settings.PendingBytes) // beyond that the client sends it again
         {
-            var pending = new PendingCommand(command, client, ++_arrived) { ArrivedAt = arrivedAt };
+            var pending = new PendingCommand(command, client, ++_arrived) { ArrivedAt = arrivedAt, Since = _tick };
             _byId.Add(command.Id, pending);
             _bytes += command.Operation.Length;
-            Enqueue(pending, ForLeader.Add);
+            ForLeader.Add(pending);
         }
     }
 
@@ -73,18 +73,21 @@ internal sealed class Requests(ProtocolSettings settings)
     /// <param name="now">The time, for a trace.</param>
     public List<PendingCommand> TakeToPassOn(NodeId to, DateTimeOffset now)
     {
+        // Executed commands leave here too, or they would stay until the next tick, and outlive collections of the young heap.
+        while (_passed.TryPeek(out var passed) && !IsStillPassed(passed)) _passed.Dequeue();
         var batch = ForLeader.TakeBatch();
-        foreach (var dropped in batch.Where(p => p.Client is null))
-        {
-            dropped.Stage = CommandStage.Done;
-            Remove(dropped.Command.Id);
-        }
-        batch.RemoveAll(p => p.Client is null);
         foreach (var pending in batch)
         {
+            if (pending.Client is null)
+            {
+                pending.Stage = CommandStage.Done;
+                Remove(pending.Command.Id);
+                continue;
+            }
             (pending.Stage, pending.Since, pending.PassedTo, pending.PassedAt) = (CommandStage.Passed, _tick, to, now);
             _passed.Enqueue((pending, _tick));
         }
+        batch.RemoveAll(p => p.Client is null);
         return batch;
     }
 
