@@ -38,6 +38,9 @@ internal abstract class EmbeddedNode
         }
     }
 
+    /// <summary>The number that a key was made from.</summary>
+    protected static int NumberOf(string key) => int.Parse(key.AsSpan("bench-".Length));
+
     private static string Key(int number) => $"bench-{number:00000000}";
 
     private async Task<bool> Fill(int keys, int bytes, CancellationToken cancel)

@@ -42,18 +42,24 @@ internal sealed class EntitiesNode : EmbeddedNode
     /// <param name="machine"><see cref="InMemory"/> or <see cref="OnDisk"/>.</param>
     public EntitiesNode(int[] ports, int own, string folder, int groups, Type machine)
     {
-        _system = StartSystem(ports[own], PaxosSettings.DefaultConfig(), $$"""
+        _system = StartNode(ports, own, folder, $$"""
+            snapshot.bytes = {{(machine == typeof(OnDisk) ? 16 : 64)}} MiB
+            groups.registers { state-machine = "{{machine.AssemblyQualifiedName}}", count = {{groups}} }
+            """);
+        (_entities, _isFirst) = (PaxosEntities.Get(_system, "registers"), own == 0);
+    }
+
+    /// <summary>Starts the actor system of a node of ours, with further <paramref name="settings"/> of <c>akkapaxos</c>.</summary>
+    public static ActorSystem StartNode(int[] ports, int own, string folder, string settings) =>
+        StartSystem(ports[own], PaxosSettings.DefaultConfig(), $$"""
             akka.actor.provider = remote
             akkapaxos {
               node-id = {{own + 1}}
               members = [{{string.Join(", ", ports.Select((port, i) => $"{{ id = {i + 1}, address = \"{AddressAt(port)}\" }}"))}}]
               data-directory = {{HoconText.Quote(Path.Combine(folder, $"node-{own + 1}"))}}
-              snapshot.bytes = {{(machine == typeof(OnDisk) ? 16 : 64)}} MiB
-              groups.registers { state-machine = "{{machine.AssemblyQualifiedName}}", count = {{groups}} }
+              {{settings}}
             }
             """);
-        (_entities, _isFirst) = (PaxosEntities.Get(_system, "registers"), own == 0);
-    }
 
     /// <summary>The address of a service's actor system.</summary>
     public static string AddressAt(int port) => $"akka.tcp://service@127.0.0.1:{port}";

@@ -29,6 +29,7 @@ internal static class Hosts
         entities.SetAction((parsed, cancel) =>
         {
             EmbeddedNode node = parsed.GetValue(kind) == "sharding" ? new ShardingNode(Ports(parsed), parsed.GetValue(own))
+                : parsed.GetValue(kind) == "table" ? new TableNode(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder))
                 : new EntitiesNode(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder), parsed.GetValue(groups),
                     parsed.GetValue(kind) == "disk" ? typeof(EntitiesNode.OnDisk) : typeof(EntitiesNode.InMemory));
             return node.Serve(cancel);
