@@ -195,6 +195,9 @@ public sealed class PaxosSession
     /// <summary>Registers who is notified if the session's actor throws, which closes the session permanently.</summary>
     internal void OnCrash(Action<Exception> crashed) => _calls.Crashed = crashed;
 
+    /// <summary>Sends the calls that were waiting for a replica, instead of at the next tick.</summary>
+    internal void SendOverdue() => _actor.Tell(Tick.Instance, ActorRefs.NoSender);
+
     /// <summary>Executes an operation on the state machine, at most once.</summary>
     /// <param name="operation">The operation. Do not modify it until the task completes.</param>
     /// <param name="cancellation">Cancels the wait. The operation may still be executed later.</param>

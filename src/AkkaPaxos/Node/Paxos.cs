@@ -75,6 +75,7 @@ public sealed class Paxos : IExtension
         _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => Failed, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         _session = PaxosSession.Open(system, () => Peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
+        Peers.ReplicaStarted += _session.SendOverdue;
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
         _snapshots = new PaxosSnapshots(Settings, Peers, ThrowIfStopped);
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
