@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 using AkkaPaxos.Threads;
 using AkkaPaxos.Wire;
@@ -34,6 +35,7 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable, I
     /// <summary>A value of so many bytes is dropped while the same value still waits to be written.</summary>
     public const int LargeBytes = 64 << 10;
 
+    private const int MaxInlineBytes = 16 << 10;
     private const int WritesPerSender = 16;
 
     private readonly ReceiveBuffer _received = new();
@@ -177,15 +179,19 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable, I
             while (received.TryTakeFrame(max, out var body))
                 if (!body.IsEmpty) deliver(body);
         };
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the caller's thread must not run a long turn
+        await ToThreadPool(); // the caller's thread must not run a long turn
         try
         {
             while (true)
             {
-                var count = await Read(PromptExecutor.RunShortTurns(deliverAll, _received));
+                var read = Read(PromptExecutor.RunShortTurns(deliverAll, _received));
+                var hasWaited = !read.IsCompleted;
+                var count = await read;
                 if (count == 0) break;
                 Volatile.Write(ref _heardAt, Environment.TickCount64);
                 _received.Advance(count);
+                // With inline socket completions this is the thread that polls all sockets, and it must not stay with one of them.
+                if (!Thread.CurrentThread.IsThreadPoolThread && (!hasWaited || count > MaxInlineBytes)) await ToThreadPool();
             }
             Close("closed by the peer");
         }
@@ -194,6 +200,8 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable, I
             Close(e.Message);
         }
     }
+
+    private static ConfiguredTaskAwaitable ToThreadPool() => Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
     // The turn must run even if the read cannot start, or its actor would never run again.
     private PromptExecutor.ReadAwaiter Read(IRunnable? longTurn)
