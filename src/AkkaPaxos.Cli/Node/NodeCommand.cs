@@ -25,7 +25,7 @@ internal static class NodeCommand
 
     private const string LogFormat = "akkapaxos.log.format";
 
-    private static readonly TimeSpan ReadyCheck = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReadyCheck = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReadyCheckLater = TimeSpan.FromSeconds(1);
     // A sequential client sends its next request within this time, and then learns that it must use another node.
