@@ -69,7 +69,8 @@ public sealed class GroupsTests
     }
 
     [Fact]
-    public void Sixteen_idle_groups_send_less_than_a_single_group() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 0.5, 1);
+    public void Sixteen_idle_groups_send_far_less_than_one_that_is_awake() =>
+        Assert.InRange(IdleMessages(16) / IdleMessages(1), 0.05, 0.3);
 
     [Theory]
     [InlineData(1)]

@@ -116,6 +116,7 @@ public class WireTests : RoleTestBase
         new Refused(new NodeId(2), "node id 1 belongs to another"),
         new ClusterView(new NodeId(2), -7, [-7, int.MaxValue], NodeId.None),
         new ClusterView(new NodeId(2), 7, [], new NodeId(1)),
+        new NodeHeartbeat(new NodeId(2), 7),
         new Synod.Request("X"),
         new Synod.Request(""),
         new Synod.Response(new NodeId(2), "X"),
@@ -197,7 +198,8 @@ public class WireTests : RoleTestBase
     public void Manifests_are_short_distinct_and_end_in_a_version()
     {
         var serializer = new PaxosSerializer((ExtendedActorSystem)Sys);
-        var manifests = Samples.DistinctBy(s => s.GetType()).Where(s => s is not Poll).Select(serializer.Manifest).ToList();
+        var manifests = Samples.DistinctBy(s => s.GetType()).Where(s => s is not (Poll or NodeHeartbeat))
+            .Select(serializer.Manifest).ToList();
         Assert.Equal(manifests.Count, manifests.Distinct().Count());
         Assert.All(manifests, manifest => Assert.Matches("^[A-Za-z]{4,20}/[1-9]$", manifest));
     }

@@ -74,6 +74,9 @@ public interface IKvBackend
     /// <summary>Whether this node knows an active leader; null if it is too busy to answer.</summary>
     internal async Task<bool?> HasLeader() => (await Status(CancellationToken.None)).Leader != 0;
 
+    /// <summary>Completes when the store's group is not idle. An idle group has a leader, and wakes when it loses it.</summary>
+    internal Task Woken => Task.CompletedTask;
+
     /// <summary>This node's status in each group other than the store's.</summary>
     Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) => Task.FromResult<IReadOnlyList<NodeReport>>([]);
 

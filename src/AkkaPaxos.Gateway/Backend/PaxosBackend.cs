@@ -140,6 +140,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     Task<bool?> IKvBackend.HasLeader() => _paxos.HasLeader();
 
+    Task IKvBackend.Woken => _paxos.Ticks.Woken;
+
     async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
     {
         var probes = Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))

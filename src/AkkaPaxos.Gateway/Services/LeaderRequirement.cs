@@ -73,7 +73,21 @@ internal sealed class LeaderRequirement(IKvBackend backend) : IDisposable
 
     private async Task SampleUntilDisposed()
     {
-        while (await _timer.WaitForNextTickAsync()) await Sample();
+        while (await _timer.WaitForNextTickAsync())
+        {
+            await Sample();
+            if (_samplesWithoutLeader > 0 || backend.Woken is not { IsCompleted: false } woken) continue;
+            try
+            {
+                _timer.Period = Timeout.InfiniteTimeSpan;
+                await woken;
+                _timer.Period = Interval;
+            }
+            catch (ObjectDisposedException)
+            {
+                return;
+            }
+        }
     }
 
     private async Task<bool?> AskNode()

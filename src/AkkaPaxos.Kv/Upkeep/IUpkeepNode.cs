@@ -1,4 +1,5 @@
 using Akka.Event;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Kv.Upkeep;
@@ -25,6 +26,9 @@ public interface IUpkeepNode
     /// <param name="cancel">Cancels the call.</param>
     Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
+    /// <summary>Shows whether the store has changed, and whether its group is idle; null if that is unknown.</summary>
+    internal TickSource? Ticks => null;
+
     /// <summary>Logs a warning about the node's store.</summary>
     internal void Warn(string message)
     {
@@ -48,6 +52,8 @@ public sealed class PaxosUpkeepNode(Paxos paxos) : IUpkeepNode
     /// <inheritdoc/>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
         paxos.Query(query, serializable, cancel);
+
+    TickSource? IUpkeepNode.Ticks => paxos.Ticks;
 
     // A node without a replica has no store.
     void IUpkeepNode.Warn(string message)

@@ -70,7 +70,8 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
             await Submit(new() { LeaseCheckpoints = new() { Leases = { some } } }, cancel).ConfigureAwait(false);
     }
 
-    private bool IsIdle
+    /// <summary>Whether there are no leases, so that no look is needed until the store changes.</summary>
+    internal bool IsIdle
     {
         get
         {

@@ -31,12 +31,15 @@ public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeP
     /// <summary>How soon <see cref="Look"/> should be called. The first look must see the store before clients fill it.</summary>
     internal TimeSpan NextInterval { get; private set; } = settings.IsLimitedByHeap ? BulkInterval : Interval;
 
+    /// <summary>How long after the last look the next one is needed if the store does not change.</summary>
+    internal TimeSpan IdleInterval { get; private set; }
+
     /// <summary>
     /// Reads the store's size, and compacts or raises the alarm if needed. Call it every <see cref="Interval"/>, never concurrently.
     /// </summary>
     public async Task Look(CancellationToken cancel)
     {
-        NextInterval = Interval;
+        (NextInterval, IdleInterval) = (Interval, TimeSpan.Zero);
         var size = await Size(serializable: true, cancel).ConfigureAwait(false);
         if (Math.Abs(size.Bytes - _bytes) >= BulkBytes) NextInterval = BulkInterval;
         _bytes = size.Bytes;
@@ -54,7 +57,11 @@ public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeP
             : old > size.CompactRevision && (_settings.RetentionRevisions is not { } kept || old - size.CompactRevision >= kept / Steps)
             ? Compaction(old)
             : null;
-        if (command is null) return;
+        if (command is null)
+        {
+            IdleInterval = UntilRetentionIsDue(size);
+            return;
+        }
         // The leader may have more memory than this node, and so a higher quota.
         var protectsOwnHeap = _settings.IsLimitedByHeap && command.Alarm is not null;
         if (!protectsOwnHeap && !await node.Leads(cancel).ConfigureAwait(false)) return;
@@ -92,6 +99,15 @@ public sealed class SpaceKeeper(IUpkeepNode node, UpkeepSettings settings, TimeP
         var old = 0L;
         while (time.GetElapsedTime(_seen.Peek().At) >= retention && _seen.Count > 1) old = _seen.Dequeue().Revision;
         return old;
+    }
+
+    // Until the next revision is to be noted, or the oldest one expires.
+    private TimeSpan UntilRetentionIsDue(SizeResponse size)
+    {
+        if (_settings.RetentionTime is not { } retention || _seen.Count == 0 || size.CompactRevision >= size.Header.Revision)
+            return TimeSpan.MaxValue;
+        var (next, oldest) = ((retention / Steps) - time.GetElapsedTime(_seen.Last().At), retention - time.GetElapsedTime(_seen.Peek().At));
+        return next < oldest ? next : oldest;
     }
 
     private Operation NoSpace() =>

@@ -11,6 +11,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
 {
     // A look without an answer is given up after this time, and the next one reads anew.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromDays(1); // timers take no unlimited delay
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Action<Exception> _failed;
@@ -29,8 +30,9 @@ public sealed class StoreUpkeep : IAsyncDisposable
         (_node, _failed, _time) = (node, failed, time ?? TimeProvider.System);
         Leases = new LeaseExpirer(node, _time);
         Keep(settings);
-        _running = Task.WhenAll(Repeat(Leases.Look, () => LeaseExpirer.Interval),
-            Repeat(cancel => _space.Look(cancel), () => _space.NextInterval));
+        _running = Task.WhenAll(
+            Repeat(Leases.Look, () => LeaseExpirer.Interval, () => Leases.IsIdle ? TimeSpan.MaxValue : TimeSpan.Zero),
+            Repeat(cancel => _space.Look(cancel), () => _space.NextInterval, () => _space.IdleInterval));
     }
 
     /// <summary>Expires leases and tracks their remaining time.</summary>
@@ -44,34 +46,47 @@ public sealed class StoreUpkeep : IAsyncDisposable
     public void Keep(UpkeepSettings settings)
     {
         _space = new SpaceKeeper(_node, settings, _time);
+        _node.Ticks?.Wake();
         if (StoreMemory.Shortage(settings) is { } shortage) _node.Warn(shortage);
     }
 
-    private async Task Repeat(Func<CancellationToken, Task> look, Func<TimeSpan> interval)
+    // A look is a read, which keeps the group awake. So while the store does not change, looks are only as frequent as idleInterval asks.
+    private async Task Repeat(Func<CancellationToken, Task> look, Func<TimeSpan> interval, Func<TimeSpan> idleInterval)
     {
         using var timer = new PeriodicTimer(interval(), _time);
+        (long SlotOut, long At) last = default; // the last look that succeeded
         while (!_stop.IsCancellationRequested)
         {
             try
             {
                 await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false);
-                await Try(look).ConfigureAwait(false);
+                var (woken, slotOut) = (_node.Ticks?.Woken, _node.Ticks?.SlotOut ?? 0);
+                var pause = slotOut > 0 && slotOut == last.SlotOut ? idleInterval() - _time.GetElapsedTime(last.At) : TimeSpan.Zero;
+                if (pause <= TimeSpan.Zero) last = await Try(look).ConfigureAwait(false) ? (slotOut, _time.GetTimestamp()) : default;
+                else if (woken is { IsCompleted: false })
+                {
+                    timer.Period = Timeout.InfiniteTimeSpan;
+                    await woken.WaitAsync(pause < MaxPause ? pause : MaxPause, _time, _stop.Token)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
                 if (timer.Period != interval()) timer.Period = interval();
             }
             catch (Exception e) when (e is OperationCanceledException or OutOfMemoryException)
             {
                 // It was stopped, or had no memory even to report a failure. Leases would never expire if that ended the loop.
+                timer.Period = interval();
             }
         }
     }
 
-    private async Task Try(Func<CancellationToken, Task> look)
+    private async Task<bool> Try(Func<CancellationToken, Task> look)
     {
         using var limit = new CancellationTokenSource(Patience, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stop.Token);
         try
         {
             await look(either.Token).ConfigureAwait(false);
+            return true;
         }
         catch (Exception e) when (e is OperationCanceledException
             or OverloadedException or OutcomeUnknownException or SessionsForgottenException or NodeFailedException)
@@ -82,6 +97,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
         {
             _failed(e);
         }
+        return false;
     }
 
     /// <summary>Stops background maintenance and waits for it.</summary>

@@ -113,8 +113,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
             var drifts = _settings.ClockDrift > 0 && Faults.Has("clock-drift");
             if (drifts) Faults.Count("clock-drift");
             var drift = drifts ? (new SeededChance(_seed, "clock-drift", id).NextDouble() * 2 - 1) * _settings.ClockDrift : 0;
-            var node = new SimulatedNode(this, name, start => GroupsRunBy(name)
-                .SelectMany(group => _areIntroduced ? IntroducedRoles(group, start, self) : Roles(group, start, self)))
+            var node = new SimulatedNode(this, name, start => RolesOf(start, self))
             {
                 RestartRolesAfter = TimeSpan.FromMilliseconds(200),
                 TimerRate = 1 + drift,

@@ -65,7 +65,7 @@ internal sealed class Gatekeeper(
 
     protected override void PreStart()
     {
-        _introduction = Context.ActorOf(Introduction.Props(settings, others, null), "self");
+        _introduction = Context.ActorOf(Introduction.Props(settings, others, null, context.Ticks, livePeers: context.LivePeers), "self");
         _gate.Watch(Self);
         Start();
         LookLater();

@@ -77,7 +77,8 @@ public static class MultiPaxosNode
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
         int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null, bool electsAtStart = false)
     {
-        var (prefix, master, ticks) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease(), new TickSource());
+        var (prefix, master) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease());
+        var ticks = group?.Ticks[node.Name] ?? new TickSource();
         var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
         var health = group?.Health[node.Name] ?? new ReplicaHealth();
         var roles = Classes(classes);
@@ -95,6 +96,7 @@ public static class MultiPaxosNode
                 Master = master,
                 Ticks = ticks,
                 Health = health,
+                LivePeers = group?.LivePeers[node.Name],
                 Versions = group?.Versions,
                 StateFolder = $"/simulated/{node.Name}/{prefix}state",
             };

@@ -38,6 +38,12 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
     /// <summary>By node, the condition of the replica in its latest life.</summary>
     public Dictionary<string, ReplicaHealth> Health { get; } = [];
 
+    /// <summary>By node, the pace of the roles in its latest life.</summary>
+    public Dictionary<string, TickSource> Ticks { get; } = [];
+
+    /// <summary>By node, the result of the monitor in its latest life; null if it has none.</summary>
+    public Dictionary<string, LivePeers?> LivePeers { get; } = [];
+
     /// <summary>The nodes that have left the group, and do not run it until they are members again.</summary>
     public HashSet<string> Dismissed { get; } = [];
 

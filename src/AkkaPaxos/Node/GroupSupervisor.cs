@@ -91,8 +91,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly NodeRole _introduction = new(Introduction.Name);
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
-    private readonly TickSource _ticks = new();
+    private readonly TickSource _ticks;
     private GroupState _state;
+    private bool _isQuiescent;
     private NodeFailedException? _whyStopped;
     private IActorRef? _awaitsDetach;
 
@@ -107,7 +108,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     public GroupSupervisor(Paxos paxos, PaxosNode node)
     {
-        (_paxos, _node, _settings, _peers) = (paxos, node, paxos.Settings, paxos.Peers);
+        (_paxos, _node, _settings, _peers, _ticks) = (paxos, node, paxos.Settings, paxos.Peers, paxos.Ticks);
         _roles = [.. _settings.Roles.Select(name => new NodeRole(name))];
         _quarantine = new Quarantine(_settings, _log, () => Now);
         UseDisk(node.Storage.Stores);
@@ -136,8 +137,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         foreach (var role in _roles)
             if (_settings.Registry.OtherClass(role.Name) is { } other)
                 _log.Info("node {0} runs {1} as its {2} (a custom class)", _settings.NodeId, other, role.Name);
-        Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
-        _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links), "links");
+        if (_settings.TraceSlots > 0) Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
+        _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links, _ticks), "links");
         if (_settings.JoinCluster) Context.ActorOf(new RoleRouter(() => _node.ClusterJoin).Props(), ClusterJoin.Name);
         foreach (var role in _roles)
             Context.ActorOf(new RoleRouter(() => _peers.Find(_settings.NodeId, role.Name), _peers.Fence).Props(), role.Name);
@@ -156,6 +157,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        if (_isQuiescent && message is not (Tick or GetRoles)) _ticks.Wake();
         switch (message)
         {
             case not null when DiskGate.Takes(message): OnGate(message); break;
@@ -213,7 +215,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private void StartOnDisk()
     {
         Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks,
-            new ReleaseCheck(_settings, _paxos.Release, _versions), _skips, _peers.Fence));
+            new ReleaseCheck(_settings, _paxos.Release, _versions), _skips, _peers.Fence, _node.LivePeers));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -324,6 +326,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Variant = _settings.Registry.Variant,
             StateFolder = StateFolder.Path,
             Health = _health,
+            LivePeers = _node.LivePeers,
             Versions = _versions,
             Skips = _skips,
             ReusesChildren = true,
@@ -504,7 +507,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private void OnTick()
     {
-        Timers.TickAfter(CheckInterval);
+        var isBusy = _state != GroupState.Running || AllRoles.Any(r => r.Journal.Calls > 0) || Problem() is not null;
+        _isQuiescent = _ticks.ScheduleNextOrQuiesce(Timers, Self, CheckInterval, isBusy);
         if (_state == GroupState.Detached) return;
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
         if (_roles.Find(r => r.Name == "acceptor")?.HasReadJournal != false) _skips.MarkJournalRead();

@@ -41,9 +41,12 @@ internal sealed class NodeCodecs : ICodecs
         Codec.Of<Refused, Proto.Refused>("Refused/1",
             m => new() { From = m.From.Value, Reason = m.Reason },
             p => new(new(p.From), p.Reason)),
-        Codec.Of<ClusterView, Proto.ClusterView>("ClusterView/1",
+        Codec.OfEither<ClusterView, Proto.ClusterView>("ClusterView/1",
             m => new() { From = m.From.Value, Incarnation = m.Incarnation, Sees = { m.Sees }, Favours = m.Favours.Value },
-            p => new(new(p.From), p.Incarnation, p.Sees.ToArray(), new(p.Favours))),
+            ToViewOrHeartbeat),
+        // An earlier release would close the link at an unknown manifest. It decodes this, and drops it for lack of a receiver.
+        Codec.OfEither<NodeHeartbeat, Proto.ClusterView>("ClusterView/1",
+            m => new() { From = m.From.Value, Incarnation = m.Incarnation, IsHeartbeat = true }, ToViewOrHeartbeat),
     ];
 
     private static readonly Codec[] Journal =
@@ -69,6 +72,9 @@ internal sealed class NodeCodecs : ICodecs
             p => new(new NodeId(p.Node), ToDiskStart(p.Start))),
         Codec.Of<PeerClientUrl, Proto.PeerClientUrl>("PeerClientUrl/1", ToProto, ToClientUrl),
     ];
+
+    private static object ToViewOrHeartbeat(Proto.ClusterView p) => p.IsHeartbeat
+        ? new NodeHeartbeat(new(p.From), p.Incarnation) : new ClusterView(new(p.From), p.Incarnation, p.Sees.ToArray(), new(p.Favours));
 
     private static Proto.Release ToProto(Release release) =>
         new() { Version = release.Version, Contracts = { release.Contracts }, Stage = (Proto.Release.Types.Stage)release.Stage };

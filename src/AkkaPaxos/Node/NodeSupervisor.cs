@@ -4,6 +4,7 @@ using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Threads;
 
 namespace AkkaPaxos.Node;
 
@@ -31,6 +32,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<string, IActorRef> _groups = [];
     private readonly GroupPresence _presence = new(node.Settings);
+    private readonly HashSet<Paxos> _quiescent = []; // at the last poll
     private StoresSetup? _abandoned;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -64,11 +66,11 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick:
-                Timers.TickAfter(PollInterval);
+                Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(PollInterval));
                 foreach (var (member, groups) in _presence.EndRound())
                     _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as "
                         + "this node", member, string.Join(", ", groups));
-                Context.ActorSelection("*/introduction").Tell(new GetSeen(), Self);
+                foreach (var group in node.Groups) Poll(group);
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
             case NodeAcknowledged: JoinAkkaCluster(); break;
@@ -78,6 +80,14 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+    }
+
+    // The answer of a quiescent group does not change.
+    private void Poll(Paxos group)
+    {
+        if (!group.Ticks.IsQuiescent) _quiescent.Remove(group);
+        else if (!_quiescent.Add(group)) return;
+        group.Peers.Find(node.Settings.NodeId, Introduction.Name).Tell(new GetSeen(), Self);
     }
 
     private void TellGroups(object message)

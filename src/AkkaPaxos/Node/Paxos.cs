@@ -107,6 +107,8 @@ public sealed class Paxos : IExtension
 
     internal MasterLease MasterLease { get; } = new();
 
+    internal TickSource Ticks { get; } = new();
+
     internal Subscriptions Subscriptions { get; } = new();
 
     /// <summary>Reports that the node can no longer participate in this group.</summary>

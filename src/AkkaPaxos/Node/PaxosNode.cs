@@ -2,8 +2,10 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Links;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Tls;
 using AkkaPaxos.Wire;
 
@@ -65,7 +67,24 @@ internal sealed class PaxosNode : IExtension
         {
             foreach (var group in Groups) group.Peers.ReportLost(address);
         };
+        LivePeers = new LivePeers(WakeGroupsOf);
         system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
+        system.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Settings.NodeId, Random.Shared.Next()),
+            (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers).WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);
+    }
+
+    private void WakeGroupsOf(NodeId member)
+    {
+        foreach (var group in Groups)
+            if (group.Settings.Membership.Latest.Find(member) is not null) group.Ticks.Wake();
+    }
+
+    private IEnumerable<IActorRef> OtherMonitors()
+    {
+        HashSet<NodeId> found = [Settings.NodeId];
+        foreach (var group in Groups)
+            foreach (var member in group.Settings.Membership.Members)
+                if (found.Add(member.Id)) yield return group.Peers.Find(member.Id, PeerMonitor.Name);
     }
 
     /// <summary>The node of an actor system. The first call starts it.</summary>
@@ -83,6 +102,9 @@ internal sealed class PaxosNode : IExtension
 
     /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
     public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>The other nodes that are running and reachable.</summary>
+    public LivePeers LivePeers { get; }
 
     /// <summary>Whether the other nodes can do without this node's data.</summary>
     public ServingPeers ServingPeers { get; }

@@ -69,7 +69,7 @@ public sealed class PaxosSettings
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
-        Protocol = new ProtocolSettings(section.Config) { MayIdle = (groups ?? Declared(config).Count) > 1 };
+        Protocol = new ProtocolSettings(section.Config);
         // Each group prefers another node, so that their leaders spread by themselves.
         if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)
@@ -79,6 +79,8 @@ public sealed class PaxosSettings
         Roles = RetiredKeys.RolesInTodays(Roles);
         UserAssemblies.Load(config);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
+        var hasCustomRoles = Roles.Any(role => Registry.OtherClass(role) is not null);
+        Protocol = Protocol with { MayIdle = !hasCustomRoles || (groups ?? Declared(config).Count) > 1 };
         foreach (var (role, type) in Registry.Classes)
             if (FaultyRolesAttribute.Covers(type))
                 throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "

@@ -138,8 +138,8 @@ public sealed record ProtocolSettings
     public int Sessions { get; init; }
 
     /// <summary>
-    /// Whether the group slows down while it has no work (<see cref="TickSource"/>). All groups of a node do if it hosts several. A single
-    /// group's heartbeats cost little, and let it fail over at once even without clients.
+    /// Whether the group slows down while it has no work (<see cref="TickSource"/>). A node's only group does not if it has custom
+    /// roles, which may rely on regular ticks.
     /// </summary>
     internal bool MayIdle { get; init; }
 

@@ -50,6 +50,9 @@ public sealed record RoleContext(
     /// <summary>Sets the pace of the ticks of the group's roles on this node.</summary>
     internal TickSource Ticks { get; init; } = new();
 
+    /// <summary>The nodes whose heartbeats arrive; null if this node has no monitor.</summary>
+    internal LivePeers? LivePeers { get; init; }
+
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 

@@ -9,6 +9,10 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// Ticks pace retries and cleanup. A role with a deadline either reads the scheduler's monotonic clock or reports that it is busy, which
 /// keeps its ticks regular. Besides this class only the <see cref="Election"/> knows about idle mode, because heartbeats announce it.
+/// <para>
+/// An idle group is quiescent if its node monitors the other members for it (<see cref="MayQuiesce"/>). Then its handshake and its
+/// supervisor slow down too, and all ticks are so rare that they only make up for a wake-up that was missed.
+/// </para>
 /// </remarks>
 internal sealed class TickSource
 {
@@ -18,12 +22,53 @@ internal sealed class TickSource
     /// <summary>How long a group must be without work before it is idle.</summary>
     public static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(2);
 
+    /// <summary>The interval of ticks in a quiescent group.</summary>
+    public static readonly TimeSpan QuiescentInterval = TimeSpan.FromMinutes(1);
+
     private readonly Lock _lock = new();
     private volatile List<IActorRef>? _idleRoles; // null unless the group is idle
     private volatile bool _hasWorked = true; // since the last EnterIdleIfQuiet; if so, the group is not idle
+    private volatile bool _mayQuiesce;
     private TimeSpan _workedAt;
+    private TaskCompletionSource? _woken;
+    private long _slotOut;
 
-    /// <summary>The longest time between two ticks of a role that asks for <paramref name="interval"/>, on any member.</summary>
+    /// <summary>
+    /// Whether no member has a problem, and the node will wake the group when one falls silent, comes back or restarts. Clearing it wakes
+    /// the group.
+    /// </summary>
+    public bool MayQuiesce
+    {
+        get => _mayQuiesce;
+        set
+        {
+            if (_mayQuiesce == value) return;
+            _mayQuiesce = value;
+            if (!value) Wake();
+        }
+    }
+
+    /// <summary>Whether the group is idle and <see cref="MayQuiesce"/>.</summary>
+    public bool IsQuiescent => _mayQuiesce && _idleRoles is not null;
+
+    /// <summary>Completes when the group stops being idle; it is complete if the group is not idle. For work outside of actors.</summary>
+    public Task Woken
+    {
+        get
+        {
+            lock (_lock)
+                return _idleRoles is null ? Task.CompletedTask : (_woken ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <summary>The replica's slotOut, or 0 if it reports none. Unlike a query, reading it does not wake the group.</summary>
+    public long SlotOut
+    {
+        get => Volatile.Read(ref _slotOut);
+        set => Volatile.Write(ref _slotOut, value);
+    }
+
+    /// <summary>The longest time between two ticks of a role that asks for <paramref name="interval"/>, unless it is quiescent.</summary>
     public static TimeSpan MaxInterval(ProtocolSettings settings, TimeSpan interval) => (settings.MayIdle ? IdleSlowdown : 1) * interval;
 
     /// <summary>Schedules a role's next <see cref="Tick"/>.</summary>
@@ -32,7 +77,21 @@ internal sealed class TickSource
     /// <param name="interval">The interval at the normal pace.</param>
     /// <param name="isBusy">Whether the role has work of its own, and so needs the normal pace.</param>
     public void ScheduleNext(ITimerScheduler timers, IActorRef role, TimeSpan interval, bool isBusy = false) =>
-        timers.TickAfter(!isBusy && TryJoinIdle(role) ? IdleSlowdown * interval : interval);
+        timers.TickAfter(!isBusy && TryJoinIdle(role) ? IdleInterval(interval) : interval);
+
+    /// <summary>What <paramref name="interval"/> becomes while the group is idle.</summary>
+    public TimeSpan IdleInterval(TimeSpan interval) =>
+        _mayQuiesce && QuiescentInterval > IdleSlowdown * interval ? QuiescentInterval : IdleSlowdown * interval;
+
+    /// <summary>Schedules the next <see cref="Tick"/> of an actor that keeps its pace unless the group is quiescent.</summary>
+    /// <inheritdoc cref="ScheduleNext"/>
+    /// <returns>Whether the actor is quiescent now.</returns>
+    public bool ScheduleNextOrQuiesce(ITimerScheduler timers, IActorRef role, TimeSpan interval, bool isBusy = false)
+    {
+        var isQuiescent = !isBusy && _mayQuiesce && TryJoinIdle(role);
+        timers.TickAfter(isQuiescent ? QuiescentInterval : interval);
+        return isQuiescent;
+    }
 
     /// <summary>Returns whether the group is idle and, if so, registers the role for a <see cref="Tick"/> when that ends.</summary>
     public bool TryJoinIdle(IActorRef role)
@@ -62,7 +121,9 @@ internal sealed class TickSource
     {
         if (_hasWorked) return; // all that a busy group pays per message
         List<IActorRef>? roles;
-        lock (_lock) (roles, _idleRoles, _hasWorked) = (_idleRoles, null, true);
+        TaskCompletionSource? woken;
+        lock (_lock) (roles, woken, _idleRoles, _woken, _hasWorked) = (_idleRoles, _woken, null, null, true);
+        woken?.SetResult();
         foreach (var role in roles ?? []) role.Tell(Tick.Instance, ActorRefs.NoSender);
     }
 }

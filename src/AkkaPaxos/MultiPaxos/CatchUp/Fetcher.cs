@@ -26,6 +26,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ReplicaLag _lag;
     private long _looks;
+    private TimeSpan _lookedAt;
     private bool _isLooking;               // the replica was asked where it is, and has not answered
     private long _slotOut = 1;             // the replica's, as it last said
     private readonly HashSet<NodeId> _strangers = []; // who were answered since the last look
@@ -47,6 +48,8 @@ public class Fetcher : UntypedActor, IWithTimers
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private IActorRef Replica => _context.Peers.Replica(_context.Self);
 
@@ -82,7 +85,7 @@ public class Fetcher : UntypedActor, IWithTimers
 
     private void Look()
     {
-        _looks++;
+        (_looks, _lookedAt) = (_looks + 1, Now);
         _isLooking = true;
         Replica.Tell(GetReplicaStatus.Instance, Self);
     }
@@ -114,6 +117,12 @@ public class Fetcher : UntypedActor, IWithTimers
     private void OnProgress(Progress other)
     {
         _lag.Heard(other);
+        // A peer that is awake gets reports as from an idle group. The answer to this replica's own report comes too soon to cause another.
+        if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.IdleSlowdown * _context.Settings.ProgressInterval / 2)
+        {
+            TickLater();
+            Look();
+        }
         if (_progress is not null && !_context.Membership.Replicas(_slotOut).Contains(other.From) && _strangers.Add(other.From))
             Tell(other.From, _progress);
     }

@@ -463,8 +463,8 @@ internal sealed class Election(RoleContext context)
         Do(new LeaderStep.EndBallot());
     }
 
-    private void TickLater() => Do(new LeaderStep.StartTimer(
-        Tick.Instance, Tick.Instance, (IsIdle ? TickSource.IdleSlowdown : 1) * context.Settings.HeartbeatInterval));
+    private void TickLater() => Do(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance,
+        IsIdle ? context.Ticks.IdleInterval(context.Settings.HeartbeatInterval) : context.Settings.HeartbeatInterval));
 
     private void Beat() =>
         Do(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { IsIdle = IsIdle }));

@@ -60,8 +60,9 @@ internal sealed class FailureDetector(RoleContext context)
     }
 
     /// <summary>The leader has announced that it is idle, so its next heartbeat will be late.</summary>
-    public LeaderStep ExpectIdleHeartbeat() =>
-        new LeaderStep.StartTimer(Silence.Instance, new Doubt(Timeout.Next()), TickSource.IdleSlowdown * _hearsFor);
+    /// <remarks>It may be quiescent. If its node falls silent, this node wakes the group long before this timer ends.</remarks>
+    public LeaderStep ExpectIdleHeartbeat() => new LeaderStep.StartTimer(
+        Silence.Instance, new Doubt(Timeout.Next()), TickSource.QuiescentInterval + (TickSource.IdleSlowdown * _hearsFor));
 
     /// <summary>The node hears nobody, and bears that for a while.</summary>
     public LeaderStep Wait(TimeSpan patience)

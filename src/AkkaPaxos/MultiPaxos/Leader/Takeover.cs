@@ -22,7 +22,9 @@ internal sealed class Takeover(RoleContext context)
     private long _activeTicks; // since the last attempt
 
     /// <summary>Whether another voter has a higher priority, and so is expected to take over from this node.</summary>
-    public bool IsAwaited => context.Membership.Latest.Voters.Any(v => context.Membership.PriorityOf(v) > context.Settings.LeaderPriority);
+    /// <remarks>A node that is down is not expected. Its return wakes the group.</remarks>
+    public bool IsAwaited => context.Membership.Latest.Voters.Any(v => context.Membership.PriorityOf(v) > context.Settings.LeaderPriority
+        && !(context.Ticks.MayQuiesce && context.LivePeers?.Contains(v) == false));
 
     /// <summary>Adds the local replica's position to a heartbeat if a takeover is awaited: the other node must catch up to it.</summary>
     public Heartbeat WithProgress(Heartbeat heartbeat, long slotOut) => IsAwaited ? heartbeat with { Executed = slotOut - 1 } : heartbeat;

@@ -16,8 +16,8 @@ internal sealed class ChecksumHistory(NodeId self)
     private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
     private const int SlotsCompared = 64;
 
-    private readonly StateChecksum[] _latest = new StateChecksum[Kept];
     private readonly SortedDictionary<long, SortedDictionary<NodeId, StateChecksum>> _others = [];
+    private StateChecksum[] _latest = new StateChecksum[8]; // a ring that grows up to Kept, as most groups of a node may be little used
     private long _rightUpTo; // a majority has this replica's checksum at this slot, so reports of earlier slots do not matter
 
     /// <summary>The checksum at the latest agreed slot; of slot 0 before the first one.</summary>
@@ -30,7 +30,7 @@ internal sealed class ChecksumHistory(NodeId self)
     public string? Doubt { get; private set; }
 
     /// <summary>The checksum before a slot; null if it is no longer kept, or the slot was not reached.</summary>
-    public StateChecksum? Find(long slot) => IsKnown(slot) ? _latest[slot % Kept] : null;
+    public StateChecksum? Find(long slot) => IsKnown(slot) ? At(slot) : null;
 
     /// <summary>A snapshot has replaced the state: the checksums before it say nothing of the new one.</summary>
     public void StartFrom(StateChecksum state)
@@ -43,7 +43,8 @@ internal sealed class ChecksumHistory(NodeId self)
     /// <summary>The state has this checksum.</summary>
     public void Add(StateChecksum state)
     {
-        Latest = _latest[state.Slot % Kept] = state;
+        while (_latest.Length < Kept && At(state.Slot).Slot is > 0 and var other && other != state.Slot) Grow();
+        Latest = At(state.Slot) = state;
         if (state.Slot % Agreed == 0) AtAgreedSlot = state;
     }
 
@@ -60,9 +61,9 @@ internal sealed class ChecksumHistory(NodeId self)
         Note(other.From, other.Agreed);
         var majority = Quorum.Majority(voters);
         _rightUpTo = Math.Max(_rightUpTo,
-            _others.Keys.LastOrDefault(slot => IsKnown(slot) && majority.IsMetBy(Alike(_latest[slot % Kept]).Append(self).ToHashSet())));
+            _others.Keys.LastOrDefault(slot => IsKnown(slot) && majority.IsMetBy(Alike(At(slot)).Append(self).ToHashSet())));
         while (_others.Count > 0 && _others.First().Key <= _rightUpTo) _others.Remove(_others.First().Key);
-        var differ = _others.Where(slot => IsKnown(slot.Key) && slot.Value.Values.Any(c => !c.Matches(_latest[slot.Key % Kept])))
+        var differ = _others.Where(slot => IsKnown(slot.Key) && slot.Value.Values.Any(c => !c.Matches(At(slot.Key))))
             .ToList();
         if (differ.Count == 0)
         {
@@ -70,7 +71,7 @@ internal sealed class ChecksumHistory(NodeId self)
             return;
         }
         foreach (var (slot, reports) in differ)
-            if (reports.Values.Any(report => !report.Matches(_latest[slot % Kept]) && majority.IsMetBy(Alike(report).ToHashSet())))
+            if (reports.Values.Any(report => !report.Matches(At(slot)) && majority.IsMetBy(Alike(report).ToHashSet())))
                 throw new StateDivergedException($"{Difference(slot, reports)}, which a majority agrees with");
         var (last, of) = differ[^1];
         Doubt = Difference(last, of);
@@ -86,13 +87,22 @@ internal sealed class ChecksumHistory(NodeId self)
         if (_others.Count > SlotsCompared) _others.Remove(_others.First().Key);
     }
 
-    private bool IsKnown(long slot) => _latest[slot % Kept].Slot == slot;
+    private ref StateChecksum At(long slot) => ref _latest[slot & (_latest.Length - 1)];
+
+    private void Grow()
+    {
+        var states = _latest;
+        _latest = new StateChecksum[2 * states.Length];
+        foreach (var state in states.Where(state => state.Slot > 0)) At(state.Slot) = state;
+    }
+
+    private bool IsKnown(long slot) => At(slot).Slot == slot;
 
     private IEnumerable<NodeId> Alike(StateChecksum state) => _others[state.Slot].Where(s => s.Value.Matches(state)).Select(s => s.Key);
 
     private string Difference(long slot, SortedDictionary<NodeId, StateChecksum> reports)
     {
-        var own = _latest[slot % Kept];
+        var own = At(slot);
         var (node, other) = reports.First(s => !s.Value.Matches(own));
         return other.Digest.IsKnown && other.Digest.State == own.Digest.State
             ? $"before slot {slot} the state machine of node {self} returned different results than that of node {node}"

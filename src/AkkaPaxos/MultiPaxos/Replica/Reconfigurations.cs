@@ -19,8 +19,9 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     private const int MostAsked = 100;
     private static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan WakeUpDelay = TimeSpan.FromSeconds(1);
 
-    private sealed record Asked(Reconfigure What, IActorRef Client);
+    private sealed record Asked(Reconfigure What, IActorRef Client, TimeSpan At);
 
     private readonly List<Asked> _asked = [];
     // What each replica last reported, when, and how many slots it was behind this one then.
@@ -49,7 +50,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
 
     private void Add(Reconfigure change, IActorRef client)
     {
-        if (_asked.Count < MostAsked) _asked.Add(new Asked(change, client));
+        if (_asked.Count < MostAsked) _asked.Add(new Asked(change, client, Clock.MonotonicClock));
         else client.Tell(new Reconfigured($"{MostAsked} membership changes are already pending", null));
     }
 
@@ -60,7 +61,8 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         var mustWait = false;
         foreach (var asked in IsWaiting ? _asked.ToList() : [])
         {
-            var (what, client) = asked;
+            var (what, client, askedAt) = asked;
+            if (!what.Force && AwaitsReports(askedAt)) continue;
             if (mustWait && !what.Force) continue; // a forced change does not wait behind one that waits for snapshots
             if (MemberChange.Apply(Decided.Latest, what.Changes, out var refusal) is { } next
                 && (refusal = Objection(what, next)).Length == 0)
@@ -75,6 +77,10 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         }
         return null;
     }
+
+    // The members of a quiescent group report only once the request has woken it.
+    private bool AwaitsReports(TimeSpan askedAt) => context.Ticks.MayQuiesce && Clock.MonotonicClock - askedAt < WakeUpDelay
+        && Decided.Latest.Ids.Any(node => node != context.Self && !IsHeard(node));
 
     // Only a forced change may stop the cluster, or do what cannot be taken back.
     private string Objection(Reconfigure what, Configuration next)

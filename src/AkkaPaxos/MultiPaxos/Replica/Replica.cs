@@ -282,7 +282,13 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected override void PostStop() => _log.State.Close();
 
-    private void ScheduleTick() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ResendInterval);
+    // Ticks also scrub the state machine's files, which must go on while the group is quiescent.
+    private void ScheduleTick()
+    {
+        var interval = _context.Settings.ResendInterval;
+        if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self)) Timers.TickAfter(TickSource.IdleSlowdown * interval);
+        else _context.Ticks.ScheduleNext(Timers, Self, interval);
+    }
 
     /// <summary>Reports the replica's progress.</summary>
     protected virtual ReplicaStatus Status() => _monitor.Status(_slotIn, _recovery.IsReplaying);

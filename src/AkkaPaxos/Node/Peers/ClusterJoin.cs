@@ -4,6 +4,7 @@ using Akka.Cluster;
 using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Threads;
 
 namespace AkkaPaxos.Node;
 
@@ -65,7 +66,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick:
-                Timers.TickAfter(Interval);
+                Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(Interval));
                 _tick++;
                 Look();
                 break;

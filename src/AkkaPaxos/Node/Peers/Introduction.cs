@@ -82,6 +82,10 @@ internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientU
 /// A node says hello to the addresses in its own configuration. Another node refuses it where its own configuration has another address
 /// under that number. All members refuse an impostor, so an impostor never says anything but hello. <see cref="DiskStanding"/> judges what
 /// each node says of its disk, and <see cref="ReleaseCheck"/> what it says of its state machine.
+/// <para>
+/// It also decides whether the group may be quiescent (<see cref="TickSource"/>). Its ticks are rare then, so peers stay reachable until
+/// the <see cref="PeerMonitor"/> wakes it, and it answers the hellos of peers that are awake.
+/// </para>
 /// </remarks>
 internal sealed class Introduction : UntypedActor, IWithTimers
 {
@@ -107,7 +111,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly PaxosSettings _settings;
     private readonly Func<NodeId, IActorRef> _others;
     private readonly int? _linkPort;
-    private readonly TickSource? _groupTicks;
+    private readonly TickSource _groupTicks;
+    private readonly LivePeers? _livePeers;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
     private readonly PeerScreening _screening;
@@ -116,6 +121,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
+    private readonly HashSet<NodeId> _serving = []; // by their latest hellos
     private readonly ClientUrls _clientUrls;
     private readonly HashSet<string> _reported = [];
     private readonly PeerLog _peerLog;
@@ -125,6 +131,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private long _tick;
     private long _firstRefusal;
     private bool _isTurnedAway;
+    private bool _isQuiescent;
+    private TimeSpan _saidHelloAt;
     private OwnProblem _own = new(null, false);
 
     /// <param name="settings">The node's settings.</param>
@@ -134,10 +142,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="releases">Compares the members' state machines; null if all run the same one, as in a simulation.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
     /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster, as in a simulation.</param>
+    /// <param name="livePeers">The nodes whose heartbeats arrive; null if there is no monitor, so that the group never quiesces.</param>
     public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks,
-        ReleaseCheck? releases, SkipAgreement? skips, PeerFence? fence)
+        ReleaseCheck? releases, SkipAgreement? skips, PeerFence? fence, LivePeers? livePeers)
     {
-        (_settings, _others, _linkPort, _groupTicks) = (settings, others, linkPort, groupTicks);
+        (_settings, _others, _linkPort, _groupTicks, _livePeers) = (settings, others, linkPort, groupTicks ?? new(), livePeers);
         _disk = new DiskStanding(settings);
         _screening = new PeerScreening(_disk, fence ?? new PeerFence());
         (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
@@ -147,8 +156,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     /// <summary>See the constructor.</summary>
     public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null,
-        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips, fence));
+        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null, LivePeers? livePeers = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips, fence, livePeers));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -174,9 +183,10 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick:
-                Timers.TickAfter(Interval);
                 _tick++;
-                if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks?.Wake();
+                if (_isQuiescent) BackdateSilentPeers();
+                if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks.Wake();
+                _isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval, isBusy: Lately().Any(n => _tick - _seenAt[n] > 1));
                 _screening.ForgetBefore(_tick - SeenForTicks);
                 _clientUrls.ForgetRemoved();
                 RecordClientUrls();
@@ -203,7 +213,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 SayHello();
                 Decide();
                 break;
-            case Hello hello: Answer(hello); break;
+            case Hello hello:
+                Answer(hello);
+                // The answer to this node's own hello comes too soon to cause another.
+                if (_isQuiescent && Context.System.Scheduler.MonotonicClock - _saidHelloAt >= Interval / 2) SayHello();
+                break;
             case Refused refused:
                 if (_refusedBy.TryAdd(refused.From, refused.Reason))
                 {
@@ -237,6 +251,19 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+        _groupTicks.MayQuiesce = IsSettled;
+    }
+
+    // Whatever involves a problem or a change of the members keeps the normal pace. A member that is absent does not.
+    private bool IsSettled => _livePeers is not null && _tick >= TicksForOthers && !_isTurnedAway && _refusedBy.Count == 0
+        && _verdict is { MayRun: true, Problem: null } && _own is { Text: null, IsDiskSound: true } && !_screening.Foreign.Any()
+        && Lately().Append(_settings.NodeId).All(node => _settings.Membership.Latest.Find(node) is not null)
+        && Lately().All(node => _serving.Contains(node) && _livePeers.Contains(node));
+
+    // The monitor has already waited for them, while no ticks were counted here.
+    private void BackdateSilentPeers()
+    {
+        foreach (var node in Lately().Where(node => !_livePeers!.Contains(node)).ToList()) _seenAt[node] = _tick - OverdueAfterTicks;
     }
 
     private IEnumerable<NodeId> Lately() => _seenAt.Where(s => _tick - s.Value <= SeenForTicks).Select(s => s.Key);
@@ -253,6 +280,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     private void SayHello()
     {
+        _saidHelloAt = Context.System.Scheduler.MonotonicClock;
         var hello = new Hello(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "",
             _disk.Claim(), _own.ClientUrl)
         {
@@ -272,6 +300,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     private void Answer(Hello hello)
     {
+        if (hello is { Problem: "", Disk: { Stage: DiskStage.Member, IsSound: true } }) _serving.Add(hello.From);
+        else _serving.Remove(hello.From);
         _disk.LearnMembers(hello.Disk);
         var known = _disk.Find(hello.From, hello.Disk);
         if (hello.Disk is { } foreign && _disk.IsForeign(hello.From, foreign))
@@ -316,7 +346,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         RecordClientUrls();
         _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
         _settings.Membership.HasPriority(hello.From, hello.LeaderPriority);
-        if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks?.Wake();
+        if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks.Wake();
         // A sender with the same members knows this node as this node knows itself.
         Saw(hello.From);
         if (hello.Disk is { } claim) OnClaim(hello.From, claim, hello.Skips);
@@ -362,6 +392,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     private void Saw(NodeId node)
     {
+        if (_isQuiescent && !Lately().Contains(node)) _groupTicks.Wake();
         _seenAt[node] = _tick;
         _refusedBy.Remove(node);
     }

@@ -62,10 +62,10 @@ internal sealed class PeerDirectory : IPeerDirectory
         if (node == _settings.NodeId) return _own.GetValueOrDefault(role, ActorRefs.Nobody);
         if (AddressOf(node) is not { } address) return ActorRefs.Nobody;
         if (_remote.TryGetValue((node, role), out var known) && known.Address == address) return known.Link;
-        var peer = ((ExtendedActorSystem)_system).Provider.ResolveActorRef(RoleContext.PathOf(address, _settings.Group, role));
-        IActorRef link = Links.Add(node, role, peer);
-        if (Direct is not null) link = Direct.Node(address).Actor(RoleContext.PathOf("", _settings.Group, role), link);
-        if (role is not (Introduction.Name or ClusterJoin.Name)) link = Fence.Guard(address, link);
+        var path = role == PeerMonitor.Name ? $"/user/{role}" : RoleContext.PathOf("", _settings.Group, role);
+        IActorRef link = Links.Add(node, role, ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + path));
+        if (Direct is not null) link = Direct.Node(address).Actor(path, link);
+        if (role is not (Introduction.Name or ClusterJoin.Name or PeerMonitor.Name)) link = Fence.Guard(address, link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 

@@ -173,8 +173,9 @@ internal sealed class PeerLinkAnswers : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private readonly PeerLinks _links;
+    private readonly TickSource _ticks;
 
-    public PeerLinkAnswers(PeerLinks links) => _links = links;
+    public PeerLinkAnswers(PeerLinks links, TickSource ticks) => (_links, _ticks) = (links, ticks);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -184,7 +185,7 @@ internal sealed class PeerLinkAnswers : UntypedActor, IWithTimers
         TickLater();
     }
 
-    private void TickLater() => Timers.TickAfter(Interval);
+    private void TickLater() => _ticks.ScheduleNextOrQuiesce(Timers, Self, Interval);
 
     protected override void OnReceive(object message)
     {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Threads;
 
 namespace AkkaPaxos.Links;
 
@@ -42,8 +43,20 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     private sealed record CheckRedial(LinkPeer Peer) : INodeMessage;
 
+    private sealed class Sought
+    {
+        /// <summary>The actors that may answer: one for each group that the peer is a member of.</summary>
+        public List<string> Paths { get; } = [];
+
+        /// <summary>Ask intervals since the last connection.</summary>
+        public long Rounds { get; set; }
+
+        public int NextPath { get; set; }
+    }
+
     private readonly LinkHub _hub;
-    private readonly Dictionary<Seek, long> _asked = []; // how often each was asked since its last connection
+    private readonly HashSet<Seek> _seeks = [];
+    private readonly Dictionary<LinkPeer, Sought> _sought = [];
 
     /// <summary>Looks after the links of a node or a client.</summary>
     /// <param name="hub">The links.</param>
@@ -55,7 +68,6 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
     {
         Context.System.EventStream.Subscribe(Self, typeof(LinkOffered));
         _hub.Open();
-        AskLater();
         LookLater();
     }
 
@@ -66,7 +78,7 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
         switch (message)
         {
             case Seek seek:
-                if (_asked.TryAdd(seek, 0)) AskFor(seek);
+                if (_seeks.Add(seek)) Add(seek);
                 break;
             case LinkAt at: ConnectIfSought($"{Sender.Path.Address}", at.Port); break;
             case LinkOffered offer: ConnectIfSought(offer.Address, offer.Port); break;
@@ -76,8 +88,7 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
                 if (!peer.IsConnected) _hub.ReportLost(peer.Address);
                 break;
             case Ask:
-                AskLater();
-                foreach (var sought in _asked.Keys.ToList()) AskFor(sought);
+                foreach (var (peer, sought) in _sought) AskFor(peer, sought);
                 break;
             case Look:
                 LookLater();
@@ -85,11 +96,20 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+        if (_sought.Keys.Any(peer => !peer.IsConnected) && !Timers.IsTimerActive(Ask.Instance))
+            Timers.StartSingleTimer(Ask.Instance, Ask.Instance, AskInterval);
+    }
+
+    private void Add(Seek seek)
+    {
+        if (!_sought.TryGetValue(seek.Peer, out var sought)) _sought[seek.Peer] = sought = new Sought();
+        sought.Paths.Add(seek.Whom);
+        if (sought.Paths.Count == 1) AskFor(seek.Peer, sought);
     }
 
     private void ConnectIfSought(string address, int port)
     {
-        if (_asked.Keys.FirstOrDefault(s => s.Peer.Address == address) is { } found) _ = Connect(found.Peer, port, isRedial: false, Self);
+        if (_sought.Keys.FirstOrDefault(peer => peer.Address == address) is { } found) _ = Connect(found, port, isRedial: false, Self);
     }
 
     private async Task Connect(LinkPeer peer, int port, bool isRedial, IActorRef self)
@@ -99,25 +119,22 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     private void Redial(LinkPeer peer, int port)
     {
+        _sought[peer].Rounds = 0;
         var check = new CheckRedial(peer);
         if (Timers.IsTimerActive(check)) return; // a link that keeps ending must not cause a busy loop
         Timers.StartSingleTimer(check, check, RedialTimeout);
         _ = Connect(peer, port, isRedial: true, Self);
     }
 
-    private void AskLater() => Timers.StartSingleTimer(Ask.Instance, Ask.Instance, AskInterval);
+    private void LookLater() =>
+        Timers.StartSingleTimer(Look.Instance, Look.Instance, Context.System.Scheduler.UntilMultipleOf(LookInterval));
 
-    private void LookLater() => Timers.StartSingleTimer(Look.Instance, Look.Instance, LookInterval);
-
-    private void AskFor(Seek sought)
+    // The peer may not run every group. Asking them all at once would flood Akka's remoting, so the first is asked, and one other in turn.
+    private void AskFor(LinkPeer peer, Sought sought)
     {
-        if (sought.Peer.IsConnected)
-        {
-            _asked[sought] = 0;
-            return;
-        }
-        var times = ++_asked[sought];
-        if (times <= OftenAsks || times % SeldomAsks == 0)
-            sought.Peer.ByRemoting(sought.Whom).Tell(new FindLink { Port = _hub.Port }, Self);
+        if (peer.IsConnected || (++sought.Rounds > OftenAsks && sought.Rounds % SeldomAsks != 0)) return;
+        sought.NextPath = (sought.NextPath + 1) % sought.Paths.Count;
+        foreach (var path in new[] { sought.Paths[0], sought.Paths[sought.NextPath] }.Distinct())
+            peer.ByRemoting(path).Tell(new FindLink { Port = _hub.Port }, Self);
     }
 }

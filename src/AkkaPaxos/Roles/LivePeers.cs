@@ -1,0 +1,25 @@
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>The other nodes whose heartbeats arrive. Any thread may read it, and only the node's monitor changes it.</summary>
+/// <param name="changed">Called when a node falls silent, comes back or has restarted.</param>
+internal sealed class LivePeers(Action<NodeId> changed)
+{
+    private volatile Dictionary<NodeId, int> _incarnations = []; // replaced, never changed
+
+    public bool Contains(NodeId node) => _incarnations.ContainsKey(node);
+
+    public void Add(NodeId node, int incarnation)
+    {
+        if (_incarnations.TryGetValue(node, out var known) && known == incarnation) return;
+        _incarnations = new(_incarnations) { [node] = incarnation };
+        changed(node);
+    }
+
+    public void Remove(NodeId node)
+    {
+        _incarnations = _incarnations.Where(peer => peer.Key != node).ToDictionary();
+        changed(node);
+    }
+}

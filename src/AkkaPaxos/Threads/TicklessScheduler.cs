@@ -1,0 +1,170 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Event;
+
+namespace AkkaPaxos.Threads;
+
+/// <summary>
+/// A scheduler whose thread sleeps until the next timer is due (<c>akka.scheduler.implementation</c>). Akka's own wakes at a fixed rate,
+/// and rounds every delay up to its next tick.
+/// </summary>
+/// <remarks>
+/// Timers whose period is a whole number of seconds, such as Akka.Cluster's, repeat on whole seconds of <see cref="MonotonicClock"/>, so
+/// that they share a wake-up. A repeating timer skips the periods that it has missed.
+/// <para>
+/// Timers that are due together fire in small batches, each after the thread pool has reached the previous one. So the ticks and timeouts
+/// of a thousand groups slow down together on an overloaded node. Otherwise they would crowd out the messages that they wait for.
+/// </para>
+/// </remarks>
+internal sealed class TicklessScheduler : SchedulerBase, IDisposable
+{
+    private const int MinPurgeCount = 1024;
+    private const int BatchSize = 16;
+    // Timers must also fire while the pool's threads are blocked.
+    private static readonly TimeSpan MaxWaitForPool = TimeSpan.FromMilliseconds(250);
+
+    private sealed record Entry(Action Run, TimeSpan Interval, ICancelable? Cancelable)
+    {
+        public bool IsCancelled => Cancelable?.IsCancellationRequested == true;
+    }
+
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private readonly PriorityQueue<Entry, (TimeSpan Due, long Order)> _entries = new(); // also the monitor that guards the other fields
+    private long _order;
+    private int _purgeAt = MinPurgeCount;
+    private TimeSpan _sleepsUntil; // zero while the thread is awake
+    private bool _isStopped;
+    private int _firedInARow; // only the scheduler's thread uses it
+
+    public TicklessScheduler(Config config, ILoggingAdapter log) : base(config, log) =>
+        new Thread(RunUntilStopped) { IsBackground = true, Name = "scheduler" }.UnsafeStart();
+
+    public override TimeSpan MonotonicClock => Stopwatch.GetElapsedTime(_startedAt);
+
+    public override TimeSpan HighResMonotonicClock => MonotonicClock;
+
+    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
+
+    /// <summary>Drops all timers, and ends the thread.</summary>
+    public void Dispose()
+    {
+        lock (_entries)
+        {
+            _isStopped = true;
+            _entries.Clear();
+            Monitor.Pulse(_entries);
+        }
+    }
+
+    protected override void InternalScheduleTellOnce(
+        TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+        Add(delay, TimeSpan.Zero, () => receiver.Tell(message, sender), cancelable);
+
+    protected override void InternalScheduleTellRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+        Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
+
+    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
+        Add(delay, TimeSpan.Zero, action, cancelable);
+
+    protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
+        Add(delay, TimeSpan.Zero, action.Run, cancelable);
+
+    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
+        Add(initialDelay, interval, action, cancelable);
+
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
+        Add(initialDelay, interval, action.Run, cancelable);
+
+    private void Add(TimeSpan delay, TimeSpan interval, Action run, ICancelable? cancelable)
+    {
+        var (entry, due) = (new Entry(run, interval, cancelable), After(MonotonicClock, delay));
+        lock (_entries)
+        {
+            // Akka's own actors expect this exception during termination.
+            if (_isStopped) throw new SchedulerException("cannot enqueue after timer shutdown");
+            if (_entries.Count >= _purgeAt) RemoveCancelled();
+            _entries.Enqueue(entry, (due, _order++));
+            if (due >= _sleepsUntil) return;
+            _sleepsUntil = TimeSpan.Zero;
+            Monitor.Pulse(_entries);
+        }
+    }
+
+    private void RemoveCancelled()
+    {
+        var live = _entries.UnorderedItems.Where(item => !item.Element.IsCancelled).ToList();
+        _entries.Clear();
+        _entries.EnqueueRange(live);
+        _purgeAt = Math.Max(MinPurgeCount, 2 * live.Count);
+    }
+
+    private void RunUntilStopped()
+    {
+        while (true)
+        {
+            try
+            {
+                if (WaitForNext() is not { } entry) return;
+                if (++_firedInARow > BatchSize) WaitForPool();
+                if (!entry.IsCancelled) entry.Run();
+            }
+            catch (OutOfMemoryException)
+            {
+                // Logging would fail too. The node stops when one of its actors runs out of memory.
+            }
+            catch (Exception e)
+            {
+                Log.Error(e, "a scheduled action failed");
+            }
+        }
+    }
+
+    private void WaitForPool()
+    {
+        _firedInARow = 1;
+        var reached = new TaskCompletionSource();
+        ThreadPool.UnsafeQueueUserWorkItem(static marker => marker.SetResult(), reached, preferLocal: false);
+        reached.Task.Wait(MaxWaitForPool);
+    }
+
+    private Entry? WaitForNext()
+    {
+        lock (_entries)
+        {
+            while (!_isStopped)
+            {
+                var now = MonotonicClock;
+                if (!_entries.TryPeek(out var entry, out var at)) Sleep(now, TimeSpan.MaxValue);
+                else if (entry.IsCancelled) _entries.Dequeue();
+                else if (at.Due > now) Sleep(now, at.Due);
+                else
+                {
+                    _entries.Dequeue();
+                    if (entry.Interval > TimeSpan.Zero) _entries.Enqueue(entry, (NextDue(at.Due, entry.Interval, now), _order++));
+                    return entry;
+                }
+            }
+            return null;
+        }
+    }
+
+    private void Sleep(TimeSpan now, TimeSpan until)
+    {
+        (_sleepsUntil, _firedInARow) = (until, 0);
+        Monitor.Wait(_entries, (int)Math.Min(Math.Ceiling((until - now).TotalMilliseconds), int.MaxValue));
+        _sleepsUntil = TimeSpan.Zero;
+    }
+
+    private static TimeSpan NextDue(TimeSpan due, TimeSpan interval, TimeSpan now)
+    {
+        var next = After(After(due, interval) > now ? due : now, interval);
+        var toWholeSecond = (TimeSpan.TicksPerSecond - (next.Ticks % TimeSpan.TicksPerSecond)) % TimeSpan.TicksPerSecond;
+        return interval.Ticks % TimeSpan.TicksPerSecond == 0 ? After(next, new TimeSpan(toWholeSecond)) : next;
+    }
+
+    private static TimeSpan After(TimeSpan time, TimeSpan delay) => delay > TimeSpan.MaxValue - time ? TimeSpan.MaxValue : time + delay;
+}

@@ -1,0 +1,14 @@
+using Akka.Actor;
+
+namespace AkkaPaxos.Threads;
+
+/// <summary>Lets the periodic timers of a node fire together, so that an idle process wakes less often.</summary>
+internal static class TimerAlignment
+{
+    /// <summary>The delay until the clock reaches a multiple of the interval; at least half an interval.</summary>
+    public static TimeSpan UntilMultipleOf(this ITimeProvider clock, TimeSpan interval)
+    {
+        var delay = interval - new TimeSpan(clock.MonotonicClock.Ticks % interval.Ticks);
+        return delay < interval / 2 ? delay + interval : delay;
+    }
+}

@@ -1,0 +1,50 @@
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Kv;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Gateway.Tests;
+
+/// <summary>The store's background maintenance lets its group go idle, and still does its work.</summary>
+[Trait("Circle", "outer")]
+public sealed class IdleStoreTests : IDisposable
+{
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(90));
+
+    private readonly ActorSystem _system = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString("""
+        akka.loglevel = WARNING
+        akkapaxos {
+          node-id = 1
+          members = [{ id = 1, address = "akka://akkapaxos" }]
+          durability = memory
+          state-machine = "AkkaPaxos.Kv.KvStateMachine, AkkaPaxos.Kv"
+          kv.auto-compaction-retention = 3s
+        }
+        """).WithFallback(PaxosSettings.DefaultConfig()));
+
+    private Paxos Node => Paxos.Get(_system);
+
+    public void Dispose()
+    {
+        _system.Dispose();
+        _deadline.Dispose();
+    }
+
+    private async Task UntilQuiescent()
+    {
+        while (!Node.Ticks.IsQuiescent) await Task.Delay(50, _deadline.Token);
+    }
+
+    private async Task Submit(Operation operation) => await Node.Submit(KvOperations.Encode(operation), _deadline.Token);
+
+    [Fact]
+    public async Task A_lease_expires_and_history_is_compacted_before_the_group_is_idle_again()
+    {
+        await UntilQuiescent();
+        await Submit(new() { LeaseGrant = new() { ID = 7, TTL = 3 } });
+        await Submit(new() { Put = new() { Key = Google.Protobuf.ByteString.CopyFromUtf8("a"), Lease = 7 } });
+        await UntilQuiescent();
+        var size = KvOperations.Decode(await Node.Query(KvOperations.Encode(new Operation { Size = new() }), false, _deadline.Token)).Size;
+        Assert.Equal((3, 3), (size.Header.Revision, size.CompactRevision)); // the put, and the deletion with its lease
+    }
+}

@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using AkkaPaxos.Threads;
+
+namespace AkkaPaxos.Tests;
+
+public sealed class TicklessSchedulerTests : IDisposable
+{
+    private readonly TicklessScheduler _scheduler = new(Config.Empty, NoLogger.Instance);
+    private readonly BlockingCollection<string> _fired = [];
+
+    private IAdvancedScheduler Timers => _scheduler;
+
+    public void Dispose() => _scheduler.Dispose();
+
+    private string Next() => _fired.TryTake(out var name, TimeSpan.FromSeconds(30)) ? name : "nothing";
+
+    [Fact]
+    public void A_new_timer_interrupts_a_long_sleep_and_is_never_early()
+    {
+        Timers.ScheduleOnce(TimeSpan.MaxValue, () => _fired.Add("never"));
+        Timers.ScheduleOnce(TimeSpan.Zero, () => _fired.Add("first"));
+        Assert.Equal("first", Next());
+        var due = _scheduler.MonotonicClock + TimeSpan.FromMilliseconds(20);
+        Timers.ScheduleOnce(TimeSpan.FromMilliseconds(20), () => _fired.Add(_scheduler.MonotonicClock >= due ? "due" : "early"));
+        Assert.Equal("due", Next());
+    }
+
+    [Fact]
+    public void Cancelled_and_throwing_timers_do_not_affect_the_others()
+    {
+        // On the scheduler's thread, so that nothing fires before it is cancelled.
+        Timers.ScheduleOnce(TimeSpan.Zero, () =>
+        {
+            Timers.ScheduleOnce(TimeSpan.Zero, () => _fired.Add("before"));
+            for (var i = 0; i < 3000; i++) Timers.ScheduleOnceCancelable(TimeSpan.Zero, () => _fired.Add("cancelled")).Cancel();
+            Timers.ScheduleOnce(TimeSpan.Zero, () => _fired.Add("after"));
+            throw new InvalidOperationException();
+        });
+        Assert.Equal(["before", "after"], [Next(), Next()]);
+    }
+
+    [Fact]
+    public void A_timer_repeats_until_it_is_cancelled()
+    {
+        var (cancelable, count) = (new Cancelable(Timers), 0);
+        Timers.ScheduleRepeatedly(TimeSpan.Zero, TimeSpan.FromMilliseconds(1), () =>
+        {
+            _fired.Add($"{++count}");
+            if (count < 3) return;
+            cancelable.Cancel();
+            Timers.ScheduleOnce(TimeSpan.FromMilliseconds(10), () => _fired.Add("end"));
+        }, cancelable);
+        Assert.Equal(["1", "2", "3", "end"], [Next(), Next(), Next(), Next()]);
+    }
+
+    [Fact]
+    public void A_stopped_scheduler_refuses_timers_as_Akka_expects()
+    {
+        _scheduler.Dispose();
+        Assert.Throws<SchedulerException>(() => Timers.ScheduleOnce(TimeSpan.Zero, () => { }));
+    }
+}
