@@ -43,11 +43,11 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
         };
     }
 
-    /// <summary>Each group's report. A group has no problem only if a linearizable read has just succeeded.</summary>
+    /// <summary>Each group's report. A group has no problem only if it is quiescent or a linearizable read has just succeeded.</summary>
     public Task<NodeReport[]> Reports(CancellationToken cancel) => Task.WhenAll(Groups.Select(async group =>
     {
         var report = NodeReport.Of(await group.Status(cancel), group.Settings);
-        return report.Problem is null && report.HasReplica && await group.ProbeRead(cancel) is { } problem
+        return report.Problem is null && report.HasReplica && await group.ProbeReadiness(cancel) is { } problem
             ? report with { Problem = problem, NotReady = problem } : report;
     }));
 }

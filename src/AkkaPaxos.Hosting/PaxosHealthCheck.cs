@@ -42,7 +42,7 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
         var status = await paxos.Status(cancellation).ConfigureAwait(false);
         // A node without a replica only votes.
         var problem = status.NotReady
-            ?? (paxos.Settings.Roles.Contains("replica") ? await paxos.ProbeRead(cancellation).ConfigureAwait(false) : null);
+            ?? (paxos.Settings.Roles.Contains("replica") ? await paxos.ProbeReadiness(cancellation).ConfigureAwait(false) : null);
         return (problem, status.Warning);
     }
 }

@@ -145,7 +145,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
     {
         var probes = Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))
-            .Select(async g => await g.ProbeRead(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
+            .Select(async g => await g.ProbeReadiness(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
         return (await Task.WhenAll(probes)).FirstOrDefault(problem => problem is not null);
     }
 

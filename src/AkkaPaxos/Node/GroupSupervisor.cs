@@ -375,6 +375,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (DiskUsers.FirstOrDefault(r => actor.Equals(r.Actor)) is not { } role) return;
         role.End();
         _peers.SetOwn(role.Name, ActorRefs.Nobody);
+        _ticks.Wake();
         if (_awaitsDetach is not null) ConfirmDetach();
         else if (MayRun && role != _introduction) OnRoleEnded(role);
     }

@@ -116,6 +116,7 @@ public sealed class Paxos : IExtension
     {
         if (why.StartAgain) _node.RestartNeeded.TrySetResult(why);
         FailCalls(why);
+        Ticks.Wake();
         if (why.ReplicaFailure is null) _ended.TrySetResult(why);
         _failed.TrySetResult(why);
     }
@@ -405,6 +406,13 @@ public sealed class Paxos : IExtension
             var refused => $"a linearizable read was refused: {System.Text.Encoding.UTF8.GetString(refused.Result.Span)}",
         };
     }
+
+    /// <summary>
+    /// As <see cref="ProbeRead"/>, for health checks, which would otherwise wake all of a node's groups every few seconds. A quiescent
+    /// group has a leader and nothing to catch up on, and wakes within 1.5 s if a member falls silent.
+    /// </summary>
+    internal Task<string?> ProbeReadiness(CancellationToken cancellation) =>
+        Groups.Count > 1 && Ticks.IsQuiescent ? Task.FromResult<string?>(null) : ProbeRead(cancellation);
 
     /// <summary>The commits of the node's journal.</summary>
     internal JournalCommits JournalCommits => JournalCommits.Of(_system);
