@@ -64,7 +64,8 @@ internal static class Program
         CliException failure => failure,
         ConfigurationException or HoconFileException or JitBuild.JitRequiredException => new(e.Message, NodeCommand.CannotStart),
         IOException or HttpRequestException or SocketException or TimeoutException or UnauthorizedAccessException
-            or InvalidOperationException or KvException => new(e.Message),
+            or InvalidOperationException or KvException or PaxosException or Akka.Actor.AskTimeoutException => new(e.Message),
+        AggregateException { InnerExceptions: [var only] } when Expected(only) is { } failure => failure,
         OutOfMemoryException => new("out of memory: run the command with as much memory as a node needs for this data"),
         _ when e.GetBaseException() is DllNotFoundException missing => new(
             "a native library cannot be loaded; if the single-file program unpacked it on a noexec mount, set "

@@ -39,6 +39,15 @@ public sealed class HealthCheckTests : IDisposable
         Assert.EndsWith(" is unhealthy: ALARM NOSPACE", Assert.Single(full.ErrorLines));
     }
 
+    // A node that restarts in its process cancels its readiness check and fails its pending reads at the same moment.
+    [Fact]
+    public async Task Readiness_check_reports_a_node_that_fails_as_the_check_is_cancelled()
+    {
+        var node = new FakeNode { Failure = new Node.NodeFailedException("the node is replacing its disk", startAgain: true) };
+        await using var gateway = await Serve(node);
+        Assert.Equal("the node is replacing its disk", await gateway.WhyNotReady(new CancellationToken(canceled: true)));
+    }
+
     [Theory]
     [InlineData("DATA_DIRECTORY", "data", "127.0.0.1:2379")]
     [InlineData("GATEWAY__HOST", "0.0.0.0", "127.0.0.1:2379")]

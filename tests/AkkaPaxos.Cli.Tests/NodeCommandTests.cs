@@ -41,6 +41,17 @@ public sealed class NodeCommandTests : NodeTestBase
     }
 
     [Fact]
+    public void A_timeout_inside_Akka_is_one_line_and_exit_1()
+    {
+        foreach (var timeout in (Exception[])[new TimeoutException("too slow"), new Akka.Actor.AskTimeoutException("too slow")])
+        {
+            var failure = Program.Expected(new AggregateException(new AggregateException(timeout)));
+            Assert.Equal(("too slow", 1), (failure?.Message, failure?.ExitCode));
+        }
+        Assert.Null(Program.Expected(new AggregateException(new NullReferenceException())));
+    }
+
+    [Fact]
     public Task Bench_mixes_reads_and_writes_and_sends_conflicts_to_the_hot_key() => WhileNodeRuns(async () =>
     {
         var bench = await Run("bench", "--reads", "50%", "--conflicts", "100%", "--locality", "90%", "--keys", "3", "--clients", "4",

@@ -112,7 +112,7 @@ public sealed class DiskTests : RealProcesses
     /// <summary>With nobody's help, once a majority of the others was there; what was on its disk is kept, with the reason.</summary>
     private static async Task HasJoinedAnew(LocalNode node, LocalNode by, string why)
     {
-        await Until(() => $"node {node.Id} has put nothing aside; {node.LastLogLine()}",
+        await Until(() => $"node {node.Id} has put nothing aside; {LogTail(node)}",
             () => Task.FromResult(Directory.GetDirectories(Data(node), "set-aside-*").Length > 0));
         await Votes(node, by);
         Assert.Equal("1", await Kv.Get(node.Http, "k"));
@@ -299,7 +299,7 @@ public sealed class DiskTests : RealProcesses
     private static Task Says(LocalNode node, string problem)
     {
         var said = "nothing";
-        return Until(() => $"node {node.Id} does not say \"{problem}\", but {said}; {node.LastLogLine()}", async () =>
+        return Until(() => $"node {node.Id} does not say \"{problem}\", but {said}; {LogTail(node)}", async () =>
         {
             try
             {

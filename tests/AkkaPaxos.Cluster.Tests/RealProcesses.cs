@@ -72,6 +72,11 @@ public abstract class RealProcesses : IDisposable
             if (waited.Elapsed > Patience) Assert.Fail(otherwise());
     }
 
+    /// <summary>The end of a node's log for a failure message, long enough for the stack trace of a crash.</summary>
+    protected static string LogTail(LocalNode node) =>
+        $"node {node.Id} {(node.IsRunning ? "is running" : "has exited")}; its log ends with:\n"
+        + string.Join('\n', File.ReadLines(node.LogFile).TakeLast(80));
+
     /// <summary>Waits until a node says that it is healthy: that the store can be read through it.</summary>
     protected static Task IsHealthy(LocalNode node) => Says(node, "/health");
 
@@ -79,7 +84,7 @@ public abstract class RealProcesses : IDisposable
     protected static Task IsReady(LocalNode node) => Says(node, "/readyz");
 
     private static Task Says(LocalNode node, string path) =>
-        Until(() => $"node {node.Id} does not say 200 at {path}: {node.LastLogLine()}", async () =>
+        Until(() => $"node {node.Id} does not say 200 at {path}: {LogTail(node)}", async () =>
     {
         try
         {
@@ -94,7 +99,7 @@ public abstract class RealProcesses : IDisposable
 
     /// <summary>Waits until a node has it that another one votes, with the disk that it has now.</summary>
     protected static Task Votes(LocalNode node, LocalNode by) =>
-        Until(() => $"node {node.Id} does not vote again: {node.LastLogLine()}", async () =>
+        Until(() => $"node {node.Id} does not vote again: {LogTail(node)}", async () =>
     {
         try
         {
@@ -126,7 +131,7 @@ public abstract class RealProcesses : IDisposable
     {
         foreach (var one in cluster.Nodes)
             foreach (var other in cluster.Nodes)
-                await Until($"node {one.Id} is in no cluster with node {other.Id}: {one.LastLogLine()}", () => InCluster(one, other));
+                await Until($"node {one.Id} is in no cluster with node {other.Id}: {LogTail(one)}", () => InCluster(one, other));
     }
 
     /// <summary>Sends a node's process a signal: <c>STOP</c>, <c>CONT</c>.</summary>

@@ -113,7 +113,7 @@ internal static class NodeCommand
         storage.Lock();
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
-        while (true)
+        for (var isRestart = false; ; isRestart = true)
         {
             if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
             ActorSystemSetup setup;
@@ -127,7 +127,22 @@ internal static class NodeCommand
             {
                 return 0;
             }
-            if (await RunOnce(bound, store, gatewaySettings, user, setup, log, cancel) == Next.Exit) return 0;
+            using var system = Start(bound, setup, isRestart);
+            if (await RunOnce(system, bound, store, gatewaySettings, user, log, cancel) == Next.Exit) return 0;
+        }
+
+        ActorSystem Start(Config bound, ActorSystemSetup setup, bool isRestart)
+        {
+            try
+            {
+                BindOrExit(() => HttpGateway.RequireFree(gatewaySettings));
+                return StartSystem(bound, store, setup, log);
+            }
+            catch (CliException e) when (isRestart)
+            {
+                // The settings are valid, but the previous actor system may still hold a port: a supervisor should start a new process.
+                throw new CliException(e.Message);
+            }
         }
 
         void Warn(string line) => log.Write(DateTime.UtcNow, LogLevel.WarningLevel, line);
@@ -157,11 +172,9 @@ internal static class NodeCommand
     }
 
     /// <summary>Runs the node in one actor system.</summary>
-    private static async Task<Next> RunOnce(Config config, PaxosSettings settings, GatewaySettings gatewaySettings, HoconFile user,
-        ActorSystemSetup stores, NodeLogSetup output, CancellationToken cancel)
+    private static async Task<Next> RunOnce(ActorSystem system, Config config, PaxosSettings settings, GatewaySettings gatewaySettings,
+        HoconFile user, NodeLogSetup output, CancellationToken cancel)
     {
-        BindOrExit(() => HttpGateway.RequireFree(gatewaySettings));
-        using var system = StartSystem(config, settings, stores, output);
         var log = Logging.GetLogger(system, typeof(NodeCommand));
         string? shutdownFrom = null;
         try
@@ -285,9 +298,9 @@ internal static class NodeCommand
             log.Info("node {0} is ready", paxos.Settings.NodeId);
             ServiceManager.ReportReady();
         }
-        catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        catch (Exception e) when (ended.IsCancellationRequested || e is SchedulerException)
         {
-            // The node was told to stop before it could serve.
+            // The node or its actor system is stopping, so checks may fail in any way. The caller knows why, and acts on that.
         }
         catch (IOException e)
         {

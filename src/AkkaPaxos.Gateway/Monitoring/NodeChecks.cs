@@ -87,8 +87,8 @@ internal sealed class NodeChecks(ServedNode node)
             var answer = await node.AskHere<AlarmResponse>(new Operation { Alarm = list, User = AccessControl.Root }, patience.Token);
             return [.. answer.Alarms.Select(a => a.Alarm.ToString().ToUpperInvariant()).Distinct()];
         }
-        catch (Exception e) when (e is OverloadedException or NodeFailedException or QueryFailedException or OperationCanceledException
-            && !aborted.IsCancellationRequested)
+        catch (Exception e) when (e is OverloadedException or NodeFailedException or QueryFailedException
+            || (e is OperationCanceledException && !aborted.IsCancellationRequested))
         {
             return null;
         }
