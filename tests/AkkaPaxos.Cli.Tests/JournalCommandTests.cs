@@ -86,7 +86,7 @@ public sealed class JournalCommandTests : NodeTestBase
 
     [Theory]
     [InlineData("log")]
-    [InlineData("sql")]
+    [OuterData("sql")]
     public async Task A_dump_has_the_slots_in_order_with_their_operations(string journal)
     {
         await RunOn(journal, "a", "b");

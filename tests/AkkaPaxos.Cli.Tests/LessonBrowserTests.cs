@@ -6,21 +6,15 @@ using AkkaPaxos.TestKit.Scenarios;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Plays the answers of each lesson through the page's controls, without typing commands.</summary>
-[Collection(nameof(PlaygroundBrowser))]
+[Collection(nameof(PlaygroundBrowser)), Trait("Circle", "outer")]
 public sealed class LessonBrowserTests(PlaygroundBrowser browser)
 {
-    private const int FastLesson = 2;
+    public static TheoryData<int> Lessons() => [.. Lesson.All.Where(l => l.Exercise is null).Select(l => l.Number)];
 
-    public static TheoryData<int> OtherLessons() =>
-        [.. Lesson.All.Where(l => l.Exercise is null && l.Number != FastLesson).Select(l => l.Number)];
-
-    [FactWithBrowser]
-    public Task Split_votes_accepts_the_right_answers_and_rejects_the_wrong_one() => PlayAnswers(FastLesson);
-
-    [TheoryWithBrowser, MemberData(nameof(OtherLessons)), Trait("Circle", "outer")]
+    [TheoryWithBrowser, MemberData(nameof(Lessons))]
     public Task Lesson_accepts_the_right_answers_and_rejects_the_wrong_one(int number) => PlayAnswers(number);
 
-    [FactWithBrowser, Trait("Circle", "outer")]
+    [FactWithBrowser]
     public async Task First_page_lists_the_lessons_and_counts_only_those_the_user_solved()
     {
         var lessons = Lesson.All.OrderBy(l => l.Place).ToList();
@@ -50,7 +44,7 @@ public sealed class LessonBrowserTests(PlaygroundBrowser browser)
         Assert.Equal([lessons[0].Title], await page.Texts("#parts .solved b"));
     }
 
-    [TheoryWithBrowser, Trait("Circle", "outer")]
+    [TheoryWithBrowser]
     [InlineData(nameof(CorrectStudentAcceptor), true)]
     [InlineData(nameof(ReorderedStudentAcceptor), true)]
     [InlineData(nameof(ForgetfulStudentAcceptor), false)]

@@ -73,6 +73,7 @@ public sealed class LessonTests : IDisposable
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public void Exactly_the_six_splits_solve_lesson_2()
     {
         var (lesson, proposers) = (Lesson.All[1], Enumerable.Range(1, 3));

@@ -8,10 +8,11 @@ public sealed class SimulateCommandTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    // The fast suite replays the first run for each invariant.
     public static TheoryData<string> Kept() =>
     [
         .. Directory.EnumerateFiles(Path.Combine(AppContext.BaseDirectory, "seeds"), "*.simulation")
-            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal),
+            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal).DistinctBy(f => Circles.AreAll ? f : f.Split('-')[0]),
     ];
 
     [Theory]

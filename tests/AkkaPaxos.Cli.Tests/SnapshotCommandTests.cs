@@ -122,6 +122,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task Revision_and_epoch_are_raised_as_the_options_say()
     {
         await WhileNodeRuns(async () =>

@@ -9,7 +9,7 @@ public sealed class LinearizableUnderKillsTests(ITestOutputHelper output) : Line
 {
     protected override bool IsOnLog => true;
 
-    private static readonly int Kills = Circles.AreAll ? 8 : 3;
+    private static readonly int Kills = Circles.AreAll ? 8 : 2;
 
     [Fact]
     public async Task When_the_leader_others_and_in_the_end_all_at_once_are_killed()

@@ -38,6 +38,11 @@ public sealed class LinearizableUnderPartitionsTests(ITestOutputHelper output) :
             foreach (var node in others) Assert.NotEqual(leader.Id, (await node.Status())?.Leader);
             foreach (var node in others) await BothLoseSight(leader, node);
         });
+        if (!Circles.AreAll)
+        {
+            await EndsWell(cluster, clients);
+            return;
+        }
         await While("a node hears the leader no more, but is heard", async leader =>
         {
             var deaf = cluster.Nodes.First(n => n != leader);

@@ -12,7 +12,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// </summary>
 public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
 {
-    // All three, and then the cluster grows to five; one, and it grows to four, in the inner circle.
+    // The full suite replaces all three, grows to five and shrinks again. The fast suite only replaces one.
     private static readonly int Replaced = Circles.AreAll ? 3 : 1;
 
     protected override bool IsOnLog => true;
@@ -44,7 +44,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
         output.WriteLine($"{Replaced} of three nodes replaced: longest gap {load.LongestGap(began).TotalMilliseconds:0} ms");
 
         began = load.Now;
-        LocalNode[] again = [.. nodes.Take(Math.Min(2, Replaced))];
+        LocalNode[] again = [.. nodes.Take(Replaced - 1)];
         foreach (var node in again) // these numbers again, with empty folders and files in which those stand that are there now
         {
             Directory.Delete(Path.Combine(node.Folder, "data"), recursive: true);
@@ -54,7 +54,8 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
             await load.WaitForMore(50, Patience);
         }
 
-        Assert.Equal(again.Concat(members).Select(n => n.Id).Order(), await Voters(again[0]));
+        LocalNode[] grown = [.. again, .. members];
+        Assert.Equal(grown.Select(n => n.Id).Order(), await Voters(grown[0]));
         foreach (var node in members.Take(again.Length))
         {
             await Change(again[0], "remove", new JsonObject { ["ID"] = $"{node.Id}" });
@@ -63,7 +64,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
         }
 
         LocalNode[] left = [.. again, .. members.Skip(again.Length)];
-        Assert.Equal(left.Select(n => n.Id).Order(), await Voters(again[0]));
+        Assert.Equal(left.Select(n => n.Id).Order(), await Voters(left[0]));
         output.WriteLine($"grown by {again.Length}, and shrunk again: longest gap {load.LongestGap(began).TotalMilliseconds:0} ms");
         await load.Stop();
         output.WriteLine(

@@ -14,6 +14,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output) : RealProcesse
     private static readonly int Rounds = Circles.AreAll ? 2 : 1;
 
     [Fact]
+    [Trait("Circle", "outer")]
     public Task No_client_gets_an_error_while_every_node_is_restarted_again_and_again() => RestartAll(null);
 
     [Theory]

@@ -68,7 +68,7 @@ public sealed class AkkaClusterTests : LeaseKeeper
 
     [Theory]
     [InlineData(true)]
-    [InlineData(false)]
+    [OuterData(false)]
     public async Task Of_two_nodes_that_lose_each_other_the_one_with_the_lease_stays(bool isFree)
     {
         var (first, firstCluster) = Member();

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Experiments.Tests;
 /// <summary>What every experiment has to show, whatever it is: those that come later are tested by their file alone.</summary>
 public sealed class ExperimentTests
 {
-    private static readonly int Seeds = Circles.AreAll ? 100 : 5;
+    private static readonly int Seeds = Circles.AreAll ? 100 : 2;
 
     public static TheoryData<string> Names() => [.. ShippedExperiments.All.Select(e => e.Name)];
 
@@ -42,7 +42,7 @@ public sealed class ExperimentTests
         Assert.True(campaign.Failed is null,
             $"akkapaxos experiment {name} --check --runs 1 --seed {campaign.Failed?.Case.Seed}: {campaign.Failed?.Violation}");
         Assert.Equal(Seeds, campaign.Runs);
-        Assert.True(campaign.Answered > 50 * Seeds, $"{campaign.Answered} operations were answered");
+        Assert.True(campaign.Answered > (Circles.AreAll ? 50 : 20) * Seeds, $"{campaign.Answered} operations were answered");
     }
 
     /// <summary>

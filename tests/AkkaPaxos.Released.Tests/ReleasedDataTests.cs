@@ -16,7 +16,7 @@ public sealed class ReleasedDataTests : NodeTestBase
 {
     [Theory]
     [InlineData("b0876f8")]
-    [InlineData("a534204-sql")]
+    [OuterData("a534204-sql")]
     [InlineData("a534204-log", "akkapaxos.journal=log", "akkapaxos.journal-log.segment-bytes=64KiB")]
     public async Task Its_data_opens_whole(string store, params string[] settings)
     {

@@ -197,8 +197,8 @@ public sealed class ExplorerTests
 
     [Theory]
     [InlineData(SynodRole.Acceptor, nameof(AcceptsLowerBallot), "A")]
-    [InlineData(SynodRole.Acceptor, nameof(ForgetsPromise), "A1: a1 promised ")]
-    [InlineData(SynodRole.Learner, nameof(HalfLearner), "l1 learns ")]
+    [OuterData(SynodRole.Acceptor, nameof(ForgetsPromise), "A1: a1 promised ")]
+    [OuterData(SynodRole.Learner, nameof(HalfLearner), "l1 learns ")]
     [OuterData(SynodRole.Learner, nameof(CountsTogether), "l1 learns ")]
     [OuterData(SynodRole.Proposer, nameof(IgnoresHighest), "A5: ")]
     [OuterData(SynodRole.Proposer, nameof(HalfProposer), "A5: ")]

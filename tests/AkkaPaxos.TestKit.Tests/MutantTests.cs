@@ -15,11 +15,13 @@ public abstract class MutantTests(ITestOutputHelper output)
 {
     private static readonly RecordedSeeds Seeds = new("tests", "AkkaPaxos.TestKit.Tests", "mutants.seeds");
 
-    /// <summary>Each on one journal, and what breaks what a journal is for on both; in the outer circle all are on both.</summary>
+    /// <summary>
+    /// The full suite has every mutant on both journals. The fast suite has those of S1 on both, and the first of each other rule on one.
+    /// </summary>
     protected static TheoryData<string, JournalModel> Rows(Func<Mutant, bool> which)
     {
         var rows = new TheoryData<string, JournalModel>();
-        foreach (var mutant in Mutant.All.Where(which))
+        foreach (var mutant in Mutant.All.Where(which).DistinctBy(m => m.Rule == "S1" || Circles.AreAll ? m.Name : m.Rule))
         {
             if (!mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Sql);
             if (mutant.Rule == "S1" || Circles.AreAll) rows.Add(mutant.Name, JournalModel.Log);

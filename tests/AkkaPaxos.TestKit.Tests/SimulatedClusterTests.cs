@@ -33,10 +33,10 @@ public sealed class SimulatedClusterTests
         }
     }
 
-    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, Circles.AreAll ? 200 : 4)];
+    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, Circles.AreAll ? 200 : 2)];
 
     [Theory]
-    [InlineData(JournalModel.Sql)]
+    [OuterData(JournalModel.Sql)]
     [InlineData(JournalModel.Log)]
     public void Every_invariant_of_the_design_is_checked_and_every_fault_happens(JournalModel journal)
     {

@@ -127,11 +127,11 @@ public sealed class CorruptRecordTests : IDisposable
     }
 
     [Theory]
-    [InlineData("sql", 1)]
+    [OuterData("sql", 1)]
     [InlineData("sql", 2)]
-    [InlineData("sql", 3)]
+    [OuterData("sql", 3)]
     [InlineData("log", 1)]
-    [InlineData("log", 2)]
+    [OuterData("log", 2)]
     [InlineData("log", 3)]
     public void An_acceptor_does_not_start_from_a_changed_journal_and_does_from_the_same_one_unharmed(string journal, int entry)
     {

@@ -234,7 +234,7 @@ public sealed class DiskSwarmTests
 
     [Theory]
     [InlineData(3)]
-    [InlineData(5)]
+    [OuterData(5)]
     public void No_disk_that_has_forgotten_a_vote_votes_and_a_majority_that_has_not_brings_all_back(int nodes)
     {
         var (setAside, voted, healed) = (0, 0, 0);
