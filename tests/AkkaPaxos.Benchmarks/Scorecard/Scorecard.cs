@@ -123,7 +123,7 @@ internal sealed class Scorecard
             if (_options.Has("first-puts")) Record(_withEtcd, turn, "time for the first 1,000 sequential puts, s", puts.Took.TotalSeconds);
         }
         if (!_options.Has("idle")) return;
-        var (cpu, memory) = await Idle(cluster);
+        var (cpu, memory) = await Idle(cluster, 3 * _options.Seconds);
         Record(_withEtcd, turn, "idle CPU per node, % of a core", cpu);
         Record(_withEtcd, turn, "idle memory per node, MB", memory);
     }
@@ -230,14 +230,14 @@ internal sealed class Scorecard
     {
         var turn = new Turn(build.Name, 1);
         (double Cpu, double Memory)? one = null;
-        await OnNewCluster(turn, build.Create(), async cluster => one = await Idle(cluster));
+        await OnNewCluster(turn, build.Create(), async cluster => one = await Idle(cluster, 3 * _options.Seconds));
         if (one is not { } without) return;
         string[] settings = [$"akkapaxos.groups.idle.state-machine=\"{Store}\"", $"akkapaxos.groups.idle.count={_options.Groups}"];
         await OnNewCluster(turn, new GatewayContender(settings, build.Program), async cluster =>
         {
             await cluster.WaitUntilReady(LongDeadline, _cancel);
-            await cluster.Settle(SettleDeadline, _cancel);
-            var (cpu, memory) = await Idle(cluster);
+            await cluster.Settle(LongDeadline, _cancel);
+            var (cpu, memory) = await Idle(cluster, 40 * _options.Seconds); // by default a minute, in which each group wakes once
             Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional CPU per node, % of a core", cpu - without.Cpu);
             Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional memory per node, MB", memory - without.Memory);
         });
@@ -249,13 +249,16 @@ internal sealed class Scorecard
         {
             var turn = new Turn(system, round);
             var nodes = system == Jit ? EmbeddedContender.AkkaPaxos("embedded", []) : EmbeddedContender.DotNext(flush: true);
-            await OnNewCluster(turn, nodes, async cluster =>
-            {
-                var figures = await WriteEmbedded(turn, cluster, EmbeddedCallers, 16);
-                Record(_withoutEtcd, turn, $"embedded writes/s of 16 bytes, {EmbeddedCallers:N0} callers", figures.PerSecond);
-                Record(_withoutEtcd, turn, "the same per core-second of all three nodes", 1e6 / figures.NodeMicros ?? 0);
-            });
+            await Measure(turn, nodes, "key-value store");
+            if (system == Jit) await Measure(turn, EmbeddedContender.Entities("table", 1), "hash table");
         }
+
+        Task Measure(Turn turn, EmbeddedContender nodes, string state) => OnNewCluster(turn, nodes, async cluster =>
+        {
+            var figures = await WriteEmbedded(turn, cluster, EmbeddedCallers, 16);
+            Record(_withoutEtcd, turn, $"embedded {state}: writes/s of 16 bytes, {EmbeddedCallers:N0} callers", figures.PerSecond);
+            Record(_withoutEtcd, turn, $"embedded {state}: writes per core-second of all nodes", 1e6 / figures.NodeMicros ?? 0);
+        });
     }
 
     // Embedded nodes are not precompiled, so they need a longer warm-up.
@@ -266,10 +269,10 @@ internal sealed class Scorecard
         return figures;
     }
 
-    private async Task<(double CpuPercent, double Megabytes)> Idle(Contender cluster)
+    private async Task<(double CpuPercent, double Megabytes)> Idle(Contender cluster, double seconds)
     {
-        await Task.Delay(TimeSpan.FromSeconds(2 * _options.Seconds), _cancel); // groups go idle after 2 s
-        var share = await cluster.IdleShare(TimeSpan.FromSeconds(3 * _options.Seconds), _cancel);
+        await Task.Delay(TimeSpan.FromSeconds(2 * _options.WarmUp), _cancel); // a new group quiesces after about 7 s
+        var share = await cluster.IdleShare(TimeSpan.FromSeconds(seconds), _cancel);
         return (100 * share, cluster.ResidentBytes() / 1e6);
     }
 

@@ -25,10 +25,10 @@ internal sealed record ScorecardOptions(
         rows.Validators.Add(r => Options.Each(r, rows, name => Select(name).Any(), "a list of rows"));
         var only = Options.List("--only", "Systems to run: native, jit, etcd, dotnext, or the name that --against prints.", null);
         var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
-        var seconds = Duration("--seconds", "Duration of each measurement of throughput; idle nodes are measured three times as long.",
+        var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 40 times for idle groups.",
             1.5, 0.1);
-        var warmUp = Duration("--warm-up", "Seconds of load on a new cluster, twice as many for embedded nodes. Each row adds a tenth.",
-            5, 0);
+        var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Embedded nodes warm up, and idle "
+            + "nodes settle, twice as long.", 5, 0);
         var keys = Options.Number("--keys", "Number of keys in the restart row.", 1_000_000, 1, 10_000_000);
         var groups = Options.Number("--groups", "Number of groups in the idle-groups row.", 1000, 1, 1000);
         var against = new Option<string?>("--against")
