@@ -44,7 +44,7 @@ public class QuiescenceTests
     {
         var (ballot, reports) = (Status("n3").Ballot, Sent(typeof(Progress)));
         Assert.InRange(GroupMessagesInFiveMinutes(), 1, 2 * 300);
-        Assert.InRange(Sent(typeof(Progress)) - reports, 2 * 6 * 4, 2 * 6 * 6);
+        Assert.InRange(Sent(typeof(Progress)) - reports, 2 * 6 * 2, 2 * 6 * 3);
         Assert.Equal((ballot, true), (Status("n3").Ballot, Status("n3").IsLed));
     }
 

@@ -23,7 +23,7 @@ internal sealed class TickSource
     public static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>The interval of ticks in a quiescent group.</summary>
-    public static readonly TimeSpan QuiescentInterval = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan QuiescentInterval = TimeSpan.FromMinutes(2);
 
     private readonly Lock _lock = new();
     private volatile List<IActorRef>? _idleRoles; // null unless the group is idle
