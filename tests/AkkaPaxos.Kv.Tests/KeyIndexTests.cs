@@ -69,6 +69,22 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public void Deferred_ordering_sorts_keys_with_long_common_prefixes_and_trailing_zeros()
+    {
+        var random = new Random(6);
+        string[] parts = ["\0", "a", "/registry/pods/", "/registry/pods/default/"];
+        string Key() => "k" + string.Concat(random.GetItems(parts, random.Next(7)));
+        _index.DeferOrder();
+        for (var i = 0; i < 3_000; i++) Set(Key());
+        for (var i = 1; i < 100; i++) Set("z" + new string('\0', i));
+        for (var i = 0; i < 100; i++) Remove(Key(), "");
+        Assert.Equal(_model.Count, _index.Freeze().All().Count());
+        Agrees("", "\0");
+        for (var i = 0; i < 1_000; i++) Set(Key());
+        Agrees("", "\0");
+    }
+
+    [Fact]
     public void A_frozen_copy_does_not_change()
     {
         Set("a");

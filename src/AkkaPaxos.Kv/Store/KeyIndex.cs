@@ -24,6 +24,7 @@ internal sealed class KeyIndex
     private readonly List<Leaf> _leaves;
     private readonly Dictionary<ByteString, VersionedKey>? _byKey; // a frozen copy has none
     private int _epoch; // grows by one with each frozen copy
+    private bool _isUnordered; // the items are only in the dictionary, and there are no leaves
 
     /// <summary>An index without items.</summary>
     public KeyIndex() => (_leaves, _byKey) = ([], new(ByteComparer.Instance));
@@ -37,8 +38,32 @@ internal sealed class KeyIndex
     /// <summary>A copy of the index as it is now, to be read on any thread while this index goes on to change.</summary>
     public KeyIndex Freeze()
     {
+        EnsureOrder();
         _epoch++;
         return new KeyIndex(this);
+    }
+
+    /// <summary>
+    /// Stops keeping the keys in order until that is needed, because sorting a snapshot's keys once is much faster than inserting each.
+    /// </summary>
+    public void DeferOrder()
+    {
+        _leaves.Clear();
+        _isUnordered = true;
+    }
+
+    /// <summary>Sorts the keys, if that was deferred.</summary>
+    public void EnsureOrder()
+    {
+        if (!_isUnordered) return;
+        var sorted = KeySort.Sorted([.. Live.Values]);
+        for (var at = 0; at < sorted.Length; at += Full)
+        {
+            var leaf = new Leaf { Count = Math.Min(Full, sorted.Length - at), Epoch = _epoch };
+            Array.Copy(sorted, at, leaf.Items, 0, leaf.Count);
+            _leaves.Add(leaf);
+        }
+        _isUnordered = false;
     }
 
     /// <summary>A leaf that may be changed: a copy, where a frozen copy shares the leaf.</summary>
@@ -60,7 +85,7 @@ internal sealed class KeyIndex
     /// <summary>The item of <paramref name="key"/>, or null.</summary>
     public VersionedKey? Find(ByteString key)
     {
-        if (_byKey is not null) return _byKey.GetValueOrDefault(key);
+        if (_byKey is not null) return _byKey.TryGetValue(key, out var item) ? item : null;
         var at = Seek(key.Span);
         return IsAt(at, key.Span) ? _leaves[at.Leaf].Items[at.Index] : null;
     }
@@ -83,8 +108,9 @@ internal sealed class KeyIndex
     private void Add(VersionedKey item)
     {
         Live.Add(item.Kv.Key, item);
-        var at = Seek(item.Kv.Key.Span);
         Count++;
+        if (_isUnordered) return;
+        var at = Seek(item.Kv.Key.Span);
         if (_leaves.Count == 0) _leaves.Add(new Leaf { Epoch = _epoch });
         // A key between two leaves goes to the end of the lower one.
         if (at.Index == 0 && at.Leaf > 0) at = (at.Leaf - 1, _leaves[at.Leaf - 1].Count);
@@ -107,6 +133,12 @@ internal sealed class KeyIndex
     {
         List<VersionedKey> removed = [];
         var live = Live;
+        if (_isUnordered && range.IsPoint)
+        {
+            if (live.Remove(range.Start, out var only)) removed.Add(only);
+            Count -= removed.Count;
+            return removed;
+        }
         var at = Seek(range.Start.Span);
         var first = at.Leaf;
         while (at.Leaf < _leaves.Count)
@@ -151,12 +183,13 @@ internal sealed class KeyIndex
     /// <summary>The items in <paramref name="range"/>, the highest key first. The index must not change meanwhile.</summary>
     public IEnumerable<VersionedKey> RangeDown(KeyRange range)
     {
-        var end = range.IsOpen || range.IsPoint ? (Leaf: _leaves.Count, Index: 0) : Seek(range.End);
         if (range.IsPoint)
         {
             if (Find(range.Start) is { } item) yield return item;
             yield break;
         }
+        EnsureOrder();
+        var end = range.IsOpen ? (Leaf: _leaves.Count, Index: 0) : Seek(range.End);
         for (var i = end.Leaf; i >= 0; i--)
         {
             if (i == _leaves.Count) continue;
@@ -170,7 +203,11 @@ internal sealed class KeyIndex
     }
 
     /// <summary>All items, by key. The index must not change meanwhile.</summary>
-    public IEnumerable<VersionedKey> All() => _leaves.SelectMany(leaf => leaf.Items.Take(leaf.Count));
+    public IEnumerable<VersionedKey> All()
+    {
+        EnsureOrder();
+        return _leaves.SelectMany(leaf => leaf.Items.Take(leaf.Count));
+    }
 
     /// <summary>All items of a frozen copy, by key. The copy releases them as it goes, and must not be used afterwards.</summary>
     public IEnumerable<VersionedKey> Drain()
@@ -197,6 +234,7 @@ internal sealed class KeyIndex
     /// <summary>The place of the lowest item that is not below <paramref name="key"/>; behind the last leaf where there is none.</summary>
     private (int Leaf, int Index) Seek(ReadOnlySpan<byte> key)
     {
+        EnsureOrder();
         int low = 0, high = _leaves.Count;
         while (low < high)
         {

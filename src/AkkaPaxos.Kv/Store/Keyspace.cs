@@ -14,10 +14,13 @@ internal sealed class Keyspace
     /// <summary>The bytes of memory that a version takes beside its key and value, about.</summary>
     public const int Overhead = 200;
 
+    private const int DigestedAtOnce = 1024;
+
     private readonly KeyIndex _present;
     private readonly KeyIndex _gone;
     private readonly ChangeLog _changes;
     private readonly XxHash3 _hash = new();
+    private byte[]? _digested;
     // How many of the compacted changes Tidy has looked at.
     private int _tidied;
     private bool _isTidy = true;
@@ -60,10 +63,13 @@ internal sealed class Keyspace
     // Writing ------------------------------------------------------------------------------------------------------------
 
     /// <summary>Writes a key.</summary>
-    public void Put(KeyValue kv)
+    /// <returns>The version that it replaces; null if the key did not exist.</returns>
+    public KeyValue? Put(KeyValue kv)
     {
         var digest = DigestOf(kv);
-        if (_present.Find(kv.Key) is { } known)
+        var known = _present.Find(kv.Key);
+        var replaced = known?.Kv;
+        if (known is not null)
         {
             Passed(known);
             _present.Own(known).Write(kv, digest);
@@ -73,6 +79,7 @@ internal sealed class Keyspace
         Size += SizeOf(kv);
         SizeOfPresent += SizeOf(kv);
         Note(kv, digest);
+        return replaced;
     }
 
     /// <summary>Deletes keys.</summary>
@@ -169,9 +176,20 @@ internal sealed class Keyspace
         BinaryPrimitives.WriteInt64LittleEndian(numbers[24..], kv.Version);
         BinaryPrimitives.WriteInt64LittleEndian(numbers[32..], kv.Lease);
         // a key without a lease has the digest of releases without leases, which compare it
-        _hash.Append(kv.Lease == 0 ? numbers[..32] : numbers);
-        _hash.Append(kv.Key.Span);
-        _hash.Append(kv.Value.Span);
+        if (kv.Lease == 0) numbers = numbers[..32];
+        ReadOnlySpan<byte> key = kv.Key.Span, value = kv.Value.Span;
+        if (numbers.Length + key.Length + value.Length is var size and <= DigestedAtOnce)
+        {
+            // Copying a small version takes less time than hashing it in parts.
+            var whole = (_digested ??= new byte[DigestedAtOnce]).AsSpan(0, size);
+            numbers.CopyTo(whole);
+            key.CopyTo(whole[numbers.Length..]);
+            value.CopyTo(whole[(size - value.Length)..]);
+            return XxHash3.HashToUInt64(whole);
+        }
+        _hash.Append(numbers);
+        _hash.Append(key);
+        _hash.Append(value);
         var hash = _hash.GetCurrentHashAsUInt64();
         _hash.Reset();
         return hash;
@@ -241,12 +259,29 @@ internal sealed class Keyspace
     public IEnumerable<(KeyValue Kv, bool IsPresent)> Drain()
     {
         var first = _changes.From(Compacted);
-        var isPresent = new BitArray(_changes.Count);
-        for (var i = first; i < _changes.Count; i++) isPresent[i] = ReferenceEquals(_changes[i], Find(_changes[i].Key));
+        var isPresent = LatestAmongChanges(first);
         foreach (var item in Merge(_present.Drain(), _gone.Drain()))
             if (item.At(Compacted) is { } kv && kv.ModRevision < Compacted)
                 yield return (kv, ReferenceEquals(kv, item.Kv));
         foreach (var (i, kv) in _changes.Drain().Index().Skip(first)) yield return (kv, isPresent[i]);
+    }
+
+    // Searching a frozen index is slow, so only changes from revisions that may have an overwritten version are looked up.
+    private BitArray LatestAmongChanges(int first)
+    {
+        var (isLatest, mayBeOverwritten) = (new BitArray(_changes.Count), new BitArray(_changes.Count + 1));
+        if (first == _changes.Count) return isLatest;
+        mayBeOverwritten[BitOf(Math.Max(0, Compacted))] = true; // its overwritten versions may have been forgotten
+        foreach (var item in _present.All().Concat(_gone.All()))
+            foreach (var kv in item.Past) mayBeOverwritten[BitOf(kv.ModRevision)] = true;
+        for (var i = first; i < _changes.Count; i++)
+        {
+            var kv = _changes[i];
+            isLatest[i] = mayBeOverwritten[BitOf(kv.ModRevision)] ? ReferenceEquals(kv, Find(kv.Key)) : !VersionedKey.IsDeletion(kv);
+        }
+        return isLatest;
+
+        int BitOf(long revision) => (int)((ulong)revision % (ulong)mayBeOverwritten.Length);
     }
 
     /// <summary>The sum of the digests of the changes before <see cref="Compacted"/>.</summary>
@@ -259,11 +294,28 @@ internal sealed class Keyspace
         _changes.Restart(digestBefore);
     }
 
-    /// <summary>Adds the next version of a snapshot.</summary>
-    public void Restore(KeyValue kv)
+    /// <inheritdoc cref="KeyIndex.DeferOrder"/>
+    public void BeginLoading()
     {
-        if (!VersionedKey.IsDeletion(kv)) Put(kv);
+        _present.DeferOrder();
+        _gone.DeferOrder();
+    }
+
+    /// <inheritdoc cref="KeyIndex.EnsureOrder"/>
+    public void EndLoading()
+    {
+        _present.EnsureOrder();
+        _gone.EnsureOrder();
+    }
+
+    /// <summary>Adds the next version of a snapshot.</summary>
+    /// <returns>The version that it replaces; null if the key did not exist.</returns>
+    public KeyValue? Restore(KeyValue kv)
+    {
+        if (!VersionedKey.IsDeletion(kv)) return Put(kv);
+        if (Delete(new KeyRange(kv.Key, ByteString.Empty), kv.ModRevision) is [var deleted]) return deleted;
         // The first version of a key in a snapshot can be its deletion: the deleted version was forgotten.
-        else if (Delete(new KeyRange(kv.Key, ByteString.Empty), kv.ModRevision).Count == 0) Bury(kv, Take(_gone, kv.Key));
+        Bury(kv, Take(_gone, kv.Key));
+        return null;
     }
 }

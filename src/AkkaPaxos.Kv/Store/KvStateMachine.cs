@@ -74,10 +74,16 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneSte
     // Operations ---------------------------------------------------------------------------------------------------------
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
+    public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, parsed: null);
+
+    // Replicas call this overload, with bytes that never change.
+    ReadOnlyMemory<byte> IStateMachine.Apply(ReadOnlyMemory<byte> operation, AppliedAt at) =>
+        Apply(operation, LargePut.TryDecode(operation));
+
+    private ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, Operation? parsed)
     {
         var before = _keys.Size;
-        var answer = Execute(operation, mayWrite: true, null);
+        var answer = Execute(operation, mayWrite: true, parsed);
         // Enough changes to free twice the bytes that were added, even if each frees only its overhead.
         var owed = Math.Clamp(2 * (_keys.Size - before) / Keyspace.Overhead, 0, ChangesTidiedAtOnce);
         if (!_hasHistory && _keys.Changes > ChangesKeptUnread) _keys.BeginHistory(_revision + 1);
@@ -96,6 +102,7 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneSte
 
     private ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> query, Operation? parsed)
     {
+        _keys.EndLoading();
         _keys.Tidy(ChangesTidiedByQuery); // no answer changes with it
         return Execute(query, mayWrite: false, parsed);
     }
@@ -754,12 +761,12 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneSte
         foreach (var alarm in parsed.Alarms) _alarms.Add((alarm.Alarm, alarm.MemberID));
         foreach (var lease in parsed.Leases) _leases.Add(lease);
         _leases.CountTo(parsed.LeaseChanges);
+        _keys.BeginLoading();
         var (kvs, past) = (0, 0);
         while (kvs + past < parsed.Kvs.Count + parsed.Past.Count)
         {
             var kv = parsed.IsPast.Count > 0 && parsed.IsPast[kvs + past] ? parsed.Past[past++] : parsed.Kvs[kvs++];
-            _leases.Attach(kv.Key, _keys.Find(kv.Key)?.Lease ?? 0, kv.Lease);
-            _keys.Restore(kv);
+            _leases.Attach(kv.Key, _keys.Restore(kv)?.Lease ?? 0, kv.Lease);
         }
     }
 

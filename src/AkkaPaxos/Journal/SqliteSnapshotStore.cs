@@ -43,6 +43,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         """;
 
     private readonly Serialization _serialization = Context.System.Serialization;
+    private readonly Dictionary<int, IEncodesInPlace> _inPlace = []; // by serializer id
     private readonly string _database;
     private readonly bool _isSynced;
     // Akka's base class runs each statement within a turn of this actor, so one connection serves all.
@@ -83,10 +84,22 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
                 // Akka takes null for "there is none".
                 if (!row.Read()) return null!;
                 var metadata = new SnapshotMetadata(persistenceId, row.GetInt64(0), new DateTime(row.GetInt64(1)));
-                return new SelectedSnapshot(metadata,
-                    _serialization.Deserialize(row.GetFieldValue<byte[]>(2), row.GetInt32(4), row.GetString(3)));
+                var (manifest, serializer) = (row.GetString(3), row.GetInt32(4));
+                return new SelectedSnapshot(metadata, _inPlace.TryGetValue(serializer, out var inPlace)
+                    ? inPlace.Decode(SQLitePCL.raw.sqlite3_column_blob(row.Handle, 2), manifest)
+                    : Deserialize(row.GetFieldValue<byte[]>(2), serializer, manifest));
             },
             Selection(persistenceId, criteria));
+
+    // Akka cannot look a serializer up by its id, so this learns it from the first snapshot that it has read.
+    private object Deserialize(byte[] bytes, int serializerId, string manifest)
+    {
+        var snapshot = _serialization.Deserialize(bytes, serializerId, manifest);
+        if (snapshot?.GetType().Assembly == typeof(SqliteSnapshotStore).Assembly
+            && _serialization.FindSerializerFor(snapshot) is IEncodesInPlace inPlace and Serializer found)
+            _inPlace[found.Identifier] = inPlace;
+        return snapshot!;
+    }
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)

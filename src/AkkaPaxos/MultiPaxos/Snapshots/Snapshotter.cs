@@ -27,6 +27,9 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     // so many times the bytes are executed after which it is due.
     private static readonly TimeSpan InUse = TimeSpan.FromSeconds(3);
     private const int MostUncaptured = 4;
+    // Back-to-back snapshots would take most of a node's time under bulk writes, while a log of large values replays quickly.
+    private static readonly TimeSpan BulkInterval = TimeSpan.FromSeconds(5);
+    private const long BulkBytes = 16 << 20;
     // A state machine whose snapshots are checked saves its first one this early, so that a bug in them shows during development.
     private const long FirstSnapshotSlots = 100;
     private const string Replica = "replica"; // the snapshots' persistence id is the replica's
@@ -50,6 +53,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private readonly List<(IActorRef Caller, long SlotOut)> _requests = []; // SaveSnapshotNow
     private TimeSpan? _inUseUntil;           // until when another node is assumed to be fetching the snapshot
     private long _lastAt;                    // the replica's slotOut when a snapshot was last tried
+    private TimeSpan? _capturedAt;           // when the last snapshot was captured
     private long _headStart;                 // bytes; see Stagger
     private long _executed = 1;              // the highest slotOut of the replica
     private long _truncatedBelow = 1;
@@ -221,6 +225,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (replica.NeedsSnapshotCheck && SavedSlot == 1 && replica.SlotOut > FirstSnapshotSlots) return true;
         if (replica.SnapshotDueAt > SavedSlot) return true;
         if (_requiredSlot > SavedSlot && replica.SlotOut >= _requiredSlot) return true;
+        if (Now - _capturedAt < BulkInterval && replica.Uncaptured >= BulkBytes
+            && replica.Uncaptured < Math.Min(MostUncaptured * _settings.SnapshotBytes, Heap.Limit / 8)) return false;
         var bytes = replica.Uncaptured + _headStart;
         return (replica.SlotOut - _lastAt >= _settings.SnapshotSlots || bytes >= _settings.SnapshotBytes)
             // However large the state is, snapshots write at most twice the bytes that are executed between them, unless the heap has no
@@ -242,7 +248,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         // A rejected snapshot is never saved, so a faulty state machine is checked however large its state grows.
         var encode = _snapshot.Size <= SnapshotCheck.MaxBytes ? captured.EncodeChecked : null;
         Write(captured with { Encode = encode ?? captured.Encode });
-        (_lastAt, _headStart, _saveAgainAt) = (captured.SlotOut, 0, null);
+        (_lastAt, _capturedAt, _headStart, _saveAgainAt) = (captured.SlotOut, Now, 0, null);
     }
 
     // ---- to the disk ----

@@ -54,7 +54,9 @@ public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWith
 
     /// <inheritdoc/>
     /// <exception cref="SerializationException">The manifest is unknown, or the bytes do not match it.</exception>
-    public override object FromBinary(byte[] bytes, string manifest) =>
+    public override object FromBinary(byte[] bytes, string manifest) => ((IEncodesInPlace)this).Decode(bytes, manifest);
+
+    object IEncodesInPlace.Decode(ReadOnlySpan<byte> bytes, string manifest) =>
         Read(manifest == CustomManifest ? CustomCodec : CodecOf(manifest), bytes);
 
     /// <summary>The codec of a type of messages; null where such a message may not cross the wire.</summary>
