@@ -15,7 +15,7 @@ namespace AkkaPaxos.Kv;
 /// records its create revision, last modified revision and number of writes. Clients can read a key at any revision since the last
 /// compaction.
 /// </summary>
-public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
+public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;
@@ -102,7 +102,6 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneSte
 
     private ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> query, Operation? parsed)
     {
-        _keys.EndLoading();
         _keys.Tidy(ChangesTidiedByQuery); // no answer changes with it
         return Execute(query, mayWrite: false, parsed);
     }
@@ -769,6 +768,8 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, IReadsInOneSte
             _leases.Attach(kv.Key, _keys.Restore(kv)?.Lease ?? 0, kv.Lease);
         }
     }
+
+    void ILoadsInBulk.EndLoading() => _keys.EndLoading();
 
     /// <summary>
     /// Bumps the revision and discards the history. Use it for a cluster that starts from a backup or imported keys: clients may have seen

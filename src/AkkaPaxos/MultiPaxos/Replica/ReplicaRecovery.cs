@@ -1,5 +1,6 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -51,7 +52,10 @@ internal sealed class ReplicaRecovery(
         switch (message)
         {
             case Decisions m: return new ReplicaStep(ReplicaAction.ExecuteFetched, m.Entries);
-            case Recalled m: return _replay.Answered(m) ? new ReplicaStep(ReplicaAction.ExecuteReplayed, m.Entries) : ReplicaStep.None;
+            case Recalled m:
+                if (_replay.Answered(m)) return new ReplicaStep(ReplicaAction.ExecuteReplayed, m.Entries);
+                EndLoading();
+                break;
             case Progress m: OnProgress(m); break;
             case GetSnapshot: Reply(log.CaptureWhole()); break;
             case CaptureState m: Reply(log.Doubt is null ? log.Capture(m.IsWhole) : new NotCaptured()); break;
@@ -70,6 +74,7 @@ internal sealed class ReplicaRecovery(
     {
         log.Pace?.Tick(context.Settings.ResendInterval, log.Uncaptured);
         _replay.Tick(log.SlotOut);
+        EndLoading();
         UpdateIsBehindSnapshot();
         if (Now - _scrubbedAt < ScrubInterval) return;
         _scrubbedAt = Now;
@@ -112,6 +117,11 @@ internal sealed class ReplicaRecovery(
 
     /// <summary>Requests the next page of the local acceptor's journal, unless the replay is complete.</summary>
     public void ContinueReplay() => _replay.Ask(log.SlotOut);
+
+    private void EndLoading()
+    {
+        if (!IsReplaying) (log.State.Application as ILoadsInBulk)?.EndLoading();
+    }
 
     /// <summary>Records an executed slot and the ballot of its decision, for the replay after the next restart.</summary>
     public void RecordExecuted(long slot, Ballot ballot) => _replay.Executed(slot, ballot);

@@ -225,6 +225,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (replica.NeedsSnapshotCheck && SavedSlot == 1 && replica.SlotOut > FirstSnapshotSlots) return true;
         if (replica.SnapshotDueAt > SavedSlot) return true;
         if (_requiredSlot > SavedSlot && replica.SlotOut >= _requiredSlot) return true;
+        if (replica.IsRecalling) return false; // a snapshot would slow the restart down
         if (Now - _capturedAt < BulkInterval && replica.Uncaptured >= BulkBytes
             && replica.Uncaptured < Math.Min(MostUncaptured * _settings.SnapshotBytes, Heap.Limit / 8)) return false;
         var bytes = replica.Uncaptured + _headStart;
