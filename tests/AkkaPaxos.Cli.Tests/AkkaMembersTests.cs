@@ -17,6 +17,8 @@ public sealed class AkkaMembersTests
             "references of one's own have to be such: IActorRefProvider returns them, Context.Watch takes no others",
         ["Akka.Actor.IInternalActorRef.GetChild"] =
             "finds who waits for an answer; IActorRefProvider.ResolveActorRef would keep him, and the answer, for long after",
+        ["Akka.Actor.IInternalActorRef.get_IsTerminated"] =
+            "invalidates a link's cached receiver before its name is reused; death watch would report that too late",
         ["Akka.Actor.IActorRefScope"] = "an IInternalActorRef is one",
         ["Akka.Serialization.Information"] = "the type of IActorRefProvider.SerializationInformation",
         ["Akka.Actor.ActorRefWithCell"] = "has children",

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Wire;
@@ -14,6 +15,11 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
     private const string Users = "/user/";
     private const string Askers = "/temp/";
 
+    // What recent headers resolved to, by their hash. A collision only costs resolving the header again.
+    private readonly Route?[] _routes = new Route?[Kept];
+
+    private sealed record Route(byte[] Header, LinkPeer From, Codec Codec, IActorRef Receiver, IActorRef? Sender);
+
     /// <summary>Delivers one message.</summary>
     /// <param name="body">The body of its frame.</param>
     /// <param name="from">The peer that sent it.</param>
@@ -22,12 +28,23 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
     /// <exception cref="System.Runtime.Serialization.SerializationException">This program does not know the message.</exception>
     public void Deliver(ReadOnlySpan<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders)
     {
-        Span<char> text = stackalloc char[ShortText];
         LinkFrame.Split(body, out var manifest, out var target, out var sender, out var bytes);
-        var message = PaxosSerializer.Read(PaxosSerializer.MessageCodec(Text(manifest, text)), bytes);
-        var receiver = Own(Text(target, text));
-        receiver.Tell(message, sender.IsEmpty ? ActorRefs.NoSender : Sender(Text(sender, text), from, senders));
+        var header = body[..^bytes.Length];
+        ref var cached = ref _routes[XxHash3.HashToUInt64(header) % Kept];
+        if (cached is not { } route || route.From != from || !header.SequenceEqual(route.Header) || !IsAlive(route.Receiver))
+        {
+            Span<char> text = stackalloc char[ShortText];
+            route = new Route(header.ToArray(), from, PaxosSerializer.MessageCodec(Text(manifest, text)), Own(Text(target, text)),
+                sender.IsEmpty ? ActorRefs.NoSender : Sender(Text(sender, text), from, senders));
+            if (header.Length <= ShortText && IsAlive(route.Receiver)) cached = route;
+        }
+        route.Receiver.Tell(PaxosSerializer.Read(route.Codec, bytes), route.Sender);
     }
+
+    // An actor has terminated before another one can take its name.
+#pragma warning disable CS0618 // death watch, the suggested replacement, would report that too late
+    private static bool IsAlive(IActorRef actor) => actor is ActorRefWithCell && !((IInternalActorRef)actor).IsTerminated;
+#pragma warning restore CS0618
 
     private static ReadOnlySpan<char> Text(ReadOnlySpan<byte> bytes, Span<char> text) =>
         bytes.Length > text.Length ? Encoding.UTF8.GetString(bytes) : text[..Encoding.UTF8.GetChars(bytes, text)];
