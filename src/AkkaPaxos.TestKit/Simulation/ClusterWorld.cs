@@ -156,7 +156,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         };
         return MultiPaxosNode.Contexts(start, self, membership, ProtocolOf(group, self), StateMachineOf(group, start.Name),
             group.Seed(_seed), _settings.Roles, Disk(start.Name), group,
-            electsAtStart: ElectsEarly && (start.Number == 1 || group.Founding.Voters.Count == 1));
+            electsAtStart: ElectsEarly && (start.Number == 1 || group.Founding.Voters.Count == 1), reusesChildren: ElectsEarly);
 
         long EpochAt(string node) => Node(node).Current is { } life ? group.Masters[node].By(life.System.Scheduler).Epoch : 0;
     }

@@ -75,7 +75,8 @@ public static class MultiPaxosNode
     /// <summary>The roles of one node, each with its context.</summary>
     internal static IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
-        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null, bool electsAtStart = false)
+        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null, bool electsAtStart = false,
+        bool reusesChildren = false)
     {
         var (prefix, master) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease());
         var ticks = group?.Ticks[node.Name] ?? new TickSource();
@@ -93,6 +94,8 @@ public static class MultiPaxosNode
             {
                 Disk = disk,
                 ElectsAtStart = electsAtStart,
+                // Seeds that were recorded for custom roles must keep their schedule.
+                ReusesChildren = reusesChildren && classes?.Values.All(type => type.Assembly == typeof(Leader).Assembly) != false,
                 Master = master,
                 Ticks = ticks,
                 Health = health,
