@@ -113,6 +113,7 @@ internal static class NodeCommand
         storage.Lock();
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
+        if (node.Links.IsDirect) ShrinkRemotingBuffers();
         for (var isRestart = false; ; isRestart = true)
         {
             if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
@@ -159,10 +160,14 @@ internal static class NodeCommand
     /// from the environment, before the first connection. It must not be used with a database client, which may block such a thread while
     /// it waits for data that only that thread would see.
     /// </summary>
-    private static void CompleteSocketReadsInline()
+    private static void CompleteSocketReadsInline() => SetIfUnset("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+
+    // With direct links, Akka.Remote carries little. DotNetty would reserve 16 MiB for each of its threads; this makes that 512 KiB.
+    private static void ShrinkRemotingBuffers() => SetIfUnset("io.netty.allocator.maxOrder", "6");
+
+    private static void SetIfUnset(string variable, string value)
     {
-        const string inline = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
-        if (Environment.GetEnvironmentVariable(inline) is null) Environment.SetEnvironmentVariable(inline, "1");
+        if (Environment.GetEnvironmentVariable(variable) is null) Environment.SetEnvironmentVariable(variable, value);
     }
 
     private enum Next
@@ -194,7 +199,7 @@ internal static class NodeCommand
             {
                 gateway.ServeIn(system, settings.Group);
                 log.Info("listening at {0} for peers", settings.Address);
-                using var heap = new IdleHeap();
+                using var heap = new IdleHeap(() => paxos.Groups.All(group => group.Ticks.IsQuiescent));
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);
                 // If only the replica has stopped, the acceptor keeps voting.
