@@ -15,7 +15,7 @@ public sealed class ReplicaCatchUpTests : ReplicaTestBase
         Start("snapshotter", typeof(Snapshotter), node);
         Start("fetcher", typeof(Fetcher), node);
         var replica = StartWaiting(node);
-        Sync(replica);
+        replica.Tell(new Recalled(Sync(replica).SlotOut, [])); // the acceptor is a probe, and the replica would wait for it
         return replica;
     }
 

@@ -137,7 +137,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         foreach (var role in _roles)
             if (_settings.Registry.OtherClass(role.Name) is { } other)
                 _log.Info("node {0} runs {1} as its {2} (a custom class)", _settings.NodeId, other, role.Name);
-        if (_settings.TraceSlots > 0) Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
+        Context.ActorOf(Props.Create(typeof(Tracer), _settings.TraceSlots), "tracer");
         _peers.Links.Asker = Context.ActorOf(Props.Create(typeof(PeerLinkAnswers), _peers.Links, _ticks), "links");
         if (_settings.JoinCluster) Context.ActorOf(new RoleRouter(() => _node.ClusterJoin).Props(), ClusterJoin.Name);
         foreach (var role in _roles)
