@@ -237,7 +237,7 @@ internal sealed class Scorecard
         {
             await cluster.WaitUntilReady(LongDeadline, _cancel);
             await cluster.Settle(LongDeadline, _cancel);
-            var (cpu, memory) = await Idle(cluster, 40 * _options.Seconds); // by default a minute, in which each group wakes once
+            var (cpu, memory) = await Idle(cluster, 80 * _options.Seconds); // by default two minutes, in which each group wakes once
             Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional CPU per node, % of a core", cpu - without.Cpu);
             Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional memory per node, MB", memory - without.Memory);
         });

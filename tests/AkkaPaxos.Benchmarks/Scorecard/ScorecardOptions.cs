@@ -25,7 +25,7 @@ internal sealed record ScorecardOptions(
         rows.Validators.Add(r => Options.Each(r, rows, name => Select(name).Any(), "a list of rows"));
         var only = Options.List("--only", "Systems to run: native, jit, etcd, dotnext, or the name that --against prints.", null);
         var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
-        var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 40 times for idle groups.",
+        var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 80 times for idle groups.",
             1.5, 0.1);
         var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Embedded nodes warm up, and idle "
             + "nodes settle, twice as long.", 5, 0);
