@@ -5,12 +5,15 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace AkkaPaxos.Hosting;
 
+/// <summary>A group as the code declares it. The default group has no name, and only entities have a count and replicas.</summary>
+internal sealed record DeclaredGroup(string? Name, Type StateMachine, int? Count = null, int? Replicas = null);
+
 /// <summary>Declares what a host's node runs. Every instance of a service must declare the same.</summary>
 /// <remarks>Data is stored under a group's name, so never change it. Classes are created by dependency injection.</remarks>
 public sealed class PaxosBuilder
 {
     private const int MaxEntityGroups = 1024;
-    private readonly List<(string? Name, Type StateMachine, int? Count)> _groups = [];
+    private readonly List<DeclaredGroup> _groups = [];
     private readonly List<(string? Group, Type Service)> _masterServices = [];
 
     internal PaxosBuilder(IServiceCollection services, IConfiguration configuration) =>
@@ -21,8 +24,7 @@ public sealed class PaxosBuilder
 
     internal IConfiguration Configuration { get; }
 
-    /// <summary>The default group has no name, and only entities have a count.</summary>
-    internal IReadOnlyList<(string? Name, Type StateMachine, int? Count)> Groups => _groups;
+    internal IReadOnlyList<DeclaredGroup> Groups => _groups;
 
     internal IReadOnlyList<(string? Group, Type Service)> MasterServices => _masterServices;
 
@@ -36,11 +38,11 @@ public sealed class PaxosBuilder
     public PaxosBuilder AddStateMachine<TStateMachine>(string? group = null) where TStateMachine : class, IStateMachine =>
         typeof(TStateMachine).IsAssignableTo(typeof(ReplicatedEntity))
             ? throw new ArgumentException($"{typeof(TStateMachine).Name} is an entity; add it with AddEntities")
-            : Add(group, typeof(TStateMachine), count: null);
+            : Add(new(group, typeof(TStateMachine)));
 
     /// <summary>
-    /// Replicates entities, spread over several groups by id. Call them through <see cref="IReplicatedEntities{TEntity}"/>, or through
-    /// <see cref="Node.PaxosEntities"/> if the class is an <see cref="EntityStateMachine{T}"/>.
+    /// Replicates entities on every member, in several groups by id. Call them through <see cref="IReplicatedEntities{TEntity}"/>, or
+    /// through <see cref="Node.PaxosEntities"/> if the class is an <see cref="EntityStateMachine{T}"/>.
     /// </summary>
     /// <typeparam name="TEntity">
     /// A <see cref="ReplicatedEntity"/>, <see cref="EntityStateMachine{T}"/> or <see cref="DurableEntityStateMachine{T}"/>.
@@ -48,13 +50,32 @@ public sealed class PaxosBuilder
     /// <param name="name">A name of letters, digits, <c>-</c> and <c>_</c>. The groups are named <c>name-1</c> and so on.</param>
     /// <param name="groups">The number of groups, from 1 to 1024. The first use fixes it permanently.</param>
     /// <exception cref="ArgumentException">The name is invalid or taken, the number is out of range, or the class is no entity.</exception>
-    public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine
+    public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine =>
+        AddEntities(typeof(TEntity), name, groups, replicas: null);
+
+    /// <summary>
+    /// Spreads entities over an Akka cluster of any size. Each group of entities runs on a few nodes, and moves when nodes join, leave or
+    /// fail. Any node can call any entity through <see cref="IReplicatedEntities{TEntity}"/>.
+    /// </summary>
+    /// <inheritdoc cref="AddEntities{TEntity}(string, int)" path="/typeparam"/>
+    /// <param name="configure">Sets the number of groups and replicas.</param>
+    /// <exception cref="ArgumentException">The name is invalid or taken, a number is out of range, or the class is no entity.</exception>
+    public PaxosBuilder AddEntities<TEntity>(Action<EntityOptions> configure) where TEntity : class, IStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new EntityOptions();
+        configure(options);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Replicas);
+        return AddEntities(typeof(TEntity), options.Name ?? WireNameAttribute.Of(typeof(TEntity)), options.Groups, options.Replicas);
+    }
+
+    private PaxosBuilder AddEntities(Type entity, string name, int groups, int? replicas)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(groups);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(groups, MaxEntityGroups);
-        return HostsEntities(typeof(TEntity)) ? Add(name, typeof(TEntity), groups) : throw new ArgumentException(
-            $"{typeof(TEntity).Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");
+        return HostsEntities(entity) ? Add(new(name, entity, groups, replicas))
+            : throw new ArgumentException($"{entity.Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");
     }
 
     /// <summary>
@@ -69,15 +90,16 @@ public sealed class PaxosBuilder
         return this;
     }
 
-    private PaxosBuilder Add(string? name, Type stateMachine, int? count)
+    private PaxosBuilder Add(DeclaredGroup added)
     {
+        var (name, stateMachine) = (added.Name, added.StateMachine);
         if (name is not null && (name.Length == 0 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')))
             throw new ArgumentException($"\"{name}\" is not a group name; use letters, digits, - and _");
         // IConfiguration ignores case, so it could not tell such groups apart.
-        if (_groups.Find(group => string.Equals(group.Name, name, StringComparison.OrdinalIgnoreCase)).StateMachine is { } other)
+        if (_groups.Find(group => string.Equals(group.Name, name, StringComparison.OrdinalIgnoreCase))?.StateMachine is { } other)
             throw new ArgumentException($"{(name is null ? "the default group" : $"group {name}")} already runs {other.Name}; "
                 + $"give {stateMachine.Name} a group name of its own");
-        _groups.Add((name, stateMachine, count));
+        _groups.Add(added);
         return this;
     }
 

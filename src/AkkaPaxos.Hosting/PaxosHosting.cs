@@ -66,7 +66,7 @@ public static class PaxosHosting
         // The braces keep the task from the host, whose start would wait for it.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>
         {
-            _ = FailureWatch.StopHostWithNodeAsync(Paxos.GetAll(system), services.GetService<IServiceProvider>());
+            _ = FailureWatch.StopHostWithNodeAsync(PaxosNode.Of(system), services.GetService<IServiceProvider>());
         });
     }
 

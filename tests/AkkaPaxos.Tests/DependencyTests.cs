@@ -32,10 +32,11 @@ public class DependencyTests
         ["Synod"] = ["Roles", "Transport/Wire", "Consensus", "Hocon"],
         ["MultiPaxos"] = ["Roles", "Transport/Wire", "StateMachine", "Consensus"],
         ["Client"] = ["Roles", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Hocon"],
+        ["Placement"] = ["Client", "MultiPaxos", "Roles", "Transport/Wire", "StateMachine", "Consensus", "Hocon"],
         ["Node"] =
         [
-            "Client", "MultiPaxos", "Roles", "Transport/Links", "Transport/Tls", "Transport/Wire", "StateMachine", "Consensus", "Journal",
-            "Storage", "Threads", "Hocon",
+            "Placement", "Client", "MultiPaxos", "Roles", "Transport/Links", "Transport/Tls", "Transport/Wire", "StateMachine", "Consensus",
+            "Journal", "Storage", "Threads", "Hocon",
         ],
         ["Typed"] = ["Node", "Client", "MultiPaxos", "Roles", "StateMachine", "Consensus", "Hocon"],
     };

@@ -10,7 +10,7 @@ internal static class GroupLookup
     /// <summary>The name of the only group or entities that run a class. Among several, the default group is meant.</summary>
     public static string NameOf(ActorSystem system, Type stateMachine)
     {
-        var groups = Paxos.GetAll(system).Select(group => group.Settings)
+        var groups = PaxosNode.Of(system).Settings.Groups
             .Where(group => group.StateMachineType.IsAssignableTo(stateMachine)).ToList();
         var add = stateMachine.IsAssignableTo(typeof(ReplicatedEntity)) ? "AddEntities" : "AddStateMachine";
         return groups.Find(group => !group.IsNamedGroup)?.Group ?? Only([.. groups.Select(group => group.PartOf ?? group.Group).Distinct()],

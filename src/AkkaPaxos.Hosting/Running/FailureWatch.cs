@@ -9,8 +9,9 @@ namespace AkkaPaxos.Hosting;
 internal static class FailureWatch
 {
     /// <summary>One group's failure must not take the others down, unless only a new actor system can cure it.</summary>
-    public static async Task StopHostWithNodeAsync(IReadOnlyList<Paxos> groups, IServiceProvider services)
+    public static async Task StopHostWithNodeAsync(PaxosNode node, IServiceProvider services)
     {
+        var groups = node.AllGroups;
         var (host, log) = (services.GetRequiredService<IHostApplicationLifetime>(), services.GetRequiredService<ILogger<Paxos>>());
         var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Ended), false);
         foreach (var group in groups) _ = LogReplicaFailureAsync(group, log);
@@ -20,7 +21,7 @@ internal static class FailureWatch
             var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
             running.Remove(failed);
             hasFailed |= !why.IsRemoved;
-            if (running.Count > 0 && !why.StartAgain)
+            if (running.Count > 0 && !why.StartAgain && !node.Stopped.IsCompleted)
             {
                 log.Log(why.IsRemoved ? LogLevel.Information : LogLevel.Error,
                     "node {Node} can no longer participate in group {Group}: {Reason}", settings.NodeId, settings.Group, why.Message);
@@ -28,7 +29,7 @@ internal static class FailureWatch
             }
             log.Log(hasFailed ? LogLevel.Critical : LogLevel.Information,
                 "the host is stopping, because node {Node} can no longer participate{Where}: {Reason}", settings.NodeId,
-                groups.Count == 1 ? "" : $" in group {settings.Group}", why.Message);
+                groups.Count == 1 || node.Stopped.IsCompleted ? "" : $" in group {settings.Group}", why.Message);
             if (hasFailed) Environment.ExitCode = 1; // so that a service manager starts it again
             host.StopApplication();
             return;

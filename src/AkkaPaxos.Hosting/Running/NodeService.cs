@@ -31,7 +31,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         MasterRunner.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
-        var groups = Paxos.GetAll(system);
+        var node = PaxosNode.Of(system);
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
         {
             _ownSystem = system;
@@ -40,8 +40,8 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         }
         _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
             new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
-        _ = FailureWatch.StopHostWithNodeAsync(groups, _services);
-        if (ClusterOfOne.Is(groups[0].Settings))
+        _ = FailureWatch.StopHostWithNodeAsync(node, _services);
+        if (ClusterOfOne.Is(node.Settings.Shared))
             _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
         return Task.CompletedTask;
     }
@@ -50,7 +50,8 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         var stopping = _stopping.Token;
         _background = Task.WhenAll(_masters.Select(master => master.RunAsync(stopping))
-            .Concat(Paxos.GetAll(HostedNode.Start(_services)).Select(group => ClusterOfOne.ReconcileAsync(group, _log, stopping))));
+            .Concat(Paxos.GetAll(HostedNode.Start(_services)).Where(group => group.Settings.Placed is null)
+                .Select(group => ClusterOfOne.ReconcileAsync(group, _log, stopping))));
         return Task.CompletedTask;
     }
 

@@ -23,6 +23,15 @@ internal static class NodeConfiguration
         }
         """;
 
+    // A minority may hold the majority of some groups, so it keeps running; the placement's master removes unreachable members. While one
+    // is unreachable, the others cannot agree that a node is leaving, so a stopping node waits only briefly.
+    private const string OwnCluster = """
+        akka {
+          cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
+          coordinated-shutdown.phases { cluster-leave.timeout = 2s, cluster-exiting.timeout = 2s, cluster-exiting-done.timeout = 1s }
+        }
+        """;
+
     /// <summary>For <c>AddPaxos</c>: the host's configuration and the builder override HOCON.</summary>
     public static HostSettings Apply(AkkaConfigurationBuilder akka, PaxosBuilder builder, bool ownsActorSystem)
     {
@@ -38,11 +47,13 @@ internal static class NodeConfiguration
             if (GroupNames(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
                 throw new ConfigurationException("the node has no state machine; call AddStateMachine or AddEntities after AddPaxos");
             RefuseOtherStateMachines(builder, settings);
+            config = WithIdentity(config, akka);
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
             StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
-            foreach (var group in Complete(akka, ownsActorSystem ? config.WithFallback(OwnRemoting) : config).Groups)
-                ClusterOfOne.RequireSelfSufficient(group);
+            if (ownsActorSystem) config = config.WithFallback(OwnRemoting);
+            if (ownsActorSystem && PlacementDefaults.IsWanted(config)) config = config.WithFallback(OwnCluster);
+            foreach (var group in Complete(akka, config).Groups) ClusterOfOne.RequireSelfSufficient(group);
             return settings;
         }
         catch (ConfigurationException e)
@@ -61,7 +72,7 @@ internal static class NodeConfiguration
         {
             var config = code.WithFallback(variables.Config).WithFallback(hocon);
             UnknownKeys.Refuse(config, UnknownKeys.Policy.AllowOwnSections);
-            RefuseMovedData(Complete(akka, config).Shared, code.WithFallback(hocon));
+            RefuseMovedData(Complete(akka, WithIdentity(config, akka)).Shared, code.WithFallback(hocon));
         }
         catch (ConfigurationException e) when (variables.IsCauseOf(e))
         {
@@ -73,20 +84,24 @@ internal static class NodeConfiguration
     public static IReadOnlyList<string> GroupNames(Config config) =>
         config.HasPath("akkapaxos.groups") ? Section.Of(config, "akkapaxos.groups").Names() : [];
 
+    private static Config WithIdentity(Config config, AkkaConfigurationBuilder akka) =>
+        PlacementDefaults.WithIdentity(config, PlacementDefaults.AddressIn(config, SystemNameOf(akka)));
+
     private static void RefuseOtherStateMachines(PaxosBuilder builder, HostSettings settings)
     {
-        foreach (var (name, stateMachine, _) in builder.Groups)
+        foreach (var (name, stateMachine, _, _) in builder.Groups)
             if ($"akkapaxos.{PrefixOf(name)}state-machine" is var key && settings.Config.HasPath(key))
                 throw new ConfigurationException($"{key}: the code already adds {stateMachine.Name} to this group; remove the setting");
     }
 
     private static string PrefixOf(string? group) => group is null ? "" : $"groups.{HoconText.Key(group)}.";
 
-    private static string Hocon((string? Name, Type StateMachine, int? Count) group)
+    private static string Hocon(DeclaredGroup group)
     {
         var prefix = PrefixOf(group.Name);
         return $"{prefix}state-machine = {HoconText.Quote(group.StateMachine.AssemblyQualifiedName!)}"
-            + (group.Count is { } count ? $"\n{prefix}count = {count}" : "");
+            + (group.Count is { } count ? $"\n{prefix}count = {count}" : "")
+            + (group.Replicas is { } replicas ? $"\n{prefix}replicas = {replicas}" : "");
     }
 
     // Akka.Hosting does not publish the name before it creates the system.
@@ -102,7 +117,7 @@ internal static class NodeConfiguration
         var node = new NodeSettings(PaxosSettings.OfGroups(config, AnyConstructor));
         if (Address.Parse(node.Shared.Address) is { Host: { } host, Port: { } port })
         {
-            config = config.WithFallback(Remoting(host, port, node.Shared.JoinCluster ? "cluster" : "remote"));
+            config = config.WithFallback(Remoting(host, port, node.Shared.JoinCluster || node.HasPlacement ? "cluster" : "remote"));
             if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);

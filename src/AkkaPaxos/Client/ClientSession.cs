@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
@@ -18,13 +17,19 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         public static readonly Flush Instance = new();
     }
 
+    /// <summary>The current contact point may be another one, so calls should not wait for the earlier one.</summary>
+    internal sealed class Reroute : INodeMessage
+    {
+        public static readonly Reroute Instance = new();
+    }
+
     // The session counts its patience in ticks; this many make up RetryAfter.
     private const int TicksToRetry = 4;
     private const int BytesOfPatience = 1 << 20; // for each so many bytes in flight the session waits as long again
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
     private const int MostRefusals = 10;
 
-    private readonly IReadOnlyList<Func<IActorRef>> _replicas;
+    private readonly IContactPoints _contacts;
     private readonly SessionSettings _settings;
     private readonly ClientCalls _calls;
     private readonly int _mostPatience;
@@ -43,14 +48,14 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private long _next = 1;     // the next command's sequence
     private long _oldest = 1;   // the lowest sequence without an answer
     private long _lastReadId;
-    private int _contact;
+    private IActorRef? _tokenSentTo;
     private long _tick;
     private bool _isTicking;
     private int _patience = TicksToRetry;
 
-    public ClientSession(IReadOnlyList<Func<IActorRef>> replicas, SessionSettings settings, ClientCalls calls)
+    public ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls)
     {
-        (_replicas, _settings, _calls) = (replicas, settings, calls);
+        (_contacts, _settings, _calls) = (contacts, settings, calls);
         _mostPatience = Math.Max(TicksToRetry, (int)(TicksToRetry * settings.RetryAfterMax / settings.RetryAfter));
         _heldTicks = (long)Math.Ceiling(2 * Query.HeldAtMost * TicksToRetry / settings.RetryAfter);
     }
@@ -95,6 +100,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             case QueryResponse response: Answered(response); break;
             case AnswerPart part: Answered(part); break;
             case Tick: SendLateAgain(); break;
+            case Reroute: SendToCurrentContact(); break;
             default: Unhandled(message); break;
         }
     }
@@ -168,9 +174,9 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private void AskForSession()
     {
         // The answer finds its asker by this number, which no other client picks; 0 means none.
-        if (_token == 0) _token = BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue | 1;
+        if (_token == 0) _token = _calls.Draw() & long.MaxValue | 1;
         var contact = Contact();
-        _tokenSentAt = SentNowTo(contact);
+        (_tokenSentAt, _tokenSentTo) = (SentNowTo(contact), contact);
         contact.Tell(new Request([new Command(0, _token, 0, default)]), Self);
     }
 
@@ -190,7 +196,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             }
             bytes += call.Operation.Length;
             call.SentAt = now;
-            call.WentToSeveral |= _replicas.Count > 1 && call.SentTo?.Equals(contact) == false;
+            call.WentToSeveral |= _contacts.AreSeveral && call.SentTo?.Equals(contact) == false;
             call.SentTo = contact;
             if (call.Message is Command command) commands.Add(command);
             else queries.Add((Query)call.Message!);
@@ -204,7 +210,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         }
     }
 
-    private IActorRef Contact() => _replicas[_contact]();
+    private IActorRef Contact() => _contacts.Current;
 
     // A call that is sent while the node's replica has not started reaches nobody. It counts as late at once, so that it waits for the
     // replica and no longer.
@@ -368,17 +374,32 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             else _waiting.Enqueue(call);
         }
         if (Contact().IsNobody()) return;
-        var late = new List<ClientCall>();
-        for (var sequence = _oldest; sequence < _next; sequence++)
-            if (_commands.TryGetValue(sequence, out var call) && IsLate(call.SentAt)) late.Add(call);
-        late.AddRange(_reads.Values.Where(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt))
-            .OrderBy(call => call.ReadId));
+        var late = InFlight(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt));
         var sessionLate = _token != 0 && IsLate(_tokenSentAt);
         if (late.Count == 0 && !sessionLate) return;
-        _contact = (_contact + 1) % _replicas.Count;
+        _contacts.OnTimeout(late.FirstOrDefault()?.SentTo ?? _tokenSentTo!);
         _patience = Math.Min(_patience * 2, _mostPatience);
         if (sessionLate) AskForSession();
         if (late.Count > 0) SendAll(late);
+    }
+
+    private void SendToCurrentContact()
+    {
+        if (Contact() is var contact && contact.IsNobody()) return;
+        var elsewhere = InFlight(call => !contact.Equals(call.SentTo));
+        var asksAgain = _token != 0 && !contact.Equals(_tokenSentTo);
+        if (elsewhere.Count > 0 || asksAgain) _patience = TicksToRetry;
+        if (asksAgain) AskForSession();
+        if (elsewhere.Count > 0) SendAll(elsewhere);
+    }
+
+    private List<ClientCall> InFlight(Func<ClientCall, bool> condition)
+    {
+        var calls = new List<ClientCall>();
+        for (var sequence = _oldest; sequence < _next; sequence++)
+            if (_commands.TryGetValue(sequence, out var call) && condition(call)) calls.Add(call);
+        calls.AddRange(_reads.Values.Where(condition).OrderBy(call => call.ReadId));
+        return calls;
     }
 
     // Many bytes take their time, and sending them again would only make it longer.

@@ -1,7 +1,9 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
+using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Serialization;
 using AkkaPaxos.Links;
@@ -114,14 +116,13 @@ public sealed class PaxosSession
 {
     private readonly ClientCalls _calls;
     private readonly IActorRef _actor;
-    private readonly ActorSystem _system;
+    private readonly IActorRefFactory _system;
 
-    private PaxosSession(ActorSystem system, IReadOnlyList<Func<IActorRef>> replicas, SessionSettings settings, string? name,
-        FirstContact? contact = null)
+    private PaxosSession(IActorRefFactory system, IContactPoints replicas, SessionSettings settings, string? name,
+        FirstContact? contact = null, Func<long>? draw = null)
     {
-        if (replicas.Count == 0) throw new ArgumentException("a session needs at least one contact point", nameof(replicas));
         _system = system;
-        _calls = new ClientCalls(settings) { Contact = contact };
+        _calls = new ClientCalls(settings, draw) { Contact = contact };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
             name);
         _calls.Signal = () => _actor.Tell(ClientSession.Flush.Instance, ActorRefs.NoSender);
@@ -148,7 +149,7 @@ public sealed class PaxosSession
         var replicas = nodes.Select(node =>
             links.Actor($"{node}", RoleContext.PathOf("", group, "introduction"), RoleContext.PathOf("", group, "replica"))).ToList();
         settings ??= new SessionSettings();
-        return new PaxosSession(system, replicas, settings, null,
+        return new PaxosSession(system, new FixedContactPoints(replicas), settings, null,
             new FirstContact(settings.ConnectTimeout, new ContactDiagnosis(system, nodes, group).OfAnyTransport));
     }
 
@@ -187,10 +188,25 @@ public sealed class PaxosSession
     /// <param name="replicas">The contact points, tried in order on timeout.</param>
     /// <param name="settings">The settings; null for the defaults.</param>
     public static PaxosSession Open(ActorSystem system, IReadOnlyList<IActorRef> replicas, SessionSettings? settings = null) =>
-        new(system, [.. replicas.Select(r => (Func<IActorRef>)(() => r))], settings ?? new SessionSettings(), null);
+        new(system, new FixedContactPoints([.. replicas.Select(r => (Func<IActorRef>)(() => r))]), settings ?? new SessionSettings(), null);
 
-    internal static PaxosSession Open(ActorSystem system, Func<IActorRef> replica, SessionSettings settings, string name) =>
-        new(system, [replica], settings, name);
+    /// <param name="parent">Creates the session's actor.</param>
+    /// <param name="replicas">The contact points.</param>
+    /// <param name="settings">The settings.</param>
+    /// <param name="name">The actor's name.</param>
+    /// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
+    internal static PaxosSession Open(IActorRefFactory parent, IContactPoints replicas, SessionSettings settings, string name,
+        Func<long>? draw = null) => new(parent, replicas, settings, name, draw: draw);
+
+    /// <summary>Resends the calls that are waiting for another contact point than the current one.</summary>
+    internal void Reroute() => _actor.Tell(ClientSession.Reroute.Instance, ActorRefs.NoSender);
+
+    /// <summary>Makes a call for an actor, which must not depend on the thread pool.</summary>
+    /// <param name="operation">The command or query.</param>
+    /// <param name="kind">Which it is.</param>
+    /// <param name="done">Gets the result, or null if the call failed. It must not block.</param>
+    internal void Send(ReadOnlyMemory<byte> operation, CallKind kind, Action<ReadOnlyMemory<byte>?> done) =>
+        _ = _calls.Add(new ClientCall(operation, kind) { Done = done }, CancellationToken.None);
 
     /// <summary>Registers who is notified if the session's actor throws, which closes the session permanently.</summary>
     internal void OnCrash(Action<Exception> crashed) => _calls.Crashed = crashed;
@@ -356,21 +372,26 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>The Command or Query that was sent for the call.</summary>
     public object? Message { get; set; }
 
+    /// <summary>See <see cref="PaxosSession.Send"/>. Such a call does not use its task.</summary>
+    public Action<ReadOnlyMemory<byte>?>? Done { get; init; }
+
     public void Answer(ReadOnlyMemory<byte> result)
     {
-        TrySetResult(result);
+        if (Done is null) TrySetResult(result);
+        else Done(result);
         Cancellation.Dispose();
     }
 
     public void Fail(Exception why)
     {
-        TrySetException(why);
+        if (Done is null) TrySetException(why);
+        else Done(null);
         Cancellation.Dispose();
     }
 }
 
 /// <summary>Hands calls over from the callers' threads to the session's actor: a queue, and one message for all that waits in it.</summary>
-internal sealed class ClientCalls(SessionSettings settings)
+internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null)
 {
     private readonly ConcurrentQueue<ClientCall> _queue = new();
     private readonly ConcurrentQueue<ClientCall> _canceled = new(); // reads
@@ -407,6 +428,9 @@ internal sealed class ClientCalls(SessionSettings settings)
 
     /// <summary>Limits a remote client's calls until the first reply; null for other sessions.</summary>
     public FirstContact? Contact { get; init; }
+
+    /// <summary>Returns a number that no other client draws.</summary>
+    public long Draw() => draw?.Invoke() ?? BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(long)));
 
     public Action Signal { get; set; } = () => { };
 

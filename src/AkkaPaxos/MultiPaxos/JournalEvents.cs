@@ -63,6 +63,10 @@ public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int
     /// <param name="replica">The replica's persistence id.</param>
     internal string ChunksOf(string replica) => Place == 0 ? replica : $"{replica}-chunks-{Place}";
 
+    /// <summary>The persistence ids that chunks can have besides the replica's own.</summary>
+    internal static IEnumerable<string> ChunkIdsOf(string replica) =>
+        Enumerable.Range(1, 2).Select(place => (None with { Place = place }).ChunksOf(replica));
+
     /// <summary>The number of the chunk that begins with a byte.</summary>
     internal long NumberOf(long offset) => FirstChunk + offset / ChunkBytes;
 

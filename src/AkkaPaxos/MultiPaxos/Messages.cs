@@ -65,6 +65,9 @@ public sealed record Reconfigure(IReadOnlyList<MemberChange> Changes, bool Force
 {
     /// <summary>In a cluster of a reasonable size, no partition leaves a longer way to the leader.</summary>
     public const int MostHops = 8;
+
+    /// <summary>The only configuration that may be changed; null for any. It is not sent between nodes, so it needs 0 hops.</summary>
+    internal long? IfVersion { get; init; }
 }
 
 /// <summary>The leader's replica to whoever asked for a change of the members.</summary>

@@ -8,6 +8,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Node;
@@ -70,6 +71,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         /// <summary>The node is replacing its disk, so the roles are stopping or have stopped.</summary>
         Detached,
 
+        /// <summary>The placement has put the group on other nodes, so the roles are stopping or have stopped.</summary>
+        Released,
+
         /// <summary>The node needs a new actor system, and transfers leadership first.</summary>
         HandingOver,
 
@@ -89,13 +93,15 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly List<NodeRole> _roles;
     private readonly NodeRole _disk = new("disk");
     private readonly NodeRole _introduction = new(Introduction.Name);
+    private readonly NodeRole _mover = new(Mover.Name);
     private readonly Quarantine _quarantine;
     private readonly DroppedVotes _dropped = new();
     private readonly TickSource _ticks;
     private GroupState _state;
     private bool _isQuiescent;
     private NodeFailedException? _whyStopped;
-    private IActorRef? _awaitsDetach;
+    private readonly List<(IActorRef Asker, object Reply)> _awaitingStop = [];
+    private HoldGroup? _nextHold; // it arrived while the roles were stopping
 
     // These belong to one disk.
     private StoresSetup _stores;
@@ -112,6 +118,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         _roles = [.. _settings.Roles.Select(name => new NodeRole(name))];
         _quarantine = new Quarantine(_settings, _log, () => Now);
         UseDisk(node.Storage.Stores);
+        if (_settings.Placed is not null) _state = GroupState.Released;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -122,7 +129,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private IEnumerable<NodeRole> AllRoles => _roles.Prepend(_disk);
 
-    private IEnumerable<NodeRole> DiskUsers => AllRoles.Append(_introduction);
+    private IEnumerable<NodeRole> DiskUsers => AllRoles.Append(_introduction).Append(_mover);
 
     private NodeRole? Replica => _roles.Find(r => r.Name == "replica");
 
@@ -143,6 +150,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         foreach (var role in _roles)
             Context.ActorOf(new RoleRouter(() => _peers.Find(_settings.NodeId, role.Name), _peers.Fence).Props(), role.Name);
         Context.ActorOf(new RoleRouter(() => OwnIntroduction).Props(), _introduction.Name);
+        if (_state == GroupState.Released) return;
         SeekLinks();
         StartOnDisk();
         Timers.TickAfter(CheckInterval);
@@ -185,6 +193,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             case StopGroup stop: Stop(stop.Failure); break;
             case DetachDisk: Detach(); break;
             case AttachDisk attach: Attach(attach.Stores); break;
+            case HoldGroup hold: Hold(hold); break;
+            case ReleaseGroup release: Release(release); break;
             case GetRoles: Sender.Tell(Status(), Self); break;
             default: Unhandled(message); break;
         }
@@ -209,13 +219,14 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         _skips = new SkipAgreement();
         _peers.Fence.Clear();
         if (Replica is null) _skips.SetExecuted(1, []);
-        _gate = new DiskGate(_settings, stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
+        _gate = new DiskGate(_settings, _settings.Placed is null && stores.HasPredecessor && !DataFolder.IsAddedAfterSetAside(_settings));
     }
 
     private void StartOnDisk()
     {
         Run(_introduction, Introduction.Props(_settings, id => _peers.Find(id, _introduction.Name), _peers.Direct?.Port, _ticks,
             new ReleaseCheck(_settings, _paxos.Release, _versions), _skips, _peers.Fence, _node.LivePeers));
+        if (_settings.Placed is { } placed) Run(_mover, Props.Create(typeof(Mover), ContextFor(_mover), placed));
         _gate.Watch(Self);
         StartDisk();
         foreach (var role in _roles) Start(role);
@@ -224,28 +235,40 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private void Detach()
     {
         if (_state == GroupState.Running) _state = GroupState.Detached;
-        _awaitsDetach = Sender;
         ReportWhetherServed();
+        StopDiskUsers(Akka.Done.Instance);
+    }
+
+    private void StopDiskUsers(object reply)
+    {
+        _awaitingStop.Add((Sender, reply));
         foreach (var role in DiskUsers)
         {
             Timers.Cancel(role.Name);
             role.AfterEnd = AfterEnd.StaysStopped;
             if (role.Actor is not null) Context.Stop(role.Actor);
         }
-        ConfirmDetach();
+        ConfirmStop();
     }
 
     // An actor's messages arrive before its Terminated, so none about the old disk follows this.
-    private void ConfirmDetach()
+    private void ConfirmStop()
     {
         if (DiskUsers.Any(role => role.Actor is not null)) return;
-        _awaitsDetach?.Tell(Akka.Done.Instance, Self);
-        _awaitsDetach = null;
+        foreach (var (asker, reply) in _awaitingStop) asker.Tell(reply, Self);
+        _awaitingStop.Clear();
+        if (_state != GroupState.Released) return;
+        _ticks.Suspend();
+        if (_nextHold is { } hold) Hold(hold);
     }
 
     private void Attach(StoresSetup stores)
     {
-        if (_state != GroupState.Detached) return;
+        if (_state == GroupState.Detached) StartOver(stores);
+    }
+
+    private void StartOver(StoresSetup stores)
+    {
         _state = GroupState.Running;
         foreach (var role in DiskUsers) role.Reset();
         _settings.ResetMembership();
@@ -255,11 +278,35 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         StartOnDisk();
     }
 
+    // ---- moving to and from this node ----
+
+    private void Hold(HoldGroup hold)
+    {
+        _nextHold = _awaitingStop.Count > 0 ? hold : null;
+        if (_state != GroupState.Released || _nextHold is not null) return;
+        if (hold.Members is { } members) _settings.UseMembers(members);
+        _ticks.MayQuiesce = false;
+        StartOver(_node.Storage.Stores);
+        _paxos.Arrive();
+        ReportWhetherServed();
+        SeekLinks();
+        Timers.TickAfter(CheckInterval);
+    }
+
+    private void Release(ReleaseGroup release)
+    {
+        if (_state != GroupState.Stopped) _state = GroupState.Released;
+        (_nextHold, _isQuiescent) = (null, false);
+        _paxos.Leave();
+        ReportWhetherServed();
+        StopDiskUsers(release);
+    }
+
     // ---- starting roles ----
 
     private void OnGate(object message)
     {
-        if (_state == GroupState.Detached) return;
+        if (_state is GroupState.Detached or GroupState.Released) return;
         var wasOpen = _gate.IsOpen;
         _gate.Pass(message, _disk.Actor, OwnIntroduction, Self);
         if (_gate.IsOpen == wasOpen) return;
@@ -330,14 +377,13 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Versions = _versions,
             Skips = _skips,
             ReusesChildren = true,
+            IsErasable = _settings.Placed is not null,
         };
     }
 
     private bool IsInMemory => _stores.Durability.Level == DurabilityLevel.InMemory;
 
-    // An empty disk has another id, so a state machine never finds the files of an earlier one.
-    private StateFolder StateFolder => new(IsInMemory ? Path.Combine(Path.GetTempPath(), $"akkapaxos-{Disk}")
-        : Path.Combine(Path.GetFullPath(_settings.DataDirectory), $"{DataFolder.StateName}{Disk}"));
+    private StateFolder StateFolder => StateFolder.Of(Disk, _stores.Durability, _settings.DataDirectory);
 
     // ---- failing roles ----
 
@@ -358,7 +404,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Stop(NodeFailedException.Crashed($"the {role.Name} of group {_settings.Group}", failure));
             return;
         }
-        if (_awaitsDetach is not null) return;
+        if (_awaitingStop.Count > 0) return;
         var cause = Innermost(failure);
         (role.Cause, role.Problem) = (cause, cause.OneLine());
         if (cause is StateMachineException { Command: not null, Slot: var slot })
@@ -376,8 +422,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         role.End();
         _peers.SetOwn(role.Name, ActorRefs.Nobody);
         _ticks.Wake();
-        if (_awaitsDetach is not null) ConfirmDetach();
-        else if (MayRun && role != _introduction) OnRoleEnded(role);
+        if (_awaitingStop.Count > 0) ConfirmStop();
+        else if (MayRun && role != _introduction && role != _mover) OnRoleEnded(role);
     }
 
     private void OnRoleEnded(NodeRole role)
@@ -508,6 +554,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private void OnTick()
     {
+        if (!_paxos.IsHeld) return;
         var isBusy = _state != GroupState.Running || AllRoles.Any(r => r.Journal.Calls > 0) || Problem() is not null;
         _isQuiescent = _ticks.ScheduleNextOrQuiesce(Timers, Self, CheckInterval, isBusy);
         if (_state == GroupState.Detached) return;
@@ -528,8 +575,13 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     }
 
     // A removed node stops only once the others no longer need its data: see DiskGate.IsDismissed.
-    private void ReportWhetherServed() => _node.ServingPeers.Report(_settings.Group,
-        _whyStopped?.IsRemoved == true || (_state == GroupState.Running && _gate.Admissibility.OthersSuffice));
+    private void ReportWhetherServed()
+    {
+        if (!_paxos.IsHeld) _node.ServingPeers.Remove(_settings.Group);
+        else
+            _node.ServingPeers.Report(_settings.Group,
+                _whyStopped?.IsRemoved == true || (_state == GroupState.Running && _gate.Admissibility.OthersSuffice));
+    }
 
     // Null unless the disk is useless to this node and every group can do without it.
     private string? WhyDiskMayGo() =>
@@ -542,7 +594,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         SeekLinks();
         if (_gate.Memory is not { IsMember: true }) return;
         _gate.RecordMembers(_disk.Actor, Self);
-        if (membership.Latest.Find(_settings.NodeId) is null) _peers.Fetcher(_settings.NodeId).Tell(GetOthersProgress.Instance, Self);
+        // The placement stops a placed group.
+        if (membership.Latest.Find(_settings.NodeId) is null && _settings.Placed is null)
+            _peers.Fetcher(_settings.NodeId).Tell(GetOthersProgress.Instance, Self);
     }
 
     private void SeekLinks()
@@ -616,7 +670,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private void RequestRestart(string reason)
     {
-        if (_state is GroupState.HandingOver or GroupState.Stopped) return;
+        if (_state is GroupState.HandingOver or GroupState.Stopped or GroupState.Released) return;
         _state = GroupState.HandingOver;
         _paxos.HandOver().ContinueWith(_ => new HandedOver(reason), TaskScheduler.Default).PipeTo(Self);
     }
@@ -627,7 +681,8 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         (_state, _whyStopped) = (GroupState.Stopped, why);
         _versions.OwnStage = ReleaseStage.Stopped;
         ReportWhetherServed();
-        if (why is { StartAgain: true, NeedsNewProcess: false })
+        if (_node.Stopped.IsCompleted) _log.Debug("group {0} is stopping with its node", _settings.Group);
+        else if (why is { StartAgain: true, NeedsNewProcess: false })
             _log.Warning("node {0} needs a new actor system: {1}", _settings.NodeId, why.Message);
         else if (why.IsRemoved) _log.Info("node {0} is stopping: {1}", _settings.NodeId, why.Message);
         else _log.Error("node {0} is stopping: {1}", _settings.NodeId, why.Message);

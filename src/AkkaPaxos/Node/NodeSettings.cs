@@ -9,6 +9,12 @@ internal sealed class NodeSettings(IReadOnlyList<PaxosSettings> groups)
 {
     public IReadOnlyList<PaxosSettings> Groups => groups;
 
+    /// <summary>The groups that have a member list instead of <c>replicas</c>, and so always run on this node.</summary>
+    public IEnumerable<PaxosSettings> FixedGroups => groups.Where(group => group.Placed is null);
+
+    /// <summary>Whether any group is placed.</summary>
+    public bool HasPlacement => groups.Any(group => group.Placed is not null);
+
     /// <summary>For the node-wide keys. A group cannot override them, so they are the same in every group.</summary>
     public PaxosSettings Shared => groups[0];
 

@@ -134,6 +134,9 @@ public sealed class NodeFailedException(string message, bool startAgain = false,
     /// </summary>
     public Exception? ReplicaFailure { get; init; }
 
+    /// <summary>Whether the call needs a local replica, and the placement has put the group on other nodes.</summary>
+    internal bool IsElsewhere { get; init; }
+
     /// <summary>Whether the failure may have damaged any part of the process, so that a new actor system is not enough.</summary>
     internal bool NeedsNewProcess { get; private init; }
 

@@ -16,6 +16,16 @@ internal sealed record NodeAcknowledged : INodeMessage;
 /// <param name="Reason">What is wrong with the disk.</param>
 internal sealed record DiskUnusable(StoresSetup Stores, string Reason) : INodeMessage;
 
+/// <summary>From the placement: run a group on this node.</summary>
+/// <param name="Group">Its name.</param>
+/// <param name="Members">Its members; null for the configured ones.</param>
+internal sealed record HoldGroup(string Group, IReadOnlyList<Member>? Members) : INodeMessage;
+
+/// <summary>From the placement: stop running a group. Its supervisor returns this message once the roles have stopped.</summary>
+/// <param name="Group">Its name.</param>
+/// <param name="ErasesFor">Whom to notify once its data is deleted; null to keep the data.</param>
+internal sealed record ReleaseGroup(string Group, IActorRef? ErasesFor) : INodeMessage;
+
 /// <summary>
 /// <c>/user/paxos</c>: the parent of each group's <see cref="GroupSupervisor"/>. It does what concerns all groups at once: it joins the
 /// Akka cluster, and replaces a lost disk (Paxos Made Live 5.1).
@@ -39,14 +49,20 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        foreach (var group in node.Groups) _groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group);
+        foreach (var group in FixedGroups) SupervisorOf(group);
         if (_groups.Count > 1) Timers.TickAfter(PollInterval);
     }
+
+    private IEnumerable<Paxos> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
+
+    // A placed group keeps its supervisor when it moves away, because its paths cannot be reused: see RoleRouter.
+    private IActorRef SupervisorOf(Paxos group) =>
+        _groups.GetValueOrDefault(group.Settings.Group) ?? (_groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group));
 
     // Only a bug or a lack of memory makes a child or this actor fail. A group cannot be restarted at its old path: see RoleRouter.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
     {
-        if (!Sender.Equals(node.ClusterJoin))
+        if (_groups.ContainsKey(Sender.Path.Name))
             node[Sender.Path.Name].Fail(NodeFailedException.Crashed($"group {Sender.Path.Name}", failure));
         else if (failure.IsOutOfMemory()) TellGroups(new StopGroup(NodeFailedException.Crashed("the Akka cluster", failure)));
         else return Directive.Restart;
@@ -55,7 +71,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
 
     protected override void PreRestart(Exception reason, object message)
     {
-        foreach (var group in node.Groups) group.Fail(NodeFailedException.Crashed("the node", reason));
+        foreach (var group in node.AllGroups) group.Fail(NodeFailedException.Crashed("the node", reason));
         base.PreRestart(reason, message);
     }
 
@@ -70,15 +86,36 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
                 foreach (var (member, groups) in _presence.EndRound())
                     _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as "
                         + "this node", member, string.Join(", ", groups));
-                foreach (var group in node.Groups) Poll(group);
+                foreach (var group in FixedGroups) Poll(group);
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
             case NodeAcknowledged: JoinAkkaCluster(); break;
             case StartAgain: TellGroups(message); break;
+            case StopGroup stop:
+                _log.Log(stop.Failure.StartAgain ? LogLevel.WarningLevel : LogLevel.ErrorLevel, "node {0} is stopping: {1}",
+                    node.Settings.NodeId, stop.Failure.Message);
+                TellGroups(stop);
+                foreach (var group in node.AllGroups) group.Fail(stop.Failure);
+                break;
+            case HoldGroup hold:
+                if (!node.Stopped.IsCompleted) SupervisorOf(node[hold.Group]).Tell(hold, Self);
+                break;
+            case ReleaseGroup release: OnRelease(release); break;
             case DiskUnusable disk:
                 if (disk.Stores != _abandoned && disk.Stores == node.Storage.Stores) RunTask(() => ReplaceDisk(disk.Reason));
                 break;
             default: Unhandled(message); break;
+        }
+    }
+
+    private void OnRelease(ReleaseGroup release)
+    {
+        if (_groups.TryGetValue(release.Group, out var supervisor) && !supervisor.Equals(Sender)) supervisor.Tell(release, Self);
+        else if (release.ErasesFor is { } agent)
+        {
+            var settings = node[release.Group].Settings;
+            Action<DiskId> deleteFiles = disk => StateFolder.Of(disk, node.Storage.Stores.Durability, settings.DataDirectory).Delete();
+            Context.ActorOf(Props.Create(typeof(GroupEraser), settings.Group, settings.NodeId, settings.Roles, deleteFiles, agent));
         }
     }
 
@@ -98,6 +135,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     // Not before the acknowledgement: a node with another node's id would drive that one out of the Akka cluster.
     private void JoinAkkaCluster()
     {
+        if (node.Settings.HasPlacement) return; // it joins by seed nodes
         if (!node.Settings.Shared.JoinCluster || !node.ClusterJoin.IsNobody() || !Context.System.Settings.HasCluster
             || !Akka.Cluster.Cluster.Get(Context.System).Settings.SeedNodes.IsEmpty) return;
         // Peers know only the paths of groups, so each group forwards from its own. A generated name collides with no group's.

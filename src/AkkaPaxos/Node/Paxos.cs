@@ -9,6 +9,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.Tls;
 
@@ -66,16 +67,34 @@ public sealed class Paxos : IExtension
     private readonly Lazy<PaxosLog> _log;
     private volatile TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<NodeFailedException> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource<NodeFailedException> _replicaGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Func<Exception>? _localFailure;
+    private volatile bool _isHeld = true;
 
     /// <summary>Prepares a group. Its roles start with <see cref="Supervisor"/>.</summary>
     internal Paxos(ExtendedActorSystem system, PaxosSettings settings, PaxosNode node)
     {
         (_system, Settings, _node) = (system, settings, node);
         Peers = new PeerDirectory(system, Settings, node.Direct);
-        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => Failed, system.WhenTerminated));
+        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => _replicaGone.Task, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
-        _session = PaxosSession.Open(system, () => Peers.Replica(Settings.NodeId), session, $"paxos-session-{Settings.Group}");
-        Peers.ReplicaStarted += _session.SendOverdue;
+        var (name, replica) = ($"paxos-session-{Settings.Group}", () => Peers.Replica(Settings.NodeId));
+        if (Settings.Placed is { } placed)
+        {
+            var route = new GroupRoute(placed, Settings.NodeId, replica, Peers.ReplicaAt, system.Scheduler);
+            _session = PaxosSession.Open(system, route, session, name);
+            route.Changed += _session.Reroute;
+            Peers.ReplicaStarted += _session.Reroute;
+            Peers.ReplicaStopped += _session.Reroute;
+            Peers.PeerLost += route.OnPeerLost;
+            placed.Changed += WakeIfHeld;
+            Leave();
+        }
+        else
+        {
+            _session = PaxosSession.Open(system, new FixedContactPoints([replica]), session, name);
+            Peers.ReplicaStarted += _session.SendOverdue;
+        }
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
         _snapshots = new PaxosSnapshots(Settings, Peers, ThrowIfStopped);
         system.RegisterOnTermination(new PaxosMeter(this).Dispose);
@@ -102,6 +121,36 @@ public sealed class Paxos : IExtension
 
     internal PeerDirectory Peers { get; }
 
+    internal PaxosSession Session => _session;
+
+    /// <summary>Whether the group runs on this node. Otherwise the placement has put it elsewhere, and this node routes its calls.</summary>
+    internal bool IsHeld => _isHeld;
+
+    /// <summary>The placement has put the group on this node.</summary>
+    internal void Arrive()
+    {
+        _isHeld = true;
+        Resume();
+    }
+
+    /// <summary>The group runs on other nodes only.</summary>
+    internal void Leave()
+    {
+        _isHeld = false;
+        var why = new NodeFailedException($"this node does not hold group {Settings.Group}; make this call on a node that does")
+        {
+            IsElsewhere = true,
+        };
+        _localFailure = () => new NodeFailedException(why.Message);
+        _replicaGone.TrySetResult(why);
+        Subscriptions.End();
+    }
+
+    private void WakeIfHeld()
+    {
+        if (IsHeld) Ticks.Wake();
+    }
+
     /// <summary>This node's release of the state machine.</summary>
     internal Release Release { get; }
 
@@ -119,24 +168,31 @@ public sealed class Paxos : IExtension
         Ticks.Wake();
         if (why.ReplicaFailure is null) _ended.TrySetResult(why);
         _failed.TrySetResult(why);
+        _replicaGone.TrySetResult(why);
     }
 
     /// <summary>Takes back the failure of a replica that is about to restart.</summary>
     internal void Resume()
     {
         if (Ended.IsCompleted) return;
-        _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Failed.IsCompleted) _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _replicaGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
         FailCalls(null);
     }
 
     /// <summary>Makes pending and later calls fail, because the replica has stopped; null once it runs again.</summary>
-    internal void FailCalls(NodeFailedException? why) => _session.Failure = why is null ? null
-        : () => new NodeFailedException(why.Message, why.StartAgain, why.IsRemoved) { ReplicaFailure = why.ReplicaFailure };
+    /// <remarks>The session of a placed group fails over to another replica, unless the whole node has failed.</remarks>
+    internal void FailCalls(NodeFailedException? why)
+    {
+        _localFailure = why is null ? null
+            : () => new NodeFailedException(why.Message, why.StartAgain, why.IsRemoved) { ReplicaFailure = why.ReplicaFailure };
+        if (Settings.Placed is null || why?.ReplicaFailure is null) _session.Failure = _localFailure;
+    }
 
     /// <summary>Throws if the replica has stopped, so that no call waits for it.</summary>
     internal void ThrowIfStopped()
     {
-        if (_session.Failure is { } failure) throw failure();
+        if (_localFailure is { } failure) throw failure();
         if (_system.WhenTerminated.IsCompleted) throw new OperationCanceledException("the node's actor system has terminated");
     }
 
@@ -148,7 +204,7 @@ public sealed class Paxos : IExtension
     /// <exception cref="ConfigurationException">There is no such group, or a setting is missing or invalid.</exception>
     public static Paxos Get(ActorSystem system, string group) => PaxosNode.Of(system)[group];
 
-    /// <summary>All groups of an actor system's node.</summary>
+    /// <summary>The groups that run on an actor system's node. Groups with <c>replicas</c> come and go.</summary>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
     public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => PaxosNode.Of(system).Groups;
 
@@ -295,7 +351,7 @@ public sealed class Paxos : IExtension
     /// </summary>
     internal async Task HandOver()
     {
-        if (Settings.Registry.WhySlotless is not null) return;
+        if (Settings.Registry.WhySlotless is not null || !IsHeld) return;
         using var timeout = new CancellationTokenSource(HandOverTimeout);
         try
         {
@@ -324,8 +380,10 @@ public sealed class Paxos : IExtension
     /// <exception cref="ReconfigurationRefusedException">The change was refused. The message has the reason.</exception>
     /// <exception cref="ArgumentException">An address is not valid for this cluster; nothing was changed.</exception>
     public Task<Configuration> Reconfigure(IReadOnlyList<MemberChange> changes, bool force = false,
-        CancellationToken cancellation = default) =>
-        new MemberChanges(this, () => Peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
+        CancellationToken cancellation = default) => Settings.Placed?.View.Record is { Stage: not GroupStage.Unplaced }
+        ? Task.FromException<Configuration>(new ReconfigurationRefusedException(
+            $"the placement chooses the members of group {Settings.Group}; to remove a node, drain it"))
+        : new MemberChanges(this, () => Peers.Replica(Settings.NodeId), changes, force).Make(cancellation);
 
     /// <summary>Skips the operation whose exception has stopped this node's replica, on every node and with a record in the log.</summary>
     /// <remarks>Every member must be reachable, and none may have executed the operation. Other commands in the slot still run.</remarks>
@@ -355,7 +413,7 @@ public sealed class Paxos : IExtension
 
     /// <summary>The state of the group's roles; null if the node does not answer within a second.</summary>
     internal Task<RolesStatus?> AskRoles(CancellationToken cancellation) =>
-        Ask<RolesStatus>(_system.Provider.ResolveActorRef(PathOf("")), new GetRoles(), cancellation);
+        Ask<RolesStatus>(IsHeld ? _system.Provider.ResolveActorRef(PathOf("")) : ActorRefs.Nobody, new GetRoles(), cancellation);
 
     /// <summary>The highest round of a ballot that is known to have led; see <see cref="PaxosSession.Round"/>.</summary>
     public long Round => _session.Round;
@@ -371,7 +429,7 @@ public sealed class Paxos : IExtension
         }
     }
 
-    /// <summary>All groups of the node, including this one.</summary>
+    /// <summary>The groups that run on the node.</summary>
     internal IReadOnlyList<Paxos> Groups => _node.Groups;
 
     /// <summary>The state machine's background maintenance; null if it has none.</summary>
@@ -390,7 +448,7 @@ public sealed class Paxos : IExtension
     internal async Task<bool?> HasLeader()
     {
         var replica = Peers.Replica(Settings.NodeId);
-        if (replica is Nobody || _session.Failure is not null) return false;
+        if (replica is Nobody || _localFailure is not null) return false;
         return (await Ask<ReplicaStatus>(replica, GetReplicaStatus.Instance, CancellationToken.None).ConfigureAwait(false))?.IsLed;
     }
 
@@ -434,7 +492,8 @@ public sealed class Paxos : IExtension
         var roles = await rolesAsked.ConfigureAwait(false);
         var replica = await replicaAsked.ConfigureAwait(false);
         var others = await othersAsked.ConfigureAwait(false);
-        var problem = roles is null ? "the node does not answer"
+        var problem = !IsHeld ? "this node does not hold the group"
+            : roles is null ? "the node does not answer"
             : roles.Problem
                 ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && Settings.Roles.Contains("replica") ? "the replica does not answer" : WhyUnled(replica, reachable));

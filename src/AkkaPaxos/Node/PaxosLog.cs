@@ -80,6 +80,6 @@ public sealed class PaxosLog
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
         cancellation.ThrowIfCancellationRequested();
-        return failed is { IsCompleted: true, Result: { ReplicaFailure: not null } stopped } ? throw stopped : null;
+        return failed is { IsCompleted: true, Result: { ReplicaFailure: not null } or { IsElsewhere: true } } ? throw failed.Result : null;
     }
 }

@@ -31,15 +31,19 @@ internal sealed class PaxosNode : IExtension
     }
 
     private readonly string _defaultGroup;
+    private readonly Dictionary<string, Paxos> _byName;
+    private readonly IActorRef _supervisor;
+    private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private PaxosNode(ExtendedActorSystem system)
     {
         system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
-        var config = system.Settings.Config;
+        var config = PlacementDefaults.WithIdentity(system.Settings.Config, system.Provider.DefaultAddress);
         _defaultGroup = config.GetString("akkapaxos.group");
         var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
         Settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts!)));
         PaxosSession.RequireSerializer(system);
+        if (Settings.HasPlacement) NodePlacement.RequireCluster(system);
         if (Settings.Groups.Any(group => group.Roles.Any(role => group.Registry.OtherClass(role) is not null))) RoleJson.Install(system);
         NodeTls.RequireRemoting(config);
         RequireAddress(system.Provider.DefaultAddress);
@@ -59,18 +63,26 @@ internal sealed class PaxosNode : IExtension
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
-        ServingPeers = new ServingPeers(Settings.Groups.Select(group => group.Group));
-        Groups = [.. Settings.Groups.Select(group => new Paxos(system, group, this))];
-        Entities = Groups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
+        ServingPeers = new ServingPeers(Settings.FixedGroups.Select(group => group.Group));
+        AllGroups = [.. Settings.Groups.Select(group => new Paxos(system, group, this))];
+        _byName = AllGroups.ToDictionary(group => group.Settings.Group);
+        Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
         Direct?.PeerLost += address =>
         {
-            foreach (var group in Groups) group.Peers.ReportLost(address);
+            foreach (var group in AllGroups) group.Peers.ReportLost(address);
         };
         LivePeers = new LivePeers(WakeGroupsOf);
-        system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
+        _supervisor = system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
         system.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Settings.NodeId, Random.Shared.Next()),
             (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers).WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);
+        if (Settings.HasPlacement) Placement = new NodePlacement(system, this, _supervisor);
+    }
+
+    /// <summary>Stops all groups for one reason.</summary>
+    public void Stop(NodeFailedException why)
+    {
+        if (_stopped.TrySetResult(why)) _supervisor.Tell(new StopGroup(why));
     }
 
     private void WakeGroupsOf(NodeId member)
@@ -118,7 +130,17 @@ internal sealed class PaxosNode : IExtension
     /// <summary>Why the node has not replaced its lost disk itself; null until it has found that it cannot.</summary>
     public string? WhyRecoveryIsManual { get; set; }
 
-    public IReadOnlyList<Paxos> Groups { get; } = [];
+    /// <summary>Completes after <see cref="Stop"/>.</summary>
+    public Task<NodeFailedException> Stopped => _stopped.Task;
+
+    /// <summary>The placement of groups with <c>replicas</c>; null if there are none.</summary>
+    public NodePlacement? Placement { get; }
+
+    /// <summary>All configured groups. A placed one that is on other nodes only routes calls.</summary>
+    public IReadOnlyList<Paxos> AllGroups { get; } = [];
+
+    /// <summary>The groups that run on this node now.</summary>
+    public IReadOnlyList<Paxos> Groups => [.. AllGroups.Where(group => group.IsHeld)];
 
     /// <summary>The entities of each name that stands for several groups.</summary>
     public IReadOnlyDictionary<string, PaxosEntities> Entities { get; }
@@ -128,9 +150,9 @@ internal sealed class PaxosNode : IExtension
     public Paxos DefaultGroup => this[_defaultGroup];
 
     /// <exception cref="ConfigurationException">There is no such group.</exception>
-    public Paxos this[string group] => Groups.FirstOrDefault(paxos => paxos.Settings.Group == group)
+    public Paxos this[string group] => _byName.GetValueOrDefault(group)
         ?? throw new SettingException("akkapaxos.groups", $"this node has no group \"{group}\": it has "
-            + string.Join(", ", Groups.Select(paxos => paxos.Settings.Group))
+            + string.Join(", ", AllGroups.Select(paxos => paxos.Settings.Group))
             + (group == _defaultGroup ? "; name one of them, or set akkapaxos.state-machine" : ""));
 
     private void RequireAddress(Address own)

@@ -6,6 +6,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Node;
@@ -16,20 +17,22 @@ public sealed class PaxosSettings
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
     private const long AroundAMessage = 64 << 10;
     private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
+    private const int MaxReplicas = 9;
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private static readonly Lazy<KnownKeys> Known = new(() => new KnownKeys(DefaultConfig(), "akkapaxos"));
+    private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher", "admission"];
     // The groups of a node share what these settings describe.
     private static readonly string[] OfTheNode =
     [
         "data-directory", "durability", "gateway", "group", "groups", "join-cluster", "journal", "journal-log", "links", "links-port",
-        "load", "log", "node-id", "tls",
+        "load", "log", "node-id", "placement", "tls",
     ];
 
     private readonly string _path = "akkapaxos";
     private readonly Config _config;
     private readonly Type _stateMachine;
     private readonly StateMachineSetup? _factory;
-    private readonly Configuration _configuredMembers;
+    private Configuration _configuredMembers;
 
     /// <summary>Reads the settings.</summary>
     /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
@@ -46,7 +49,7 @@ public sealed class PaxosSettings
     /// <param name="factory">Creates the state machines; null to call their parameterless constructors.</param>
     private PaxosSettings(Config config, string? group, int part, int place, int? groups, StateMachineSetup? factory)
     {
-        (_config, _factory) = (config, factory);
+        (_config, _factory) = (config, group == ClusterMap.PlacementGroup ? null : factory);
         var section = Section.Of(config, "akkapaxos");
         if (group is not null)
         {
@@ -71,7 +74,8 @@ public sealed class PaxosSettings
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
         Protocol = new ProtocolSettings(section.Config);
         // Each group prefers another node, so that their leaders spread by themselves.
-        if (group is not null && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
+        var isPlaced = group is not null && config.HasPath($"{_path}.replicas");
+        if (group is not null && !isPlaced && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)
             Protocol = Protocol with { LeaderPriority = 2 };
         Roles = section.Texts("roles");
@@ -88,6 +92,7 @@ public sealed class PaxosSettings
         _stateMachine = RoleRegistry.Load(section.Text("state-machine"), section.KeyOf("state-machine"), typeof(IStateMachine));
         if (factory is null && _stateMachine.GetConstructor(Type.EmptyTypes) is null)
             throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public parameterless constructor");
+        if (isPlaced) Placed = ReadPlacement(section, group!, part);
         CallTimeout = section.DurationWithUnit("call-timeout");
         JoinCluster = section.Switch("join-cluster");
         Recovers = section.Text("recover") switch
@@ -109,6 +114,7 @@ public sealed class PaxosSettings
         };
         var directory = IsInMemory ? section.Text("data-directory") : section.DirectoryPath("data-directory");
         DataDirectory = directory.Length > 0 ? directory : Path.Combine("data", $"node-{NodeId}");
+        if (isPlaced && !Recovers) throw Wrong("recover", " is manual, but nodes join groups with replicas by themselves; remove the setting");
         // Inherited settings are reported once, not for each group.
         if (group is not null && !config.HasPath($"{_path}.members")) return;
         var count = Membership.Members.Count;
@@ -123,6 +129,18 @@ public sealed class PaxosSettings
             : $"akkapaxos.group: the quotes in {Group} are part of the name that the data is stored under; only double quotes are removed";
         string?[] warnings = [RetiredKeys.Advice(config), even, literalPath, literalGroup];
         Warning = string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
+    }
+
+    private PlacedGroup ReadPlacement(Section section, string name, int part)
+    {
+        if (part == 0 && name != ClusterMap.PlacementGroup) throw Wrong("replicas", ": only entities are placed; set count, or remove this key");
+        if (!Membership.Latest.Quorums.Equals(QuorumSystem.Majority))
+            throw Wrong("quorums", ": groups with replicas need majorities; remove the setting");
+        if (StandardRoles.Except(Roles).FirstOrDefault() is { } missing)
+            throw Wrong("roles", $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
+        if (Protocol.LeaderPriority != 1) throw Wrong("leader.priority", ": the placement spreads the leaders; remove the setting");
+        return new PlacedGroup(Group,
+            new GroupSet(name, part == 0 ? 0 : section.Whole("count"), section.Whole("replicas", max: MaxReplicas), StateMachineName));
     }
 
     // Akka reads this key too, and knows fewer units. HoconFile rewrites the others, but a host's own configuration bypasses it.
@@ -152,6 +170,7 @@ public sealed class PaxosSettings
     {
         MisplacedKeys.Refuse(config, Known.Value);
         var whole = config.WithFallback(DefaultConfig());
+        if (PlacementDefaults.IsWanted(whole)) whole = PlacementDefaults.WithPlacementGroup(whole);
         var declared = Declared(whole);
         PaxosSettings[] all =
             [.. declared.Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place, declared.Count, factory))];
@@ -169,7 +188,7 @@ public sealed class PaxosSettings
             throw new SettingException("akkapaxos.groups",
                 $"akkapaxos.groups: akkapaxos.group already uses the name {section.Text("group")}; rename one of them");
         List<(string? Name, int Part)> declared = groups.Count == 0 || section.Text("state-machine").Length > 0 ? [(null, 0)] : [];
-        foreach (var name in groups)
+        foreach (var name in groups.OrderBy(name => name == ClusterMap.PlacementGroup))
             foreach (var part in PartsOf(section.Inner($"groups.{HoconText.Key(name)}"))) declared.Add((name, part));
         return declared;
     }
@@ -200,6 +219,9 @@ public sealed class PaxosSettings
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
 
+    /// <summary>The group's connection to the placement; null if it has a fixed member list instead of <c>replicas</c>.</summary>
+    internal PlacedGroup? Placed { get; set; }
+
     /// <summary>The state machine's class.</summary>
     internal Type StateMachineType => _stateMachine;
 
@@ -211,6 +233,9 @@ public sealed class PaxosSettings
 
     /// <summary>Returns to the configured members. Those that a lost disk listed may belong to another cluster.</summary>
     internal void ResetMembership() => Membership = new Membership(_configuredMembers);
+
+    /// <summary>Replaces the configured members with those that the placement has given the group.</summary>
+    internal void UseMembers(IEnumerable<Member> members) => _configuredMembers = new(members, window: _configuredMembers.Window);
 
     /// <summary>This node's address, from the member list.</summary>
     public string Address { get; }

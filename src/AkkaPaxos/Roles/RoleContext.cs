@@ -32,6 +32,9 @@ public sealed record RoleContext(
     /// <summary>Whether no other node is expected to lead, because the cluster is new or this node is its only voter.</summary>
     internal bool ElectsAtStart { get; init; }
 
+    /// <summary>Whether the node erases the group's data when the group moves away, and may get the group again later.</summary>
+    internal bool IsErasable { get; init; }
+
     /// <summary>The protocol that the group's roles run on this node.</summary>
     internal ProtocolVariant Variant { get; init; } = ProtocolVariant.Standard;
 

@@ -116,6 +116,12 @@ internal sealed class TickSource
         }
     }
 
+    /// <summary>Makes the group quiescent at once, because its roles have stopped.</summary>
+    public void Suspend()
+    {
+        lock (_lock) (_hasWorked, _mayQuiesce, _idleRoles) = (false, true, _idleRoles ?? []);
+    }
+
     /// <summary>Keeps or restores the normal pace for at least <see cref="IdleAfter"/>. Any thread may call this.</summary>
     public void Wake()
     {

@@ -85,6 +85,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     // Only a forced change may stop the cluster, or do what cannot be taken back.
     private string Objection(Reconfigure what, Configuration next)
     {
+        if (what.IfVersion is { } version && version != Decided.Latest.Version) return $"configuration {version} is not the latest";
         var promotions = what.Changes.Where(c => c.Kind == MemberChangeKind.Promote).Select(c => c.Node).ToList();
         // This holds for forced changes too. The node will come with an empty disk, and nobody could tell whether that had forgotten a
         // vote.

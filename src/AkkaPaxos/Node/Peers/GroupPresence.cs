@@ -20,7 +20,7 @@ internal sealed class GroupPresence(NodeSettings settings)
     /// <remarks>It takes the first such group, because nodes of earlier releases receive <see cref="ClusterView"/> only there.</remarks>
     public string? GroupSharedWith(NodeId member)
     {
-        var shared = settings.Groups.Where(group => group.Membership.Latest.Find(member) is not null).Select(group => group.Group);
+        var shared = settings.FixedGroups.Where(group => group.Membership.Latest.Find(member) is not null).Select(group => group.Group);
         return shared.FirstOrDefault(group => _reachable.GetValueOrDefault(group)?.Contains(member) == true) ?? shared.FirstOrDefault();
     }
 
@@ -32,7 +32,7 @@ internal sealed class GroupPresence(NodeSettings settings)
         foreach (var member in _reachable.Values.SelectMany(nodes => nodes).Distinct())
         {
             List<string> groups = [];
-            foreach (var group in settings.Groups)
+            foreach (var group in settings.FixedGroups)
             {
                 var key = (group.Group, member);
                 if (_reachable.GetValueOrDefault(group.Group)?.Contains(member) != false || group.Membership.Latest.Find(member) is null)

@@ -335,6 +335,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _screening.Add(hello, Sender, isRefused: reason is not null && !isFormerMember, _tick);
         if (reason is not null)
         {
+            // Members of a placed group come and go, and the placement stops those that do not belong.
+            if (_settings.Placed is not null) return;
             if (IsFirstReport($"{hello.From} {hello.Address}"))
                 _log.Warning("refused a node with id {0} at {1}: {2}", hello.From, hello.Address, reason);
             Sender.Tell(new Refused(_settings.NodeId, reason), Self);

@@ -69,12 +69,20 @@ internal sealed class PeerDirectory : IPeerDirectory
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 
+    /// <summary>The group's replica at an Akka address, for a session. That node need not be a known member.</summary>
+    public IActorRef ReplicaAt(string address)
+    {
+        var path = RoleContext.PathOf("", _settings.Group, "replica");
+        return Direct?.Node(address).Actor(path) ?? ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + path);
+    }
+
     // A node that has been removed is found too, as it may still ask.
     private string? AddressOf(NodeId node) => _settings.Membership.History.FindLast(node)?.Address;
 
     /// <summary>Sends <see cref="PeerLost"/> to the local leader if a member has this Akka address. Any thread may call this.</summary>
     public void ReportLost(string address)
     {
+        PeerLost?.Invoke(address);
         foreach (var member in _settings.Membership.Members)
             if (member.Address == address) Leader(_settings.NodeId).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
     }
@@ -82,10 +90,16 @@ internal sealed class PeerDirectory : IPeerDirectory
     /// <summary>Raised when this node's replica has a new actor.</summary>
     public event Action? ReplicaStarted;
 
+    /// <summary>Raised when this node's replica has stopped.</summary>
+    public event Action? ReplicaStopped;
+
+    /// <summary>Raised with the Akka address of a node that is probably down.</summary>
+    public event Action<string>? PeerLost;
+
     public void SetOwn(string role, IActorRef actor)
     {
         _own[role] = actor;
-        if (role == "replica" && !actor.IsNobody()) ReplicaStarted?.Invoke();
+        if (role == "replica") (actor.IsNobody() ? ReplicaStopped : ReplicaStarted)?.Invoke();
     }
 }
 

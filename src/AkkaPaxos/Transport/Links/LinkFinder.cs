@@ -20,6 +20,9 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
     /// <param name="Whom">The path of the node's actor that answers <see cref="FindLink"/>.</param>
     public sealed record Seek(LinkPeer Peer, string Whom) : INodeMessage;
 
+    /// <summary>Tells the finder to stop connecting to a node that has left, until it is sought again.</summary>
+    public sealed record Abandon(LinkPeer Peer) : INodeMessage;
+
     // A peer that has come, or has come back, is found so soon; until then Akka's remoting takes the messages.
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
     // A host or container that is gone may not refuse the connection.
@@ -80,6 +83,10 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
             case Seek seek:
                 if (_seeks.Add(seek)) Add(seek);
                 break;
+            case Abandon { Peer: var left }:
+                _sought.Remove(left);
+                _seeks.RemoveWhere(seek => seek.Peer == left);
+                break;
             case LinkAt at: ConnectIfSought($"{Sender.Path.Address}", at.Port); break;
             case LinkOffered offer: ConnectIfSought(offer.Address, offer.Port); break;
             case Ended ended: Redial(ended.Peer, ended.Port); break;
@@ -119,7 +126,8 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     private void Redial(LinkPeer peer, int port)
     {
-        _sought[peer].Rounds = 0;
+        if (!_sought.TryGetValue(peer, out var sought)) return;
+        sought.Rounds = 0;
         var check = new CheckRedial(peer);
         if (Timers.IsTimerActive(check)) return; // a link that keeps ending must not cause a busy loop
         Timers.StartSingleTimer(check, check, RedialTimeout);

@@ -67,6 +67,7 @@ internal sealed class TimerService : IAsyncDisposable
             // Under load the earliest timer changes with every slot. The replica sends nothing while this loop waits.
             if (due > Now + MaxSleep.TotalMilliseconds) await Task.Delay(WatchInterval, _stop.Token).ConfigureAwait(false);
         }
+        Volatile.Write(ref _nextDue, Timers.Never); // the group may have moved away
     }
 
     private async Task FireWhenDueAsync()

@@ -32,7 +32,8 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
     private bool IsRelaxed => settings.Shared.IsDurabilityRelaxed;
 
     // Such a node starts despite a corrupt store, to learn whether the others can do without it. A sole member has no cluster to rejoin.
-    private bool MayRejoin => settings.Recovers && settings.Groups.All(group => group.Membership.Members.Count > 1);
+    private bool MayRejoin =>
+        settings.Recovers && settings.Groups.All(group => (group.Placed?.Set.Replicas ?? group.Membership.Members.Count) > 1);
 
     /// <param name="hasPredecessor">Whether earlier stores were moved aside.</param>
     /// <exception cref="ConfigurationException">A store cannot be opened, or is not durable. The inner exception is the cause.</exception>

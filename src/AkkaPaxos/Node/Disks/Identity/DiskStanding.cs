@@ -70,6 +70,10 @@ internal sealed class DiskStanding
 
     private NodeId Self => _settings.NodeId;
 
+    // A disk that has recorded the initial members must finish the bootstrap.
+    private bool MayBootstrap(DiskMemory memory) =>
+        _settings.Placed is { } placed ? placed.MayBootstrap || memory.Founding is not null : !memory.HasPredecessor;
+
     /// <summary>Whether a reconfiguration has changed the members since the cluster was founded.</summary>
     public bool IsChanged => Latest.Version > 0;
 
@@ -167,7 +171,7 @@ internal sealed class DiskStanding
         var stage = Memory is null or { Unfit: not null } or { Own: null } || Now.IsOver ? DiskStage.Unknown
             : Memory.IsMember ? DiskStage.Member
             : Memory.Founding is not null ? DiskStage.Recorded
-            : Memory.HasPredecessor ? DiskStage.Unknown
+            : !MayBootstrap(Memory) ? DiskStage.Unknown
             : DiskStage.Empty;
         return new DiskClaim(stage, Memory?.Own ?? new DiskStart(DiskId.None, 0, 0), _founding.Window, Memory?.Founding, _starts.Known,
             Memory?.Configurations)
@@ -195,7 +199,7 @@ internal sealed class DiskStanding
     /// <summary>What this disk is to record next, to found a cluster or to join one; null where there is nothing to do.</summary>
     /// <param name="refusedBy">The nodes that take this one for no member.</param>
     public INodeMessage? Next(IReadOnlyCollection<NodeId> refusedBy) =>
-        Memory is null || Now.IsOver ? null : (Memory.HasPredecessor ? null : _founding.Next(Memory, _claims)) ?? ToJoin(Memory, refusedBy);
+        Memory is null || Now.IsOver ? null : (MayBootstrap(Memory) ? _founding.Next(Memory, _claims) : null) ?? ToJoin(Memory, refusedBy);
 
     /// <summary>Judges anew.</summary>
     /// <param name="heard">The nodes that were heard of lately.</param>
@@ -212,6 +216,8 @@ internal sealed class DiskStanding
             OthersKnow = OthersKnow(),
             AnotherServes = Members(heard).Any(c => !IsOfAnotherCluster(c.Value) && Latest.Find(c.Key) is not null),
         };
+        if (Memory is { IsMember: true } or { Founding: not null })
+            _settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
         return Now != before;
     }
 
@@ -221,8 +227,8 @@ internal sealed class DiskStanding
         HashSet<NodeId> welcomedBy = [Self, .. _starts.OfSelf];
         return (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
             ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit)
-            : memory is { IsMember: false, HasPredecessor: true }
-            ? new Admissibility(false,
+            : !memory.IsMember && !MayBootstrap(memory)
+            ? new Admissibility(false, _settings.Placed is not null ? "it is waiting for a member that has the group's data" :
                 "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
                 + "to bootstrap a new cluster, give it another data directory")
             : !memory.IsMember ? new Admissibility(false, Conflict ?? _founding.Waits(_claims, heard))
@@ -280,8 +286,13 @@ internal sealed class DiskStanding
         return (IsClusterOf(others, null) && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
     }
 
-    private bool OthersKnow() =>
-        Latest.IsKeptBy(_claims.Where(c => (c.Value.Configurations?.Latest.Version ?? 0) >= Latest.Version).Select(c => c.Key).ToHashSet());
+    private bool OthersKnow() => Latest.IsKeptBy(OthersThatKnow().ToHashSet());
+
+    private bool MajorityKnows() =>
+        Latest.IsKeptBy(OthersThatKnow().Concat((Memory!.Configurations?.Latest.Version ?? 0) >= Latest.Version ? [Self] : []).ToHashSet());
+
+    private IEnumerable<NodeId> OthersThatKnow() =>
+        _claims.Where(c => (c.Value.Configurations?.Latest.Version ?? 0) >= Latest.Version).Select(c => c.Key);
 
     // The latest configuration that any of them names decides: a node that cannot read its disk knows only the members in its file. A node
     // counts only with the disk by which the log knows it, so one that is about to be readmitted does not count.
@@ -303,6 +314,7 @@ internal sealed class DiskStanding
         memory is not { IsMember: false, Unfit: null, Founding: null, Own: not null }
             || _starts.Refuted is not null || !_settings.Recovers ? null
         : _claims.Where(c => c.Value.Stage == DiskStage.Member && FoundingOf(c.Value) is not null && !refusedBy.Contains(c.Key))
+            .Where(c => _settings.Placed?.MayJoin(c.Value.Founding) != false)
             .Select(c => new Join(FoundingOf(c.Value)!, c.Value.Configurations, c.Value.FoundingEpoch))
             .Where(j => (j.Configurations?.Latest ?? j.Founding).Find(Self) is not { } known || known.Disk != DiskId.None || !known.Votes)
             .MaxBy(j => (j.Epoch, j.Configurations?.Latest.Version ?? 0));

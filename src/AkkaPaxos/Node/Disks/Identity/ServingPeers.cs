@@ -19,4 +19,7 @@ internal sealed class ServingPeers(IEnumerable<string> groups)
 
     /// <summary>Records what a group has learned from its members.</summary>
     public void Report(string group, bool isServed) => _byGroup[group] = isServed;
+
+    /// <summary>Forgets a group that has moved away from this node.</summary>
+    public void Remove(string group) => _byGroup.TryRemove(group, out _);
 }

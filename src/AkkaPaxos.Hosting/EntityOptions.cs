@@ -1,0 +1,17 @@
+namespace AkkaPaxos.Hosting;
+
+/// <summary>How entities are spread over a cluster. Every instance must use the same values, and none of them can change later.</summary>
+public sealed class EntityOptions
+{
+    /// <summary>
+    /// The name under which the data is stored, of letters, digits, <c>-</c> and <c>_</c>. The default is the entity's wire name, which is
+    /// its class name unless it has a <see cref="WireNameAttribute"/>.
+    /// </summary>
+    public string? Name { get; set; }
+
+    /// <summary>The number of groups, from 1 to 1024. The default is 64. Choose at least four times the most nodes that you expect.</summary>
+    public int Groups { get; set; } = 64;
+
+    /// <summary>The number of nodes that hold each group. The default is 3, which tolerates one failure.</summary>
+    public int Replicas { get; set; } = 3;
+}

@@ -1,0 +1,51 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Finds out which placed groups have data on this node. It sends <see cref="StoredGroups"/> to the agent, and stops.</summary>
+internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node, IActorRef agent) : UntypedActor, IWithTimers
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly SortedSet<string> _unread = new(groups, StringComparer.Ordinal);
+    private readonly SortedSet<string> _stored = new(StringComparer.Ordinal);
+    private int _pending;
+    private bool _hasFailed;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart() => Self.Tell(Tick.Instance);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick:
+                _pending = _unread.Count;
+                foreach (var group in _unread) Context.ActorOf(JournalVisit.Props(group, node, "disk", JournalVisit.Purpose.ReadDiskRecords));
+                break;
+            case JournalVisit.Done done: OnVisited(done); break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    private void OnVisited(JournalVisit.Done done)
+    {
+        if (done.Failure is null) _unread.Remove(done.Group);
+        else if (!_hasFailed) _log.Error("node {0} cannot read its journal, and gets no groups until it can: {1}", node, done.Failure.OneLine());
+        _hasFailed |= done.Failure is not null;
+        if (done.Disk is { IsMember: true } or { Founding: not null }) _stored.Add(done.Group);
+        if (--_pending > 0) return;
+        if (_unread.Count > 0) Timers.TickAfter(RetryInterval);
+        else
+        {
+            agent.Tell(new StoredGroups([.. _stored]), Self);
+            Context.Stop(Self);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>What a <see cref="PlacementAgent"/> needs from its node, real or simulated. Calls take effect in order.</summary>
+internal interface IPlacementHost
+{
+    /// <summary>The map that was saved last; null if there is none.</summary>
+    ClusterMap? Load();
+
+    /// <summary>Saves a map durably.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    void Save(ClusterMap map);
+
+    /// <summary>Starts a group's roles on this node.</summary>
+    /// <param name="group">The group.</param>
+    /// <param name="members">Whom it contacts until its disk or its peers know better; null for the configured members.</param>
+    void Start(PlacedGroup group, IReadOnlyList<Member>? members);
+
+    /// <summary>Stops a group's roles, and keeps its data.</summary>
+    void Stop(PlacedGroup group);
+
+    /// <summary>Stops a group's roles and deletes its data. It retries until it can send <see cref="GroupErased"/>.</summary>
+    void Erase(PlacedGroup group, IActorRef replyTo);
+
+    /// <summary>The agent at an Akka address.</summary>
+    IActorRef AgentAt(string address);
+
+    /// <summary>Removes an unreachable member from the Akka cluster.</summary>
+    void Down(string address);
+
+    /// <summary>Stops the node, because the cluster has refused it. Its data is kept.</summary>
+    void Refuse(string reason);
+
+    /// <summary>Asks for a new actor system.</summary>
+    void Restart(string reason);
+}

@@ -1,0 +1,18 @@
+using Akka.Configuration;
+using AkkaPaxos.Hocon;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>The section <c>akkapaxos.placement</c>, which reference.conf documents.</summary>
+internal sealed record PlacementSettings(string Role, string Zone, int Replicas, TimeSpan RepairAfter, int MaxMoves, bool MayBootstrap)
+{
+    /// <exception cref="ConfigurationException">A setting is invalid. The message names the key.</exception>
+    public static PlacementSettings Read(Config config)
+    {
+        var section = Section.Of(config, "akkapaxos.placement");
+        var replicas = section.Whole("replicas");
+        if (replicas is not (1 or 3 or 5)) throw section.Wrong("replicas", "1, 3 or 5");
+        return new(section.Text("role"), section.Text("zone"), replicas, section.DurationWithUnit("repair-after"),
+            section.Whole("max-moves"), section.Switch("bootstrap"));
+    }
+}

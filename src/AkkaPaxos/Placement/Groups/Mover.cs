@@ -1,0 +1,145 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>
+/// Moves a group to the nodes that the placement wants, by ordinary reconfigurations (PMMC 4.4): add a learner, let it catch up, and swap
+/// it for a voter. It runs on every member, and acts only beside the leader, whose knowledge it reports to the placement group.
+/// </summary>
+/// <remarks>
+/// It keeps no state about a move, so any node can crash at any step. A step is valid only for the configuration that the placement has
+/// on record. So a stale placement cannot undo a later move, and the placement group learns of every node that has been a member.
+/// </remarks>
+internal class Mover(RoleContext context, PlacedGroup group) : UntypedActor, IWithTimers
+{
+    public const string Name = "mover";
+
+    // An answer takes as long as a decision, and longer if a quorum has to save snapshots first.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TransferInterval = TimeSpan.FromSeconds(2);
+    // A replica counts as caught up if it has what the leader had this many ticks ago. Its reports are not much fresher.
+    private const int LagTicks = 5;
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Queue<long> _slotsOut = []; // of the local replica, at the latest ticks
+    private IReadOnlyList<Progress> _others = [];
+    private TimeSpan _waitsUntil;
+    private TimeSpan _transfersFrom;
+    private bool _hasWork;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private IActorRef Replica => context.Peers.Replica(context.Self);
+
+    protected override void PreStart() => Self.Tell(Tick.Instance);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick:
+                context.Ticks.ScheduleNext(Timers, Self, context.Settings.ProgressInterval, _hasWork);
+                _hasWork = false;
+                Replica.Tell(GetReplicaStatus.Instance, Self);
+                break;
+            case ReplicaStatus replica:
+                _slotsOut.Enqueue(replica.SlotOut);
+                if (_slotsOut.Count > LagTicks) _slotsOut.Dequeue();
+                if (replica.IsLed && replica.Ballot.Leader == context.Self) OnLeading(replica);
+                break;
+            case OthersProgress others: _others = others.Peers; break;
+            case Reconfigured answer:
+                _waitsUntil = TimeSpan.Zero;
+                if (answer.Refusal.Length > 0) _log.Debug("the move of group {0} is waiting: {1}", group.Name, answer.Refusal);
+                break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    private void OnLeading(ReplicaStatus replica)
+    {
+        var (view, local, history) = (group.View, group.Local, context.Membership.History);
+        if (view.Record is not { } record || local.Identity is not { } identity) return;
+        var latest = history.Latest;
+        var isReported = record.Stage == GroupStage.Established && record.Configuration >= latest.Version;
+        _hasWork = !isReported || record.Settled < latest.Version || record.Epoch < replica.Ballot.Epoch || record.IsMoving
+            || record.NextLeader != NodeId.None;
+        if (!_hasWork) return;
+        context.Ticks.Wake();
+        context.Peers.Fetcher(context.Self).Tell(GetOthersProgress.Instance, Self);
+
+        var isSettled = local.Recorded >= latest.Version && IsSettled(history, replica);
+        if (!isReported || (isSettled && record.Settled < latest.Version) || record.Epoch < replica.Ballot.Epoch)
+            group.Report(new Proto.Report
+            {
+                Group = group.Name,
+                Attempt = local.Attempt,
+                Identity = identity,
+                Configuration = latest.Version,
+                IsSettled = isSettled,
+                Voters = { Encode(latest.Members.Where(member => member.Votes)) },
+                Learners = { Encode(latest.Members.Where(member => !member.Votes)) },
+                Epoch = replica.Ballot.Epoch,
+            });
+        if (record.Stage == GroupStage.Established && record.Identity == identity && IsCurrent(record, latest) && Now >= _waitsUntil)
+            TakeStep(record, view, latest, replica);
+    }
+
+    private static IEnumerable<Proto.Node> Encode(IEnumerable<Member> members) =>
+        members.Select(member => new Proto.Node { Id = member.Id.Value, Address = member.Address });
+
+    /// <summary>Whether the record describes this configuration.</summary>
+    protected virtual bool IsCurrent(GroupRecord record, Configuration latest) => record.Configuration == latest.Version;
+
+    /// <summary>Whether a quorum of the voters has in snapshots everything that former voters decided (M3).</summary>
+    protected virtual bool IsSettled(ConfigurationHistory history, ReplicaStatus replica)
+    {
+        HashSet<NodeId> saved = [.. _others
+            .Where(other => other.SnapshotSlot >= history.QuorumsFrom && history.Latest.Counts(other.From, other.Disk))
+            .Select(other => other.From)];
+        if (replica.SnapshotSlot >= history.QuorumsFrom) saved.Add(context.Self);
+        return history.Latest.IsKeptBy(saved);
+    }
+
+    private void TakeStep(GroupRecord record, GroupView view, Configuration latest, ReplicaStatus replica)
+    {
+        var learners = latest.Ids.Except(latest.Voters).ToList();
+        var missing = record.Target.Except(latest.Ids);
+        var surplus = latest.Voters.Except(record.Target).OrderBy(node => node == context.Self).ToList();
+        // The others would miss a leader that is removed for a whole timeout.
+        var mustHandOver = surplus is [var first, ..] && first == context.Self && latest.Voters.Count > 1;
+
+        if (learners.Except(record.Target).ToList() is [var unwanted, ..]) Ask(latest, [Remove(unwanted)]);
+        else if (missing is [var added, ..])
+        {
+            if (!record.Departures.ContainsKey(added)) Ask(latest, [new(MemberChangeKind.Add, added, view.Nodes[added].Address)]);
+        }
+        else if (mustHandOver) TransferLeadership(latest.Voters.Except(view.Unreachable), replica);
+        else if (learners is [var learner, ..])
+            Ask(latest, [new(MemberChangeKind.Promote, learner), .. surplus.Where(node => node != context.Self).Take(1).Select(Remove)]);
+        else if (surplus is [var removed, ..]) Ask(latest, [Remove(removed)]);
+        else if (record.Epoch == replica.Ballot.Epoch) TransferLeadership(latest.Voters.Intersect([record.NextLeader]), replica);
+    }
+
+    private static MemberChange Remove(NodeId node) => new(MemberChangeKind.Remove, node);
+
+    private void Ask(Configuration latest, MemberChange[] changes)
+    {
+        _waitsUntil = Now + AnswerTimeout;
+        Replica.Tell(new Reconfigure(changes, Hops: 0) { IfVersion = latest.Version }, Self);
+    }
+
+    private void TransferLeadership(IEnumerable<NodeId> candidates, ReplicaStatus replica)
+    {
+        var successor = _others.IntersectBy(candidates, other => other.From).MaxBy(other => other.SlotOut);
+        if (successor is null || Now < _transfersFrom) return;
+        if (successor.SlotOut < _slotsOut.Peek()) return;
+        _transfersFrom = Now + TransferInterval;
+        context.Peers.Leader(successor.From).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
+    }
+}

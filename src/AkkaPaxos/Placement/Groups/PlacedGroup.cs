@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using System.IO.Hashing;
+using AkkaPaxos.Consensus;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>What a node knows about where one group is.</summary>
+/// <param name="Record">The group; null if the node has no map that lists it.</param>
+/// <param name="Nodes">The nodes that the record refers to.</param>
+/// <param name="Unreachable">The nodes that Akka.Cluster does not show as reachable.</param>
+/// <param name="IsUnmanaged">Whether this node runs the group from data that placement has not adopted yet.</param>
+internal sealed record GroupView(GroupRecord? Record, ImmutableSortedDictionary<NodeId, NodeRecord> Nodes,
+    ImmutableSortedSet<NodeId> Unreachable, bool IsUnmanaged);
+
+/// <summary>
+/// Connects one group on one node to the node's <see cref="PlacementAgent"/>. The agent writes the placement here, for the group's route,
+/// handshake and <see cref="Mover"/>. Any thread may use it.
+/// </summary>
+internal class PlacedGroup(string name, GroupSet set)
+{
+    private volatile GroupView _view = new(null, ClusterMap.Empty.Nodes, [], false);
+    private volatile bool _isConfirmed;
+    private volatile Replica _replica = new(0, null, -1);
+
+    /// <param name="Attempt">The attempt for which this node's replica was started.</param>
+    /// <param name="Identity">That of the group on its disk; null while the disk has recorded none.</param>
+    /// <param name="Recorded">The latest configuration that a majority has on disk.</param>
+    internal sealed record Replica(long Attempt, ulong? Identity, long Recorded);
+
+    /// <summary>Raised when <see cref="View"/> has changed.</summary>
+    public event Action? Changed;
+
+    public string Name => name;
+
+    /// <summary>The set, as this node's settings have it.</summary>
+    public GroupSet Set => set;
+
+    public GroupView View => _view;
+
+    public Replica Local => _replica;
+
+    /// <summary>Passes the report of this node's leader to the placement group. It may be lost.</summary>
+    public Action<Proto.Report> Report { get; set; } = _ => { };
+
+    /// <summary>
+    /// Whether an empty disk may bootstrap the group (P1). A saved map is not enough, because the disk may have been erased or lost since
+    /// the group was established. The placement group has nobody to confirm its map.
+    /// </summary>
+    public virtual bool MayBootstrap => _view.Record is { Stage: GroupStage.Creating } record && record.Attempt == _replica.Attempt
+        && _replica.Identity is null && (_isConfirmed || name == ClusterMap.PlacementGroup);
+
+    /// <summary>Whether an empty disk may join the cluster with these initial members, which may be left from an abandoned attempt.</summary>
+    public bool MayJoin(Configuration? founding) =>
+        _view.Record is { Stage: GroupStage.Established } record && (record.Identity == 0 || record.Identity == IdentityOf(founding));
+
+    /// <param name="view">The placement.</param>
+    /// <param name="isConfirmed">Whether it is at least as new as a linearizable read that this process has made.</param>
+    public void Update(GroupView view, bool isConfirmed)
+    {
+        var before = _view;
+        _view = view;
+        _isConfirmed = isConfirmed;
+        if (!ReferenceEquals(before.Record, view.Record) || before.IsUnmanaged != view.IsUnmanaged
+            || !ReferenceEquals(before.Unreachable, view.Unreachable)) Changed?.Invoke();
+    }
+
+    /// <summary>Called before the group starts on this node.</summary>
+    public void Reset(long attempt) => _replica = new Replica(attempt, null, -1);
+
+    /// <summary>Called by the handshake when the disk belongs, or is about to belong, to a cluster.</summary>
+    /// <param name="founding">The initial members; null if the disk is older than that record.</param>
+    /// <param name="recorded">See <see cref="Replica.Recorded"/>; null if it has not changed.</param>
+    public void OnDiskJudged(Configuration? founding, long? recorded) =>
+        _replica = _replica with { Identity = _replica.Identity ?? IdentityOf(founding), Recorded = recorded ?? _replica.Recorded };
+
+    // Those that join a cluster without initial members record a substitute, which is no identity.
+    private static ulong IdentityOf(Configuration? founding) =>
+        founding is { Version: 0 } && founding.Members.All(member => member.Disk != DiskId.None)
+            ? XxHash3.HashToUInt64(founding.ToProto().ToByteArray()) | 1 : 0;
+}

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>Which nodes hold which group: the state of the placement group. Every node keeps a copy, which may be stale.</summary>
+/// <param name="Cluster">Drawn at random at bootstrap; 0 in <see cref="Empty"/>.</param>
+/// <param name="Version">Grows with every change. It is 0 in the map that proposes a new cluster.</param>
+/// <param name="Nodes">The nodes that host groups.</param>
+/// <param name="Sets">The sets of groups.</param>
+/// <param name="Groups">The groups of all sets, including the placement group.</param>
+internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDictionary<NodeId, NodeRecord> Nodes,
+    ImmutableSortedDictionary<string, GroupSet> Sets, ImmutableSortedDictionary<string, GroupRecord> Groups)
+{
+    /// <summary>The name of the placement group, and of the set that has only this group.</summary>
+    public const string PlacementGroup = "paxos-placement";
+
+    public static ClusterMap Empty { get; } = new(0, 0, ImmutableSortedDictionary<NodeId, NodeRecord>.Empty,
+        ImmutableSortedDictionary.Create<string, GroupSet>(StringComparer.Ordinal),
+        ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal));
+
+    public ClusterMap With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Id, node) };
+
+    public ClusterMap With(GroupSet set) => this with { Sets = Sets.SetItem(set.Name, set) };
+
+    public ClusterMap With(GroupRecord group) => this with { Groups = Groups.SetItem(group.Name, group with { ChangedAt = Version }) };
+
+    public IEnumerable<GroupRecord> GroupsOf(GroupSet set) => set.GroupNames.Select(name => Groups[name]);
+
+    /// <summary>Adds the changes that the placement group has returned for a version up to this one.</summary>
+    public ClusterMap Merge(ClusterMap changes) => changes with { Groups = Groups.SetItems(changes.Groups) };
+}
+
+/// <summary>A node that hosts groups.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Address">Its Akka address.</param>
+/// <param name="Zone">Its failure domain; empty if it shares one with no other node.</param>
+/// <param name="Sets">The sets whose groups it can run; empty until it has registered.</param>
+/// <param name="IsDraining">Whether an operator wants it to hold nothing.</param>
+internal sealed record NodeRecord(NodeId Id, string Address, string Zone, ImmutableArray<string> Sets, bool IsDraining = false)
+{
+    public bool IsRegistered => !Sets.IsEmpty;
+
+    /// <summary>No two replicas of a group should have the same.</summary>
+    public string FailureDomain => Zone.Length > 0 ? Zone : Address;
+
+    public override string ToString() => $"node {Id} at {Address}";
+}
+
+/// <summary>Where the groups of a set come from. It is decided once, so that no group is both created and adopted.</summary>
+internal enum SetOrigin
+{
+    Undecided,
+
+    /// <summary>The master creates them empty.</summary>
+    Created,
+
+    /// <summary>They existed before placement, or were restored from a backup.</summary>
+    Adopted,
+}
+
+/// <summary>The groups of one name in <c>akkapaxos.groups</c>.</summary>
+/// <param name="Name">That name.</param>
+/// <param name="Count">The number of groups; 0 for a single one that has the name itself.</param>
+/// <param name="Replicas">The number of nodes that should hold each group.</param>
+/// <param name="StateMachine">The wire name of the state machine.</param>
+/// <param name="Origin">Where the groups come from.</param>
+internal sealed record GroupSet(string Name, int Count, int Replicas, string StateMachine, SetOrigin Origin = SetOrigin.Undecided)
+{
+    public IEnumerable<string> GroupNames => Count == 0 ? [Name] : Enumerable.Range(1, Count).Select(part => $"{Name}-{part}");
+
+    /// <summary>How a node's settings differ from these; null if they agree.</summary>
+    public string? DifferenceOf(GroupSet own)
+    {
+        var path = $"akkapaxos.{(Name == ClusterMap.PlacementGroup ? "placement" : $"groups.{Name}")}";
+        return Compare("count", own.Count, Count) ?? Compare("replicas", own.Replicas, Replicas)
+            ?? Compare("state-machine", own.StateMachine, StateMachine);
+
+        string? Compare<T>(string key, T here, T agreed) => Equals(here, agreed) ? null
+            : $"{path}.{key} is {here} on this node, but {agreed} in the cluster; set it to {agreed}";
+    }
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>Converts the <see cref="ClusterMap"/> to the messages of placement.proto, and back. Equal maps have equal bytes.</summary>
+internal static class MapEncoding
+{
+    /// <summary>Encodes a map with the groups that have changed after a version; all of them by default.</summary>
+    public static Proto.Map ToProto(this ClusterMap map, long since = -1) => new()
+    {
+        Cluster = map.Cluster,
+        Version = map.Version,
+        Nodes = { map.Nodes.Values.Select(ToProto) },
+        Sets = { map.Sets.Values.Select(ToProto) },
+        Groups = { map.Groups.Values.Where(group => group.ChangedAt > since).Select(ToProto) },
+    };
+
+    public static ClusterMap ToMap(this Proto.Map map) => new(map.Cluster, map.Version,
+        map.Nodes.Select(ToRecord).ToImmutableSortedDictionary(node => node.Id, node => node),
+        map.Sets.Select(ToSet).ToImmutableSortedDictionary(set => set.Name, set => set, StringComparer.Ordinal),
+        map.Groups.Select(ToRecord).ToImmutableSortedDictionary(group => group.Name, group => group, StringComparer.Ordinal));
+
+    public static Proto.Node ToProto(this NodeRecord node) =>
+        new() { Id = node.Id.Value, Address = node.Address, Zone = node.Zone, Sets = { node.Sets }, IsDraining = node.IsDraining };
+
+    public static NodeRecord ToRecord(this Proto.Node node) => new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining);
+
+    public static Proto.Set ToProto(this GroupSet set) =>
+        new() { Name = set.Name, Count = set.Count, Replicas = set.Replicas, StateMachine = set.StateMachine, Origin = (int)set.Origin };
+
+    public static GroupSet ToSet(this Proto.Set set) => new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin);
+
+    public static IEnumerable<int> ToProto(this IEnumerable<NodeId> nodes) => nodes.Select(node => node.Value);
+
+    public static ImmutableSortedSet<NodeId> ToNodes(this IEnumerable<int> ids) => [.. ids.Select(id => new NodeId(id))];
+
+    private static Proto.Group ToProto(GroupRecord group) => new()
+    {
+        Name = group.Name,
+        Set = group.Set,
+        Stage = (int)group.Stage,
+        Attempt = group.Attempt,
+        Identity = group.Identity,
+        Configuration = group.Configuration,
+        Settled = group.Settled,
+        Voters = { group.Voters.ToProto() },
+        Learners = { group.Learners.ToProto() },
+        Target = { group.Target.ToProto() },
+        Epoch = group.Epoch,
+        NextLeader = group.NextLeader.Value,
+        Departures =
+        {
+            group.Departures.Select(departure => new Proto.Departure
+            {
+                Node = departure.Key.Value, RemovedIn = departure.Value.RemovedIn, RecordedAt = departure.Value.RecordedAt,
+            }),
+        },
+        ChangedAt = group.ChangedAt,
+    };
+
+    private static GroupRecord ToRecord(Proto.Group group) => new(group.Name, group.Set)
+    {
+        Stage = (GroupStage)group.Stage,
+        Attempt = group.Attempt,
+        Identity = group.Identity,
+        Configuration = group.Configuration,
+        Settled = group.Settled,
+        Voters = group.Voters.ToNodes(),
+        Learners = group.Learners.ToNodes(),
+        Target = group.Target.ToNodes(),
+        Epoch = group.Epoch,
+        NextLeader = new(group.NextLeader),
+        Departures = group.Departures.ToImmutableSortedDictionary(
+            departure => new NodeId(departure.Node), departure => new Departure(departure.RemovedIn, departure.RecordedAt)),
+        ChangedAt = group.ChangedAt,
+    };
+}

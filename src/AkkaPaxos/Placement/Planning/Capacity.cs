@@ -1,0 +1,68 @@
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>What Akka.Cluster shows of a node.</summary>
+internal enum NodeHealth
+{
+    Reachable,
+
+    /// <summary>It is unreachable or has left. It keeps its groups, but gets no more.</summary>
+    Unreachable,
+
+    /// <summary>It has been unreachable for longer than <c>akkapaxos.placement.repair-after</c>.</summary>
+    Lost,
+}
+
+/// <summary>Which nodes can hold the groups of a set, and what is wrong if too few can.</summary>
+internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
+{
+    /// <summary>The nodes that may keep groups of a set, by id.</summary>
+    public List<NodeRecord> HostsOf(GroupSet set) =>
+        [.. map.Nodes.Values.Where(node => node.Sets.Contains(set.Name) && !node.IsDraining && health(node.Id) != NodeHealth.Lost)];
+
+    /// <summary>Whether a group's replicas must be in different zones. The placement group has to run even if zones are too few.</summary>
+    public static bool UsesZones(GroupSet set, IEnumerable<NodeRecord> hosts) =>
+        set.Name != ClusterMap.PlacementGroup || hosts.DistinctBy(node => node.FailureDomain).Count() >= set.Replicas;
+
+    public bool HasMajority(GroupRecord group) => 2 * ReachableVoters(group) > group.Voters.Count;
+
+    public int ReachableVoters(GroupRecord group) => group.Voters.Count(node => health(node) == NodeHealth.Reachable);
+
+    /// <summary>Why some groups of a node would have nowhere to go; null if all have.</summary>
+    public string? WhyNotDrained(NodeId node) => map.Sets.Values
+        .Where(set => map.GroupsOf(set).Any(group => group.HasMember(node) || group.Target.Contains(node)))
+        .OrderBy(set => set.Name == ClusterMap.PlacementGroup)
+        .Select(set => Shortage(set, HostsOf(set).FindAll(other => other.Id != node && health(other.Id) == NodeHealth.Reachable)))
+        .OfType<string>().Select(shortage => $"node {node} cannot be drained: without it, {shortage}").FirstOrDefault();
+
+    /// <summary>What an operator has to act on, one line each.</summary>
+    public IEnumerable<string> Problems()
+    {
+        foreach (var set in map.Sets.Values)
+        {
+            if (Shortage(set, HostsOf(set)) is { } shortage) yield return shortage;
+            var groups = map.GroupsOf(set).ToList();
+            if (groups.FindAll(group => group.Stage == GroupStage.Established && !HasMajority(group)) is [_, ..] stalled)
+                yield return $"no majority of the replicas is reachable in {Names(stalled)}; start the nodes "
+                    + $"{string.Join(", ", stalled.SelectMany(g => g.Voters).Distinct().Where(n => health(n) != NodeHealth.Reachable))} "
+                    + "with their data, or restore a backup";
+            if (set.Origin == SetOrigin.Adopted && groups.FindAll(group => group.Stage == GroupStage.Unplaced) is [_, ..] missing)
+                yield return $"no leader has reported for {Names(missing)} since placement was enabled; start the nodes that have the data";
+        }
+    }
+
+    private static string Names(List<GroupRecord> groups) =>
+        $"group{(groups.Count > 1 ? "s" : "")} {string.Join(", ", groups.Select(group => group.Name))}";
+
+    private static string? Shortage(GroupSet set, List<NodeRecord> hosts)
+    {
+        if (hosts.Count < set.Replicas)
+            return $"{set.Name} needs {set.Replicas} replicas, but only {hosts.Count} node{(hosts.Count == 1 ? "" : "s")} can host it; "
+                + "add a node";
+        var zones = hosts.Select(node => node.FailureDomain).Distinct().Order(StringComparer.Ordinal).ToList();
+        return zones.Count >= set.Replicas || !UsesZones(set, hosts) ? null
+            : $"{set.Name} needs {set.Replicas} replicas in different zones, but its nodes are only in {string.Join(", ", zones)}; add a "
+                + "node in another zone, or correct akkapaxos.placement.zone";
+    }
+}

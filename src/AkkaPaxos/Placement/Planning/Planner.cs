@@ -1,0 +1,170 @@
+using System.Collections.Immutable;
+using System.IO.Hashing;
+using System.Text;
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>Decides where the groups of each set should be. It has no state, so a new master continues where the last one stopped.</summary>
+/// <remarks>
+/// It plans all the way to an even spread, always from the fullest node to the emptiest, so no node both gives and takes. Only the moves
+/// that fit the throttle are returned. A group changes one replica at a time.
+/// </remarks>
+internal sealed class Planner
+{
+    private readonly ClusterMap _map;
+    private readonly Func<NodeId, NodeHealth> _health;
+    private readonly Capacity _capacity;
+    private readonly int _maxMoves;
+    private readonly Dictionary<NodeId, int> _moves = []; // in progress, to or from each node
+    private readonly List<Proto.Change> _changes = [];
+
+    // These are about the set that is being planned.
+    private readonly HashSet<string> _planned = [];
+    private Dictionary<NodeId, int> _load = []; // of each node that may keep groups
+    private List<NodeId> _receivers = [];
+    private bool _usesZones;
+
+    private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, int maxMoves) =>
+        (_map, _health, _capacity, _maxMoves) = (map, health, new Capacity(map, health), maxMoves);
+
+    /// <param name="map">The current map.</param>
+    /// <param name="health">The health of each node in it.</param>
+    /// <param name="maxMoves">The maximum number of moves in progress to or from one node.</param>
+    public static IReadOnlyList<Proto.Change> Plan(ClusterMap map, Func<NodeId, NodeHealth> health, int maxMoves)
+    {
+        var planner = new Planner(map, health, maxMoves);
+        foreach (var group in map.Groups.Values.Where(group => group.IsMoving && planner._capacity.HasMajority(group)))
+            planner.CountMove(group, group.Target);
+        foreach (var set in map.Sets.Values) planner.Plan(set);
+        planner.ForgetLostNodes();
+        return planner._changes;
+    }
+
+    public static Proto.Plan PlanOf(GroupRecord group, IEnumerable<NodeId> nodes) =>
+        new() { Group = group.Name, ChangedAt = group.ChangedAt, Nodes = { nodes.ToProto() } };
+
+    private void Plan(GroupSet set)
+    {
+        var (hosts, groups) = (_capacity.HostsOf(set), _map.GroupsOf(set).ToList());
+        _load = hosts.ToDictionary(node => node.Id, _ => 0);
+        _receivers = [.. hosts.Select(node => node.Id).Where(IsReachable)];
+        _usesZones = Capacity.UsesZones(set, hosts);
+        foreach (var node in groups.SelectMany(group => group.Target)) AddLoad(node, 1);
+
+        // A node that has not registered yet may have data to adopt.
+        if (set.Origin != SetOrigin.Adopted && _map.Nodes.Values.All(node => node.IsRegistered || _health(node.Id) == NodeHealth.Lost))
+            foreach (var group in groups.Where(group => group.Stage == GroupStage.Unplaced)) Create(group, set.Replicas);
+        var movable = groups.FindAll(IsMovable);
+        foreach (var group in movable.Where(group => group.IsMoving)) CancelIfStuck(group);
+        var resting = movable.FindAll(group => !group.IsMoving);
+        // Groups that are closest to losing their majority come first.
+        foreach (var group in resting.OrderBy(_capacity.ReachableVoters)) Repair(group, set.Replicas);
+        Balance(resting.FindAll(group => group.Voters.All(IsReachable)));
+        if (!groups.Exists(group => group.IsMoving || _planned.Contains(group.Name)))
+            _changes.AddRange(LeaderPlanner.Plan(resting, _receivers));
+    }
+
+    private bool IsReachable(NodeId node) => _health(node) == NodeHealth.Reachable;
+
+    // A member that lacks the set still runs the group without placement, and would not follow a move.
+    private bool IsMovable(GroupRecord group) => group.Stage == GroupStage.Established && _capacity.HasMajority(group)
+        && group.Members.All(node => _map.Nodes[node].Sets.Contains(group.Set) || _health(node) == NodeHealth.Lost);
+
+    private void Create(GroupRecord group, int replicas)
+    {
+        ImmutableSortedSet<NodeId> nodes = [];
+        while (nodes.Count < replicas)
+        {
+            if (BestReceiver(group, nodes) is not { } next) return;
+            nodes = nodes.Add(next);
+        }
+        foreach (var node in nodes) AddLoad(node, 1);
+        _planned.Add(group.Name);
+        _changes.Add(new() { Create = PlanOf(group, nodes) });
+    }
+
+    private void CancelIfStuck(GroupRecord group)
+    {
+        if (group.Target.Except(group.Voters).All(node => _receivers.Contains(node) && !group.Departures.ContainsKey(node))) return;
+        _changes.Add(new() { Retarget = PlanOf(group, group.Voters.Except(group.Departures.Keys)) });
+    }
+
+    private void Repair(GroupRecord group, int replicas)
+    {
+        var voters = group.Voters;
+        var worstFirst = voters.OrderByDescending(node => (!_load.ContainsKey(node), !IsReachable(node),
+            SharesZone(node, voters.Remove(node)), _load.GetValueOrDefault(node), node != group.Leader)).ToList();
+        if (voters.Count > replicas) Move(group, worstFirst[0], null);
+        else if (voters.Count < replicas && BestReceiver(group, voters) is { } added) Move(group, null, added);
+        else
+            foreach (var misplaced in worstFirst.Where(node => !_load.ContainsKey(node) || SharesZone(node, voters.Remove(node))))
+                if (BestReceiver(group, voters.Remove(misplaced)) is { } replacement)
+                {
+                    Move(group, misplaced, replacement);
+                    return;
+                }
+    }
+
+    private void Balance(List<GroupRecord> groups)
+    {
+        // Moving a follower needs no change of leader.
+        var held = _receivers.ToDictionary(node => node, _ => new List<GroupRecord>());
+        foreach (var (node, group) in groups.SelectMany(group => group.Voters.Select(node => (node, group))).OrderBy(r => r.node == r.group.Leader))
+            held.GetValueOrDefault(node)?.Add(group);
+        while (NextBalancingMove(held) is var (group, from, to)) Move(group, from, to);
+    }
+
+    private (GroupRecord Group, NodeId From, NodeId To)? NextBalancingMove(Dictionary<NodeId, List<GroupRecord>> held)
+    {
+        var byLoad = _receivers.OrderBy(node => _load[node]).ToList();
+        foreach (var from in Enumerable.Reverse(byLoad))
+            foreach (var to in byLoad.TakeWhile(to => _load[from] - _load[to] > 1))
+                if (held[from].Find(group => !_planned.Contains(group.Name) && Fits(to, group, group.Voters.Remove(from))) is { } group)
+                    return (group, from, to);
+        return null;
+    }
+
+    // Ties are broken differently for each group, so that the groups of a lost node are rebuilt from many others.
+    private NodeId? BestReceiver(GroupRecord group, ImmutableSortedSet<NodeId> beside) => _receivers.Where(node => Fits(node, group, beside))
+        .OrderBy(node => (_load[node], XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(group.Name), node.Value))).Cast<NodeId?>().FirstOrDefault();
+
+    private bool Fits(NodeId node, GroupRecord group, ImmutableSortedSet<NodeId> beside) =>
+        !group.Involves(node) && !beside.Contains(node) && !SharesZone(node, beside);
+
+    private bool SharesZone(NodeId node, ImmutableSortedSet<NodeId> others) =>
+        _usesZones && _map.Nodes[node].Zone is { Length: > 0 } zone && others.Any(other => _map.Nodes[other].Zone == zone);
+
+    private void Move(GroupRecord group, NodeId? from, NodeId? to)
+    {
+        var target = group.Voters;
+        if (from is { } leaving) target = target.Remove(leaving);
+        if (to is { } joining) target = target.Add(joining);
+        AddLoad(from, -1);
+        AddLoad(to, 1);
+        _planned.Add(group.Name);
+        if (Participants(group, target).Any(node => _moves.GetValueOrDefault(node) >= _maxMoves)) return;
+        CountMove(group, target);
+        _changes.Add(new() { Retarget = PlanOf(group, target) });
+    }
+
+    private void AddLoad(NodeId? node, int groups)
+    {
+        if (node is { } id && _load.TryGetValue(id, out var load)) _load[id] = load + groups;
+    }
+
+    private IEnumerable<NodeId> Participants(GroupRecord group, ImmutableSortedSet<NodeId> target) =>
+        group.Voters.SymmetricExcept(target).Where(IsReachable);
+
+    private void CountMove(GroupRecord group, ImmutableSortedSet<NodeId> target)
+    {
+        foreach (var node in Participants(group, target)) _moves[node] = _moves.GetValueOrDefault(node) + 1;
+    }
+
+    private void ForgetLostNodes()
+    {
+        foreach (var node in _map.Nodes.Keys.Where(node => _health(node) == NodeHealth.Lost))
+            if (!_map.Groups.Values.Any(group => group.HasMember(node) || group.Target.Contains(node)))
+                _changes.Add(new() { Forget = node.Value });
+    }
+}
