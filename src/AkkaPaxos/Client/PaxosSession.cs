@@ -116,12 +116,10 @@ public sealed class PaxosSession
 {
     private readonly ClientCalls _calls;
     private readonly IActorRef _actor;
-    private readonly IActorRefFactory _system;
 
     private PaxosSession(IActorRefFactory system, IContactPoints replicas, SessionSettings settings, string? name,
         FirstContact? contact = null, Func<long>? draw = null)
     {
-        _system = system;
         _calls = new ClientCalls(settings, draw) { Contact = contact };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
             name);
@@ -318,7 +316,7 @@ public sealed class PaxosSession
     }
 
     /// <summary>Closes the session locally. Calls in flight fail with an exception.</summary>
-    public void Close() => _system.Stop(_actor);
+    public void Close() => ((IInternalActorRef)_actor).Stop();
 }
 
 internal enum CallKind

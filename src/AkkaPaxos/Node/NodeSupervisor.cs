@@ -92,8 +92,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
             case NodeAcknowledged: JoinAkkaCluster(); break;
             case StartAgain: TellGroups(message); break;
             case StopGroup stop:
-                _log.Log(stop.Failure.StartAgain ? LogLevel.WarningLevel : LogLevel.ErrorLevel, "node {0} is stopping: {1}",
-                    node.Settings.NodeId, stop.Failure.Message);
+                _log.Error("node {0} is stopping: {1}", node.Settings.NodeId, stop.Failure.Message);
                 TellGroups(stop);
                 foreach (var group in node.AllGroups) group.Fail(stop.Failure);
                 break;

@@ -78,7 +78,8 @@ public sealed class Paxos : IExtension
         Peers = new PeerDirectory(system, Settings, node.Direct);
         _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => _replicaGone.Task, system.WhenTerminated));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
-        var (name, replica) = ($"paxos-session-{Settings.Group}", () => Peers.Replica(Settings.NodeId));
+        var name = $"paxos-session-{Settings.Group}";
+        var replica = () => Peers.Replica(Settings.NodeId);
         if (Settings.Placed is { } placed)
         {
             var route = new GroupRoute(placed, Settings.NodeId, replica, Peers.ReplicaAt, system.Scheduler);

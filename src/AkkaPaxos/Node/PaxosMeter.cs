@@ -26,7 +26,7 @@ internal sealed class PaxosMeter : IDisposable
     public PaxosMeter(Paxos paxos)
     {
         _meter = new Meter(Name, null, [new("node", paxos.Settings.NodeId.Value), new("group", paxos.Settings.Group)]);
-        var status = new CachedReading<NodeStatus>(async cancel => paxos.IsHeld ? await paxos.Status(cancel).ConfigureAwait(false) : null);
+        var status = new CachedReading<NodeStatus>(paxos.Status, isAvailable: () => paxos.IsHeld);
         Gauge("akkapaxos.problem", null,
             "1 if the node cannot serve: a role is not running, no leader is known, or too few members are reachable",
             s => s.Problem is null ? 0 : 1);
@@ -77,7 +77,8 @@ internal sealed class PaxosMeter : IDisposable
 /// <param name="ask">
 /// Asks for the answer. It has three seconds, as a node's status takes two at most; whoever reads the instruments waits for it.
 /// </param>
-internal sealed class CachedReading<T>(Func<CancellationToken, Task<T?>> ask) where T : class
+/// <param name="isAvailable">Whether there is anything to measure now; null if there always is.</param>
+internal sealed class CachedReading<T>(Func<CancellationToken, Task<T>> ask, Func<bool>? isAvailable = null) where T : class
 {
     private const long KeptMilliseconds = 1_000;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
@@ -97,6 +98,7 @@ internal sealed class CachedReading<T>(Func<CancellationToken, Task<T?>> ask) wh
 
     private T? Latest()
     {
+        if (isAvailable?.Invoke() == false) return null;
         lock (_lock)
         {
             if (Environment.TickCount64 - _answeredAt < KeptMilliseconds) return _answer;

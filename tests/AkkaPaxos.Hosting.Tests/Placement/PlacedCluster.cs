@@ -1,0 +1,142 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Hosting.Tests.Placement;
+
+public sealed record Deposit(int Number) : ICommand<int>;
+
+public sealed record GetDeposits : IQuery<int[]>;
+
+/// <summary>Remembers how often each deposit was executed, so that lost and repeated ones both show.</summary>
+public class Account : ReplicatedEntity
+{
+    public Account()
+    {
+        var deposits = Map<int, int>("deposits");
+        Command<Deposit, int>((deposit, _) => deposits[deposit.Number] = deposits.GetValueOrDefault(deposit.Number) + 1);
+        Query<GetDeposits, int[]>(_ => [.. deposits.SelectMany(deposit => Enumerable.Repeat(deposit.Key, deposit.Value))]);
+    }
+}
+
+public sealed class AccountOnDisk : Account, IStoredOnDisk;
+
+/// <summary>Hosts in this process that place accounts. They are numbered from 1, and the first three are the seed nodes.</summary>
+internal class PlacedCluster : IAsyncDisposable
+{
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly int[] _ports = Ports.Free(9);
+    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-placement-").FullName;
+    private readonly ConcurrentDictionary<int, IHost> _hosts = [];
+    private readonly ConcurrentQueue<string> _log = [];
+
+    public int Groups { get; init; } = 4;
+
+    /// <summary>Settings of every node, as <c>key=value</c>.</summary>
+    public string[] Settings { get; init; } = [];
+
+    /// <summary>Declares what a node runs; by default the accounts with three replicas.</summary>
+    public Action<PaxosBuilder>? Declare { get; set; }
+
+    public IReadOnlyCollection<string> Log => _log;
+
+    public IReadOnlyList<int> Running => [.. _hosts.Keys.Order()];
+
+    public IHost this[int node] => _hosts[node];
+
+    public string HostAndPort(int node) => $"127.0.0.1:{_ports[node - 1]}";
+
+    public string DataDirectory(int node) => Path.Combine(_folder, $"node-{node}");
+
+    /// <summary>The settings of a node in a cluster that has a member list.</summary>
+    public string[] Members(int node, int count) =>
+        [$"AkkaPaxos:NodeId={node}", .. Enumerable.Range(1, count).Select(id => $"AkkaPaxos:Members:{id}={HostAndPort(id)}")];
+
+    public string[] SettingsOf(int node) =>
+    [
+        "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={_ports[node - 1]}",
+        .. Enumerable.Range(0, 3).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{HostAndPort(index + 1)}"),
+        "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:PeriodicTasksInitialDelay=100ms", "Akka:Cluster:GossipInterval=200ms",
+        "Akka:Cluster:LeaderActionsInterval=200ms", $"AkkaPaxos:DataDirectory={DataDirectory(node)}", .. Settings,
+    ];
+
+    public IHost Build(int node, params string[] settings)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine([.. SettingsOf(node), .. settings]);
+        builder.Logging.AddProvider(new Logger(node, _log));
+        var paxos = builder.AddPaxos();
+        if (Declare is null) paxos.AddEntities<Account>(options => (options.Name, options.Groups) = ("accounts", Groups));
+        else Declare(paxos);
+        return builder.Build();
+    }
+
+    public async Task Start(int node, params string[] settings) => await (_hosts[node] = Build(node, settings)).StartAsync();
+
+    public Task StartAll(params int[] nodes) => Task.WhenAll(nodes.Select(node => Task.Run(() => Start(node))));
+
+    public Task Stop(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
+    {
+        _hosts.Remove(node, out var host);
+        await host!.StopAsync();
+        host.Dispose();
+    }));
+
+    public PaxosNode Node(int node) => PaxosNode.Of(this[node].Services.GetRequiredService<ActorSystem>());
+
+    public ClusterMap? Map(int node) => Node(node).Placement!.State.Map;
+
+    /// <summary>The groups of accounts that run on a node.</summary>
+    public string[] Held(int node) => [.. Node(node).Groups.Where(group => group.Settings.PartOf is not null).Select(g => g.Settings.Group)];
+
+    /// <summary>Waits until nothing moves, and these nodes hold even shares of three replicas of each group.</summary>
+    public Task SpreadOver(params int[] nodes) => Holds(() =>
+    {
+        var ids = nodes.Select(node => Node(node).Settings.NodeId).ToHashSet();
+        var shares = nodes.Select(node => Held(node).Length).ToList();
+        return shares.Sum() == 3 * Groups && shares.Max() - shares.Min() <= 1 && Map(nodes[0])?.Groups.Values.All(group =>
+            group is { Stage: GroupStage.Established, IsMoving: false, Voters.Count: 3 } && group.Voters.IsSubsetOf(ids)
+            && !group.Departures.Keys.Any(ids.Contains)) == true;
+    });
+
+    public Task Holds(Func<bool> condition) => Eventually.Holds(condition, Describe);
+
+    public Task<string> Logged(string text) => Holds(() => _log.Any(line => line.Contains(text)))
+        .ContinueWith(held => held.IsFaulted ? throw held.Exception : _log.First(line => line.Contains(text)), TaskScheduler.Default);
+
+    public string Describe() => string.Join('\n', Running.SelectMany(node => (string[])
+    [
+        $"node {node}: {Node(node).Placement?.State.Problem}; holds {string.Join(' ', Held(node))}",
+        .. Node(node).Placement?.State.Map?.ToProto().Groups.Select(group => $"  {group}") ?? [],
+    ]).Concat(_log.TakeLast(200)));
+
+    public async ValueTask DisposeAsync()
+    {
+        await Stop([.. Running]);
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private sealed class Logger(int node, ConcurrentQueue<string> log) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel level) => level >= LogLevel.Information;
+
+        public void Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> format)
+        {
+            if (IsEnabled(level)) log.Enqueue($"{DateTime.UtcNow:mm:ss.fff} [{node}] {level}: {format(state, exception)} {exception}");
+        }
+
+        public void Dispose()
+        {
+        }
+    }
+}
