@@ -9,7 +9,7 @@ public sealed class EntityOptions
     /// </summary>
     public string? Name { get; set; }
 
-    /// <summary>The number of groups, from 1 to 1024. The default is 64. Choose at least four times the most nodes that you expect.</summary>
+    /// <summary>The number of groups, from 1 to 1024; by default 64. Choose four or more times the most nodes that you expect.</summary>
     public int Groups { get; set; } = 64;
 
     /// <summary>The number of nodes that hold each group. The default is 3, which tolerates one failure.</summary>

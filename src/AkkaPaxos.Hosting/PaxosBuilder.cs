@@ -74,8 +74,8 @@ public sealed class PaxosBuilder
         ArgumentNullException.ThrowIfNull(name);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(groups);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(groups, MaxEntityGroups);
-        return HostsEntities(entity) ? Add(new(name, entity, groups, replicas))
-            : throw new ArgumentException($"{entity.Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");
+        return HostsEntities(entity) ? Add(new(name, entity, groups, replicas)) : throw new ArgumentException(
+            $"{entity.Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");
     }
 
     /// <summary>

@@ -37,7 +37,8 @@ internal static class UnknownKeys
         {
             var (group, names) = path is [_, "groups", _, _, ..] ? (path[..3], path[3..]) : (path[..1], path[1..]);
             if (path is [_] or [_, "groups", _] or [_, "groups", _, "count" or "replicas"] || IsRead(names, config, policy)) continue;
-            var nearest = group.Length > 1 && names is [var name] && Array.Find(["count", "replicas"], own => KnownKeys.IsTypo(name, own)) is { } meant
+            var nearest = group.Length > 1 && names is [var name]
+                && Array.Find(["count", "replicas"], own => KnownKeys.IsTypo(name, own)) is { } meant
                 ? $".{meant}" : Known.Nearest(HoconText.Join([Ours, .. names]))[Ours.Length..];
             throw new UnknownKeyException(HoconText.Join(path), HoconText.Join(group) + nearest);
         }

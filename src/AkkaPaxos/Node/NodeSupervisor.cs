@@ -56,8 +56,8 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     private IEnumerable<Paxos> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
 
     // A placed group keeps its supervisor when it moves away, because its paths cannot be reused: see RoleRouter.
-    private IActorRef SupervisorOf(Paxos group) =>
-        _groups.GetValueOrDefault(group.Settings.Group) ?? (_groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group));
+    private IActorRef SupervisorOf(Paxos group) => _groups.GetValueOrDefault(group.Settings.Group)
+        ?? (_groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group));
 
     // Only a bug or a lack of memory makes a child or this actor fail. A group cannot be restarted at its old path: see RoleRouter.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>

@@ -124,7 +124,7 @@ public sealed class Paxos : IExtension
 
     internal PaxosSession Session => _session;
 
-    /// <summary>Whether the group runs on this node. Otherwise the placement has put it elsewhere, and this node routes its calls.</summary>
+    /// <summary>Whether the group runs on this node. Otherwise the placement has put it elsewhere, and calls are routed.</summary>
     internal bool IsHeld => _isHeld;
 
     /// <summary>The placement has put the group on this node.</summary>

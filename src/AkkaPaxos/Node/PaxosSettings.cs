@@ -114,7 +114,8 @@ public sealed class PaxosSettings
         };
         var directory = IsInMemory ? section.Text("data-directory") : section.DirectoryPath("data-directory");
         DataDirectory = directory.Length > 0 ? directory : Path.Combine("data", $"node-{NodeId}");
-        if (isPlaced && !Recovers) throw Wrong("recover", " is manual, but nodes join groups with replicas by themselves; remove the setting");
+        if (isPlaced && !Recovers)
+            throw Wrong("recover", " is manual, but nodes join groups with replicas by themselves; remove the setting");
         // Inherited settings are reported once, not for each group.
         if (group is not null && !config.HasPath($"{_path}.members")) return;
         var count = Membership.Members.Count;
@@ -133,11 +134,13 @@ public sealed class PaxosSettings
 
     private PlacedGroup ReadPlacement(Section section, string name, int part)
     {
-        if (part == 0 && name != ClusterMap.PlacementGroup) throw Wrong("replicas", ": only entities are placed; set count, or remove this key");
+        if (part == 0 && name != ClusterMap.PlacementGroup)
+            throw Wrong("replicas", ": only entities are placed; set count, or remove this key");
         if (!Membership.Latest.Quorums.Equals(QuorumSystem.Majority))
             throw Wrong("quorums", ": groups with replicas need majorities; remove the setting");
         if (StandardRoles.Except(Roles).FirstOrDefault() is { } missing)
-            throw Wrong("roles", $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
+            throw Wrong("roles",
+                $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
         if (Protocol.LeaderPriority != 1) throw Wrong("leader.priority", ": the placement spreads the leaders; remove the setting");
         return new PlacedGroup(Group,
             new GroupSet(name, part == 0 ? 0 : section.Whole("count"), section.Whole("replicas", max: MaxReplicas), StateMachineName));

@@ -93,16 +93,17 @@ internal class PlacedCluster : IAsyncDisposable
     public ClusterMap? Map(int node) => Node(node).Placement!.State.Map;
 
     /// <summary>The groups of accounts that run on a node.</summary>
-    public string[] Held(int node) => [.. Node(node).Groups.Where(group => group.Settings.PartOf is not null).Select(g => g.Settings.Group)];
+    public string[] Held(int node) =>
+        [.. Node(node).Groups.Where(group => group.Settings.PartOf is not null).Select(g => g.Settings.Group)];
 
     /// <summary>Waits until nothing moves, and these nodes hold even shares of three replicas of each group.</summary>
     public Task SpreadOver(params int[] nodes) => Holds(() =>
     {
         var ids = nodes.Select(node => Node(node).Settings.NodeId).ToHashSet();
         var shares = nodes.Select(node => Held(node).Length).ToList();
-        return shares.Sum() == 3 * Groups && shares.Max() - shares.Min() <= 1 && Map(nodes[0])?.Groups.Values.All(group =>
-            group is { Stage: GroupStage.Established, IsMoving: false, Voters.Count: 3 } && group.Voters.IsSubsetOf(ids)
-            && !group.Departures.Keys.Any(ids.Contains)) == true;
+        return shares.Sum() == 3 * Groups && shares.Max() - shares.Min() <= 1 && Map(nodes[0]) is { } map && map.Groups.Values.All(group =>
+            group is { Stage: GroupStage.Established, IsMoving: false } && group.Voters.Count == map.Sets[group.Set].Replicas
+            && group.Voters.IsSubsetOf(ids) && !group.Departures.Keys.Any(ids.Contains));
     });
 
     public Task Holds(Func<bool> condition) => Eventually.Holds(condition, Describe);

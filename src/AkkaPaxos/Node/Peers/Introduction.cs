@@ -402,7 +402,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private void OnClaim(NodeId from, DiskClaim claim, SkipReport? skips)
     {
         var (reason, news) = _disk.Claimed(from, claim);
-        if (reason is not null && IsFirstReport($"{from} {claim.Start}"))
+        // A node that gets a placed group a second time has erased the disk by which its peers remember it.
+        var isExpected = _settings.Placed is not null && _settings.Membership.Latest.Find(from) is { Votes: false, Disk.Value: 0 };
+        if (reason is not null && !isExpected && IsFirstReport($"{from} {claim.Start}"))
             _log.Warning("node {0} must not vote: {1}", from, reason);
         foreach (var start in news) Context.Parent.Tell(start, Self);
         // The slots of another cluster's log mean nothing here.

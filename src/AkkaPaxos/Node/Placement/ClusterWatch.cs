@@ -43,7 +43,8 @@ internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef ag
 
     private void OnState(ClusterEvent.CurrentClusterState state)
     {
-        var members = state.Members.Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed))
+        var members = state.Members
+            .Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed))
             .Order(Member.AgeOrdering).Select(member => new ClusterMember($"{member.Address}", hostRole == "" || member.HasRole(hostRole),
                 member.UniqueAddress == _cluster.SelfUniqueAddress || !state.Unreachable.Contains(member))).ToList();
         _members = [.. members.Select(member => member.Address)];

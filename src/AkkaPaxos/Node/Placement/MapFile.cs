@@ -22,7 +22,8 @@ internal sealed class MapFile(string dataDirectory)
     {
         if (!File.Exists(_path)) return null;
         var bytes = File.ReadAllBytes(_path);
-        return bytes.Length > sizeof(uint) && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == Crc32.HashToUInt32(bytes.AsSpan(sizeof(uint)))
+        return bytes.Length > sizeof(uint)
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == Crc32.HashToUInt32(bytes.AsSpan(sizeof(uint)))
             ? Placement.Proto.Map.Parser.ParseFrom(bytes.AsSpan(sizeof(uint))).ToMap() : throw new IOException($"{_path} is damaged");
     }
 

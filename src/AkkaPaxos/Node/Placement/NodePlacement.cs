@@ -24,7 +24,8 @@ internal sealed class NodePlacement : IPlacementHost
         _file = group.Settings.IsInMemory ? null : new MapFile(group.Settings.DataDirectory);
         PlacedGroup[] groups = [.. node.Settings.Groups.Select(settings => settings.Placed).OfType<PlacedGroup>()];
         string[] members = [.. node.Settings.Members.Select(member => member.Address)];
-        var self = new NodeRecord(group.Settings.NodeId, group.Settings.Address, Settings.Zone, [.. groups.Select(g => g.Set.Name).Distinct()]);
+        var self = new NodeRecord(group.Settings.NodeId, group.Settings.Address, Settings.Zone,
+            [.. groups.Select(g => g.Set.Name).Distinct()]);
         IsHost = Settings.Role == "" || cluster.SelfRoles.Contains(Settings.Role);
 
         var agent = system.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, IsHost, Settings, groups, members,

@@ -44,7 +44,8 @@ internal static class PlacementDefaults
         var id = config.GetString("akkapaxos.node-id") is { } set and not "0" ? set
             : $"{100_000_000 + XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(own)) % 900_000_000}";
         return ConfigurationFactory.ParseString($$"""
-            akkapaxos { node-id = {{HoconText.Quote(id)}}, members = [{ id = {{HoconText.Quote(id)}}, address = {{HoconText.Quote(own)}} }] }
+            akkapaxos.node-id = {{HoconText.Quote(id)}}
+            akkapaxos.members = [{ id = {{HoconText.Quote(id)}}, address = {{HoconText.Quote(own)}} }]
             """).WithFallback(config);
     }
 
@@ -52,7 +53,8 @@ internal static class PlacementDefaults
     public static Address AddressIn(Config config, string system) =>
         (Tcp(config, "public-hostname") ?? Tcp(config, "hostname")) is { } host
         && int.TryParse(Tcp(config, "public-port") ?? Tcp(config, "port"), out var port)
-            ? new Address("akka.tcp", system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port) : new Address("akka", system);
+            ? new Address("akka.tcp", system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port)
+            : new Address("akka", system);
 
     private static string? Tcp(Config config, string key) =>
         config.GetString($"akka.remote.dot-netty.tcp.{key}") is { Length: > 0 } value and not "0" ? value : null;

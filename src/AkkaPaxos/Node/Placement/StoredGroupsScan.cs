@@ -27,7 +27,8 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
         {
             case Tick:
                 _pending = _unread.Count;
-                foreach (var group in _unread) Context.ActorOf(JournalVisit.Props(group, node, "disk", JournalVisit.Purpose.ReadDiskRecords));
+                foreach (var group in _unread)
+                    Context.ActorOf(JournalVisit.Props(group, node, "disk", JournalVisit.Purpose.ReadDiskRecords));
                 break;
             case JournalVisit.Done done: OnVisited(done); break;
             default: Unhandled(message); break;
@@ -37,7 +38,8 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
     private void OnVisited(JournalVisit.Done done)
     {
         if (done.Failure is null) _unread.Remove(done.Group);
-        else if (!_hasFailed) _log.Error("node {0} cannot read its journal, and gets no groups until it can: {1}", node, done.Failure.OneLine());
+        else if (!_hasFailed)
+            _log.Error("node {0} cannot read its journal, and gets no groups until it can: {1}", node, done.Failure.OneLine());
         _hasFailed |= done.Failure is not null;
         if (done.Disk is { IsMember: true } or { Founding: not null }) _stored.Add(done.Group);
         if (--_pending > 0) return;

@@ -33,7 +33,12 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> draw)
             nodes.Add(latest.Answer.Node with { Sets = [] });
         }
         NodeId[] voters = [.. nodes.DistinctBy(node => node.FailureDomain).Union(nodes).Take(placement.Replicas).Select(node => node.Id)];
-        var group = new GroupRecord(placement.Name, placement.Name) { Stage = GroupStage.Creating, Voters = [.. voters], Target = [.. voters] };
+        var group = new GroupRecord(placement.Name, placement.Name)
+        {
+            Stage = GroupStage.Creating,
+            Voters = [.. voters],
+            Target = [.. voters],
+        };
         var map = (ClusterMap.Empty with { Cluster = draw() | 1 }).With(placement with { Origin = SetOrigin.Created }).With(group);
         return (nodes.Aggregate(map, (all, node) => all.With(node)), null);
     }

@@ -20,7 +20,8 @@ namespace AkkaPaxos.Placement;
 /// <param name="Draw">Returns a random number.</param>
 /// <param name="Publish">Receives the agent's state after each change.</param>
 internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSettings Settings, IReadOnlyList<PlacedGroup> Groups,
-    IReadOnlyList<string> Members, PaxosSession Session, IPlacementHost Host, HeldGroups Held, Func<ulong> Draw, Action<AgentState> Publish);
+    IReadOnlyList<string> Members, PaxosSession Session, IPlacementHost Host, HeldGroups Held, Func<ulong> Draw,
+    Action<AgentState> Publish);
 
 /// <summary>What an agent knows.</summary>
 /// <param name="Map">The latest map; null if it has none.</param>
@@ -114,7 +115,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
             case Read read: OnRead(read); break;
             case Submitted submitted: OnSubmitted(submitted); break;
             case Locate locate:
-                var isNewer = _map is not null && (locate.Cluster == 0 || (locate.Cluster == _map.Cluster && locate.Version < _map.Version));
+                var isNewer = _map is not null
+                    && (locate.Cluster == 0 || (locate.Cluster == _map.Cluster && locate.Version < _map.Version));
                 Sender.Tell(new Located(_self, _map?.Cluster ?? 0, isNewer ? _map : null, ObjectionToBootstrap() ?? ""), Self);
                 break;
             case Located located: OnLocated(located); break;
@@ -208,9 +210,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private void Learn(ClusterMap map)
     {
-        if (_sets.Select(own => map.Sets.GetValueOrDefault(own.Name)?.DifferenceOf(own)).OfType<string>().FirstOrDefault() is { } difference)
+        if (_sets.Select(own => map.Sets.GetValueOrDefault(own.Name)?.DifferenceOf(own)).OfType<string>().FirstOrDefault() is { } why)
         {
-            Refuse(difference);
+            Refuse(why);
             return;
         }
         _map = map;
@@ -294,7 +296,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         if (changes.Changes_.Count == 0) return;
         _isSubmitting = true;
         var self = Self;
-        context.Session.Send(changes.ToByteArray(), CallKind.Command, result => self.Tell(new Submitted(result, changes), ActorRefs.NoSender));
+        context.Session.Send(changes.ToByteArray(), CallKind.Command,
+            result => self.Tell(new Submitted(result, changes), ActorRefs.NoSender));
     }
 
     private Proto.Register? Registration() =>

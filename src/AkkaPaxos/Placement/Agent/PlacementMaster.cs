@@ -4,8 +4,8 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Placement;
 
 /// <summary>
-/// The part of an agent that plans, while its node leads the placement group. It adds time to the <see cref="Planner"/>: how long a node has
-/// been unreachable, and how long a creation has been stalled. Two masters at once are harmless, because the log rejects stale plans.
+/// The part of an agent that plans, while its node leads the placement group. It adds time to the <see cref="Planner"/>: how long a node
+/// has been unreachable, and how long a creation has been stalled. Two masters at once are harmless, because the log rejects stale plans.
 /// </summary>
 internal sealed class PlacementMaster(PlacementSettings settings, IPlacementHost host, ILoggingAdapter log)
 {

@@ -61,8 +61,9 @@ internal sealed class GroupRoute : IContactPoints
     {
         lock (_lock)
         {
-            if (Array.FindIndex(_preferred, node => node != _self && _view.Nodes[node].Address == address) is not (>= 0 and var index)) return;
-            Avoid(_preferred[index]);
+            var lost = Array.Find(_preferred, node => node != _self && _view.Nodes[node].Address == address);
+            if (lost == NodeId.None) return;
+            Avoid(lost);
         }
         Changed?.Invoke();
     }
@@ -76,8 +77,8 @@ internal sealed class GroupRoute : IContactPoints
         {
             var view = _view = _group.View;
             _preferred = view.Record is { } record && (record.Stage == GroupStage.Established || record.Name == ClusterMap.PlacementGroup)
-                ? [.. record.Voters.OrderBy(node =>
-                    (node != _self && view.Unreachable.Contains(node), !record.Target.Contains(node), node != _self, node != record.Leader))]
+                ? [.. record.Voters.OrderBy(node => (node != _self && view.Unreachable.Contains(node),
+                    !record.Target.Contains(node), node != _self, node != record.Leader))]
                 : view.IsUnmanaged ? [_self] : [];
             foreach (var node in _avoidedUntil.Keys.Except(_preferred).ToList()) _avoidedUntil.Remove(node);
             foreach (var address in _replicas.Keys.Except(_preferred.Select(node => view.Nodes.GetValueOrDefault(node)?.Address)).ToList())

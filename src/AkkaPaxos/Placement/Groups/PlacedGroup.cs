@@ -50,7 +50,7 @@ internal class PlacedGroup(string name, GroupSet set)
     public virtual bool MayBootstrap => _view.Record is { Stage: GroupStage.Creating } record && record.Attempt == _replica.Attempt
         && _replica.Identity is null && (_isConfirmed || name == ClusterMap.PlacementGroup);
 
-    /// <summary>Whether an empty disk may join the cluster with these initial members, which may be left from an abandoned attempt.</summary>
+    /// <summary>Whether an empty disk may join the cluster with these initial members, which may be an abandoned attempt.</summary>
     public bool MayJoin(Configuration? founding) =>
         _view.Record is { Stage: GroupStage.Established } record && (record.Identity == 0 || record.Identity == IdentityOf(founding));
 

@@ -32,7 +32,8 @@ internal sealed class PlacementStateMachine : IStateMachine
         return outcome.ToByteArray();
     }
 
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => _map.ToProto(Proto.Read.Parser.ParseFrom(query.Span).Since).ToByteArray();
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) =>
+        _map.ToProto(Proto.Read.Parser.ParseFrom(query.Span).Since).ToByteArray();
 
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {

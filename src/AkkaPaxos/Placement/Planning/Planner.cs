@@ -5,7 +5,7 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.Placement;
 
-/// <summary>Decides where the groups of each set should be. It has no state, so a new master continues where the last one stopped.</summary>
+/// <summary>Decides where the groups of each set should be. It has no state, so a new master simply continues.</summary>
 /// <remarks>
 /// It plans all the way to an even spread, always from the fullest node to the emptiest, so no node both gives and takes. Only the moves
 /// that fit the throttle are returned. A group changes one replica at a time.
@@ -110,8 +110,8 @@ internal sealed class Planner
     {
         // Moving a follower needs no change of leader.
         var held = _receivers.ToDictionary(node => node, _ => new List<GroupRecord>());
-        foreach (var (node, group) in groups.SelectMany(group => group.Voters.Select(node => (node, group))).OrderBy(r => r.node == r.group.Leader))
-            held.GetValueOrDefault(node)?.Add(group);
+        var replicas = groups.SelectMany(group => group.Voters.Select(node => (Node: node, Group: group)));
+        foreach (var (node, group) in replicas.OrderBy(replica => replica.Node == replica.Group.Leader)) held.GetValueOrDefault(node)?.Add(group);
         while (NextBalancingMove(held) is var (group, from, to)) Move(group, from, to);
     }
 
@@ -126,8 +126,10 @@ internal sealed class Planner
     }
 
     // Ties are broken differently for each group, so that the groups of a lost node are rebuilt from many others.
-    private NodeId? BestReceiver(GroupRecord group, ImmutableSortedSet<NodeId> beside) => _receivers.Where(node => Fits(node, group, beside))
-        .OrderBy(node => (_load[node], XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(group.Name), node.Value))).Cast<NodeId?>().FirstOrDefault();
+    private NodeId? BestReceiver(GroupRecord group, ImmutableSortedSet<NodeId> beside) => _receivers
+        .Where(node => Fits(node, group, beside))
+        .OrderBy(node => (_load[node], XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(group.Name), node.Value)))
+        .Cast<NodeId?>().FirstOrDefault();
 
     private bool Fits(NodeId node, GroupRecord group, ImmutableSortedSet<NodeId> beside) =>
         !group.Involves(node) && !beside.Contains(node) && !SharesZone(node, beside);

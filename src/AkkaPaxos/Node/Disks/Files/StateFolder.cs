@@ -7,10 +7,10 @@ namespace AkkaPaxos.Node;
 /// <param name="Path">Its full path.</param>
 internal readonly record struct StateFolder(string Path)
 {
-    /// <summary>The folder of a group's disk. An empty disk has another id, so a state machine never finds the files of an earlier one.</summary>
-    public static StateFolder Of(DiskId disk, Durability durability, string dataDirectory) => new(durability.Level == DurabilityLevel.InMemory
-        ? System.IO.Path.Combine(System.IO.Path.GetTempPath(), $"akkapaxos-{disk}")
-        : System.IO.Path.Combine(System.IO.Path.GetFullPath(dataDirectory), $"{DataFolder.StateName}{disk}"));
+    /// <summary>The folder of a group's disk. An empty disk has another id, so it never has the files of an earlier one.</summary>
+    public static StateFolder Of(DiskId disk, Durability durability, string dataDirectory) =>
+        new(durability.Level == DurabilityLevel.InMemory ? System.IO.Path.Combine(System.IO.Path.GetTempPath(), $"akkapaxos-{disk}")
+            : System.IO.Path.Combine(System.IO.Path.GetFullPath(dataDirectory), $"{DataFolder.StateName}{disk}"));
 
     /// <summary>Where the files that were last found damaged are kept for inspection.</summary>
     public string Damaged => $"{Path}.damaged";
