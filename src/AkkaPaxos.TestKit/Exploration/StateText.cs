@@ -32,7 +32,9 @@ internal static partial class StateText
     ];
 
     private static readonly string[] LeftOutNames =
-        ["SequenceNr", "PersistenceId", "_bytesSinceHeartbeat", "_acceptedLocally", "_learned", "_sortedDigests", "_found"];
+    [
+        "SequenceNr", "PersistenceId", "_bytesSinceHeartbeat", "_acceptedLocally", "_learned", "_sortedDigests", "_found", "_withHeadroom",
+    ];
 
     private static readonly Type[] ReplicaParts =
         [typeof(DecisionLog), typeof(Requests), typeof(Proposals), typeof(Clients), typeof(Reconfigurations)];
