@@ -24,9 +24,11 @@ internal static class NodeConfiguration
         """;
 
     // A minority may hold the majority of some groups, so it keeps running; the placement's master removes unreachable members. While one
-    // is unreachable, the others cannot agree that a node is leaving, so a stopping node waits only briefly.
+    // is unreachable, the others cannot agree that a node is leaving, so a stopping node waits only briefly. With Akka's scheduler,
+    // elections would time out while many groups start.
     private const string OwnCluster = """
         akka {
+          scheduler.implementation = "AkkaPaxos.Threads.TicklessScheduler, AkkaPaxos"
           cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
           coordinated-shutdown.phases { cluster-leave.timeout = 2s, cluster-exiting.timeout = 2s, cluster-exiting-done.timeout = 1s }
         }

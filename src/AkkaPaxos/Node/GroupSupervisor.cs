@@ -139,7 +139,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
+        if (!_node.Settings.HasPlacement) Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
         if (_settings.Warning is { } warning) _log.Warning(warning);
         foreach (var role in _roles)
             if (_settings.Registry.OtherClass(role.Name) is { } other)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Remote;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
@@ -19,8 +20,11 @@ internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef ag
     private readonly HashSet<string> _linked = [];
     private HashSet<string> _members = [];
 
-    protected override void PreStart() =>
+    protected override void PreStart()
+    {
         _cluster.Subscribe(Self, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+        Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
+    }
 
     protected override void PostStop() => _cluster.Unsubscribe(Self);
 
@@ -31,6 +35,11 @@ internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef ag
             case ClusterEvent.CurrentClusterState state: OnState(state); break;
             // The extension's own copy of the state may not include this event yet.
             case ClusterEvent.IClusterDomainEvent: _cluster.SendCurrentClusterState(Self); break;
+            case ThisActorSystemQuarantinedEvent quarantine:
+                if (_members.Contains($"{quarantine.RemoteAddress}"))
+                    node.Stop(new NodeFailedException("it was removed from the Akka cluster while it was unreachable; restart it",
+                        startAgain: true));
+                break;
             case FindLink find:
                 if (node.Direct is not { } direct || !_members.Contains($"{Sender.Path.Address}")) break;
                 Link($"{Sender.Path.Address}");
