@@ -156,7 +156,7 @@ public sealed class ClientSessionTests : RoleTestBase
     {
         using var asked = new ManualResetEventSlim();
         IActorRef replica = ActorRefs.Nobody;
-        var session = PaxosSession.Open(Sys, () => { asked.Set(); return replica; }, new SessionSettings
+        var session = PaxosSession.Open(Sys, new FixedContactPoints([() => { asked.Set(); return replica; }]), new SessionSettings
         {
             RetryAfter = RetryAfter
         }, "early");
