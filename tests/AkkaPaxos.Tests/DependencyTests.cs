@@ -15,7 +15,7 @@ public class DependencyTests
 {
     /// <summary>
     /// Each folder with those that its types may use beside their own. All of these stand above it, so that the arrows run in no circle. A
-    /// folder within another one counts with that, unless it is named here.
+    /// folder within another one counts with the outer one.
     /// </summary>
     private static readonly OrderedDictionary<string, string[]> Arrows = new()
     {
@@ -96,7 +96,7 @@ public class DependencyTests
             // What reads old data belongs to the folder whose data that is, which its namespace names.
             path = path.Replace("/Upgrades/", $"/{space.Split('.').ElementAtOrDefault(1)}/");
             folders.Add($"{space}.{types.GetString(type.Name)}",
-                Arrows.Keys.FirstOrDefault(folder => path.Contains($"/{folder}/")) ?? path);
+                Arrows.Keys.Where(folder => path.Contains($"/{folder}/")).MinBy(folder => path.IndexOf($"/{folder}/")) ?? path);
         }
         return folders;
     }

@@ -6,6 +6,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
 using AkkaPaxos.Wire;
 using FsCheck;
 using FsCheck.Fluent;
@@ -113,6 +114,15 @@ public class WireTests : RoleTestBase
         new Welcome(new NodeId(2)),
         new FindLink(),
         new LinkAt(65535),
+        new Locate(ulong.MaxValue, 1L << 40),
+        new Located(new NodeRecord(new NodeId(7), "akka.tcp://a@b:1", "east", ["accounts"], true), 0, null, "not yet"),
+        new Located(new NodeRecord(new NodeId(7), "akka.tcp://a@b:1", "", []), 5, (ClusterMap.Empty with { Cluster = 5, Version = 9 })
+            .With(new GroupSet("accounts", 1, 3, "Account", SetOrigin.Adopted)).With(new GroupRecord("accounts-1", "accounts")
+            {
+                Stage = GroupStage.Established, Attempt = 2, Identity = 3, Configuration = 4, Settled = 3, Epoch = 10_000_000_001,
+                Voters = [new(1), new(2)], Learners = [new(7)], Target = [new(1), new(7)], NextLeader = new(2),
+                Departures = new GroupRecord("", "").Departures.Add(new(3), new Departure(4, 8)),
+            }), ""),
         new Refused(new NodeId(2), "node id 1 belongs to another"),
         new ClusterView(new NodeId(2), -7, [-7, int.MaxValue], NodeId.None),
         new ClusterView(new NodeId(2), 7, [], new NodeId(1)),
@@ -303,6 +313,7 @@ public class WireTests : RoleTestBase
         ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
         Value value => $"value {Convert.ToHexString(value.Encoded.Span)}",
         IEnumerable list => $"[{string.Join(", ", list.Cast<object>().Select(Show))}]",
-        _ => $"{o.GetType().Name}({string.Join(", ", o.GetType().GetProperties().Select(p => $"{p.Name} = {Show(p.GetValue(o))}"))})",
+        _ => $"{o.GetType().Name}({string.Join(", ", o.GetType().GetProperties().Where(p => !p.GetMethod!.IsStatic)
+            .Select(p => $"{p.Name} = {Show(p.GetValue(o))}"))})",
     };
 }
