@@ -30,6 +30,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
     private CommonPages Pages => new(Node, _answers);
 
+    private PlacementPages Placement => new(Node, _answers);
+
     private ClusterService Cluster => new(Node);
 
     public void MapTo(IEndpointRouteBuilder routes)
@@ -38,12 +40,14 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Get("/version", context => Pages.Version(context, []));
         Get("/status", async context =>
             await _answers.Answer(context, await Node.Status(context.RequestAborted), GatewayJson.Default.NodeReport));
-        Get("/readyz", async context => await Pages.Checks(context, null,
-            [.. (await Node.Reports(context.RequestAborted)).Select(group => new Check(group.Group, group.NotReady))]));
+        Get("/readyz", async context => await Pages.Checks(context, null, await Node.Checks(context.RequestAborted)));
         Get("/livez", context => Pages.Checks(context, null, [new("process", Node.WhyRestartIsNeeded)]));
         Get("/metrics", Metrics);
         Get("/backup", context => _backup.Serve(context, Node));
         Post("/skip", context => Pages.Skip(context));
+        Get("/placement", context => Placement.Status(context));
+        Post("/placement/drain", context => Placement.Drain(context));
+        Post("/placement/undrain", context => Placement.Undrain(context));
         Call<MemberListRequest>("/v3/cluster/member/list", async (request, call) => await Cluster.MemberList(request, call));
         Call<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
         Call<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));

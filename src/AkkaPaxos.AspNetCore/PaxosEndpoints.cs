@@ -10,8 +10,8 @@ namespace AkkaPaxos.Hosting;
 public static class PaxosEndpoints
 {
     /// <summary>
-    /// Serves the dashboard, status, readiness, metrics, members, leadership transfer and backups of all groups. The <c>akkapaxos</c>
-    /// program uses them with <c>--endpoints http://host:port/paxos</c>.
+    /// Serves the dashboard, status, readiness, metrics, members, placement, drains, leadership transfer and backups of all groups. The
+    /// <c>akkapaxos</c> program uses them with <c>--endpoints http://host:port/paxos</c>.
     /// </summary>
     /// <remarks>
     /// Callers can read all data and change the members. Without an authorization policy, only direct requests to <c>localhost</c> are

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using AkkaPaxos.Gateway;
+using AkkaPaxos.Gateway.Monitoring;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
@@ -12,15 +13,21 @@ namespace AkkaPaxos.Hosting;
 internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     Section.Of(system.Settings.Config.WithFallback(GatewaySettings.DefaultConfig), "akkapaxos.gateway").Duration("request-timeout"))
 {
-    private readonly IReadOnlyList<Paxos> _all = Paxos.GetAll(system);
+    private readonly PaxosNode _node = PaxosNode.Of(system);
 
-    public override int Id => _all[0].Settings.NodeId.Value;
+    public override int Id => _node.Settings.NodeId.Value;
 
     // A node that was removed from some groups still serves the others.
-    public override IReadOnlyList<Paxos> Groups => _all.Where(group => !group.IsRemoved).ToList() is { Count: > 0 } rest ? rest : _all;
+    public override IReadOnlyList<Paxos> Groups =>
+        _node.AllGroups.All(group => group.IsRemoved) ? _node.Groups : [.. _node.Groups.Where(group => !group.IsRemoved)];
+
+    public override PaxosPlacement? Placement => _node.Placement?.Operations;
 
     /// <summary>Why the node has stopped, if a restart would heal it; otherwise null.</summary>
-    public string? WhyRestartIsNeeded => Groups[0].WhyRestartIsNeeded;
+    public string? WhyRestartIsNeeded =>
+        (_node.AllGroups.FirstOrDefault(group => !group.IsRemoved) ?? _node.AllGroups[0]).WhyRestartIsNeeded;
+
+    private IEnumerable<Paxos> FixedGroups => Groups.Where(group => group.Settings.Placed is null);
 
     public override ResponseHeader Header(ResponseHeader? header = null) => new() { MemberId = (ulong)Id };
 
@@ -31,20 +38,37 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
         (await Task.WhenAll(Groups.Select(group => group.Status()))).Where(status => status.Problem is not null)
             .Select(status => $"group {status.Group}: {status.Problem}").FirstOrDefault();
 
-    /// <summary>The first group's report, which contains the others. As on the gateway, it is ready only if all of them are.</summary>
+    /// <summary>
+    /// The report of the first group with a member list, which contains the others. It is ready only if all <see cref="Checks"/> pass.
+    /// </summary>
     public async Task<NodeReport> Status(CancellationToken cancel)
     {
-        var reports = await Reports(cancel);
-        return reports.Length == 1 ? reports[0] : reports[0] with
+        var placement = Placement?.Readiness.ExamineAsync(cancel);
+        var placed = Task.WhenAll(Groups.Where(group => group.Settings.Placed is not null)
+            .Select(async group => NodeReport.Of(await group.Status(cancel), group.Settings)));
+        var reports = await FixedReports(cancel);
+        var first = reports.FirstOrDefault() ?? NodeReport.WithoutGroup(_node);
+        NodeReport[] others = [.. reports.Skip(1), .. await placed];
+        var status = others.Length == 0 ? first : first with
         {
-            Groups = reports[1..],
-            NotReady = reports[0].NotReady
+            Groups = others,
+            NotReady = first.NotReady
                 ?? reports.Where(r => r.NotReady is not null).Select(r => $"group {r.Group}: {r.NotReady}").FirstOrDefault(),
         };
+        return placement is null ? status : status.WithPlacement(await placement);
     }
 
-    /// <summary>Each group's report. A group has no problem only if it is quiescent or a linearizable read has just succeeded.</summary>
-    public Task<NodeReport[]> Reports(CancellationToken cancel) => Task.WhenAll(Groups.Select(async group =>
+    /// <summary>The checks of <c>/readyz</c>: one for each group with a member list, and one for all placed groups.</summary>
+    public async Task<IReadOnlyList<Check>> Checks(CancellationToken cancel)
+    {
+        var placement = Placement?.Readiness.ExamineAsync(cancel);
+        List<Check> checks = [.. (await FixedReports(cancel)).Select(group => new Check(group.Group, group.NotReady))];
+        if (placement is not null) checks.Add(new("placement", (await placement).NotReady));
+        return checks;
+    }
+
+    // A group has no problem only if it is quiescent or a linearizable read has just succeeded.
+    private Task<NodeReport[]> FixedReports(CancellationToken cancel) => Task.WhenAll(FixedGroups.Select(async group =>
     {
         var report = NodeReport.Of(await group.Status(cancel), group.Settings);
         return report.Problem is null && report.HasReplica && await group.ProbeReadiness(cancel) is { } problem

@@ -128,9 +128,9 @@ internal static class Program
             ("Cluster",
             [
                 NodeCommand.Create(terminal), ClusterCommands.Cluster(), StatusCommand.Create(terminal), EndpointCommands.Create(terminal),
-                MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), SkipCommand.Create(terminal),
-                StoreCommands.Alarm(terminal), AccessCommands.Auth(terminal), AccessCommands.User(terminal), AccessCommands.Role(terminal),
-                CertificatesCommand.Create(terminal),
+                MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), DrainCommand.Create(terminal),
+                SkipCommand.Create(terminal), StoreCommands.Alarm(terminal), AccessCommands.Auth(terminal), AccessCommands.User(terminal),
+                AccessCommands.Role(terminal), CertificatesCommand.Create(terminal),
             ]),
             ("Data",
             [

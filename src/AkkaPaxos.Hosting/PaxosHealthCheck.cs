@@ -7,7 +7,8 @@ namespace AkkaPaxos.Hosting;
 
 /// <summary>
 /// The host's health check <c>akkapaxos</c>: healthy once the next node may be stopped, as <c>GET /readyz</c> of the gateway says. In each
-/// of its groups the node must vote, and must have executed every acknowledged write.
+/// of its groups the node must vote, and must have executed every acknowledged write. <see cref="PlacementReadiness"/> has the rules
+/// for groups with <c>replicas</c>.
 /// </summary>
 internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 {
@@ -24,15 +25,19 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 
     private static async Task<HealthCheckResult> CheckAsync(ActorSystem system, HealthStatus failure, CancellationToken cancellationToken)
     {
-        var all = Paxos.GetAll(system);
+        var node = PaxosNode.Of(system);
+        var placed = node.Placement?.Operations.Readiness.ExamineAsync(cancellationToken);
+        var all = node.AllGroups;
         // A node that was removed from some groups still serves the others.
-        var groups = all.All(paxos => paxos.IsRemoved) ? all : [.. all.Where(paxos => !paxos.IsRemoved)];
+        var groups = all.All(paxos => paxos.IsRemoved) ? all
+            : [.. all.Where(paxos => paxos is { IsRemoved: false, Settings.Placed: null })];
         var results = await Task.WhenAll(groups.Select(paxos => Examine(paxos, cancellationToken))).ConfigureAwait(false);
         string? First(Func<(string? Problem, string? Warning), string?> text) => groups.Zip(results.Select(text))
             .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
             .FirstOrDefault();
-        return First(r => r.Problem) is { } problem ? new HealthCheckResult(failure, problem)
-            : First(r => r.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
+        var placement = placed is null ? default : await placed.ConfigureAwait(false);
+        return (First(r => r.Problem) ?? placement.NotReady) is { } problem ? new HealthCheckResult(failure, problem)
+            : (First(r => r.Warning) ?? placement.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
             : HealthCheckResult.Healthy();
     }
 

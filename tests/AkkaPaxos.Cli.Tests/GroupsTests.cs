@@ -35,9 +35,32 @@ public sealed class GroupsTests : NodeTestBase
             var none = await Run("status", "--group", "halls", "--endpoints", Endpoint);
             Assert.Equal(1, none.Code);
             Assert.EndsWith("node 1 has no group \"halls\": it has default, rooms-1, rooms-2", Assert.Single(none.ErrorLines));
+            Assert.Contains("node 1 has no placement", Assert.Single((await Run("drain", "1", "--endpoints", Endpoint)).ErrorLines));
             using var http = new HttpClient();
             Assert.Equal("[+]groups ok\nok\n", await http.GetStringAsync($"http://{Endpoint}/readyz/groups?verbose"));
             Assert.Contains("akkapaxos_leader{group=\"rooms-1\",node=\"1\"} 1", await http.GetStringAsync($"http://{Endpoint}/metrics"));
+        });
+
+    [Fact, Trait("Circle", "outer")]
+    public Task Placed_groups_run_beside_the_store_and_member_commands_leave_them_out() =>
+        WhileNodeRuns(Config($"akkapaxos {{ groups.rooms {{ {Machine}, count = 2, replicas = 1 }}, placement.replicas = 1 }}"), async () =>
+        {
+            CommandLine.Outcome status = null!;
+            await Eventually.Holds(async () => (status = await Run("status", "--endpoints", Endpoint)).Code == 0, () => status.Error);
+            Assert.Contains("| leader ", status.Output);
+            Assert.EndsWith("3 groups: 3 healthy; 0 moving (--all-groups lists every group)\n", status.Output);
+            Assert.DoesNotContain("other groups", status.Output);
+            Assert.Equal("node 1 is the leader\n", (await Run("move-leader", "1", "--all-groups", "--endpoints", Endpoint)).Output);
+            Assert.Contains("node 1 cannot be drained", Assert.Single((await Run("drain", "1", "--endpoints", Endpoint)).ErrorLines));
+            using var http = new HttpClient();
+            Assert.Equal("[+]placement ok\nok\n", await http.GetStringAsync($"http://{Endpoint}/readyz/placement?verbose"));
+
+            await Run("user", "add", "root:secret", "--endpoints", Endpoint);
+            await Run("user", "grant-role", "root", "root", "--endpoints", Endpoint);
+            Assert.Equal(0, (await Run("auth", "enable", "--endpoints", Endpoint)).Code);
+            Assert.Contains("user name is empty", (await Run("drain", "1", "--undo", "--endpoints", Endpoint)).Error);
+            Assert.Equal("node 1 can hold groups again\n",
+                (await Run("drain", "1", "--undo", "--user", "root:secret", "--endpoints", Endpoint)).Output);
         });
 
     [Fact, Trait("Circle", "outer")]

@@ -138,6 +138,8 @@ public class WireTests : RoleTestBase
         new Synod.Nack(new NodeId(3), B(4, 2), B(5)),
         new Synod.Chosen(B(4, 2), "X"),
         new Synod.Inquire(new NodeId(2)),
+        new GetLiveReplicas(),
+        new LiveReplicas([new("a-1", true, true, new NodeId(2), 1L << 40, null), new("a-2", false, false, NodeId.None, 0, "stopped")]),
         new Synod.ProposerRound(7),
         new Synod.AcceptorPromised(B(4, 2)),
         new Synod.AcceptorAccepted(new Synod.Proposal(B(4, 2), "X")),

@@ -3,10 +3,11 @@ using System.CommandLine;
 namespace AkkaPaxos.Cli;
 
 /// <summary>The options of a command that applies to one group or to several, and its endpoints.</summary>
-internal sealed class GroupOptions
+/// <param name="allGroups">The description of <c>--all-groups</c>.</param>
+internal sealed class GroupOptions(string allGroups = "Apply the command to every group, except those with replicas.")
 {
     private readonly EndpointOptions _endpoints = new(withGroup: true);
-    private readonly Option<bool> _all = new("--all-groups") { Description = "Apply the command to every group." };
+    private readonly Option<bool> _all = new("--all-groups") { Description = allGroups };
 
     public void AddTo(Command command)
     {
@@ -28,9 +29,10 @@ internal sealed class GroupOptions
 
     /// <summary>
     /// A view of the endpoints for each selected group. <c>--group</c> selects one group, or all groups of a type of entities. Without it,
-    /// a gateway means its store's group and a web service all of its groups. The default group comes last.
+    /// a gateway means its store's group and a web service all of its groups. The default group comes last. "All" leaves out the groups
+    /// whose members the placement chooses.
     /// </summary>
-    /// <exception cref="CliException">All groups are wanted, and no endpoint answers.</exception>
+    /// <exception cref="CliException">All groups are wanted, and no endpoint answers or all are placed.</exception>
     public static async Task<IReadOnlyList<Endpoints>> Select(Endpoints endpoints, bool all, CancellationToken cancel)
     {
         var answers = await endpoints.GetAll<Endpoints.VersionPage>("/version", cancel);
@@ -47,7 +49,11 @@ internal sealed class GroupOptions
         // /version does not say which group is the default one, and an earlier release lists none, although it may have several.
         var nodes = (await endpoints.Status(cancel)).Select(a => a.Answer).OfType<Gateway.NodeReport>().ToList();
         var groups = pages.SelectMany(page => page.Groups ?? [])
-            .Concat(nodes.SelectMany(node => node.Groups?.Prepend(node) ?? [node]).Select(group => group.Group)).Distinct().ToList();
+            .Concat(nodes.SelectMany(node => node.Groups?.Prepend(node) ?? [node]).Select(group => group.Group))
+            .Except(pages.SelectMany(page => page.Placed ?? [])).Where(group => group.Length > 0).ToList();
+        if (isService && groups.Count == 0)
+            throw new CliException("the placement chooses the members and leaders of all groups: `akkapaxos status` shows them, a new "
+                + "node joins by its seed nodes, and `akkapaxos drain` empties a node");
         if (isService) return [.. groups.Select(endpoints.In)];
         if (groups.Count <= 1) return [endpoints];
         var store = nodes.FirstOrDefault()?.Group;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Spectre.Console;
 using NodeId = AkkaPaxos.Consensus.NodeId;
 using QuorumSystem = AkkaPaxos.Consensus.QuorumSystem;
@@ -9,12 +10,13 @@ namespace AkkaPaxos.Cli;
 /// <summary><c>akkapaxos status</c>: shows a table of the nodes, and what is wrong with them.</summary>
 internal static class StatusCommand
 {
-    /// <summary>What <c>--json</c> prints for a node.</summary>
-    internal sealed record JsonLine(string Endpoint, Gateway.NodeReport? Status, string? Failure);
+    /// <summary>What <c>--json</c> prints for a node. Only one line has the placement.</summary>
+    internal sealed record JsonLine(string Endpoint, Gateway.NodeReport? Status, string? Failure,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PlacementStatus? Placement);
 
     public static Command Create(Terminal terminal)
     {
-        var options = new GroupOptions();
+        var options = new GroupOptions("Show every group.");
         var json = new Option<bool>("--json") { Description = "Print each node's status as a line of JSON." };
         var command = new Command("status", """
             Shows the leader and each node's progress and problems.
@@ -24,6 +26,10 @@ internal static class StatusCommand
             with 1 and prints the reasons. Warnings, such as a certificate that is about
             to expire, do not change the exit code. A node is ready only if it is ready
             in all of its groups.
+
+            If groups have replicas, one endpoint is enough to show the placement: the
+            nodes, moves in progress, and groups that are under-replicated or have no
+            majority. Such groups also make the exit code 1; moves do not.
             """)
         {
             json,
@@ -33,26 +39,44 @@ internal static class StatusCommand
         {
             using var endpoints = options.Open(parsed);
             var (isAll, isJson) = (options.IsAll(parsed), parsed.GetValue(json));
-            var groups = isAll || endpoints.Group is not null ? await GroupOptions.Select(endpoints, isAll, cancel) : [endpoints];
             var nodes = await endpoints.GetAll<Gateway.NodeReport>("/status", cancel);
+            var answered = nodes.Select(node => node.Answer).OfType<Gateway.NodeReport>().ToList();
+            var areAllPlaced = answered.Count > 0 && answered.TrueForAll(node => node.Group.Length == 0);
+            var groups = (isAll && !areAllPlaced) || endpoints.Group is not null
+                ? await GroupOptions.Select(endpoints, isAll, cancel) : [endpoints];
+            var placement = endpoints.Group is null ? await GetPlacement(endpoints, nodes, cancel) : default;
             List<string> wrong = [];
             foreach (var group in groups)
             {
                 // A table of silent nodes would hide that the name is wrong.
-                if (!isJson && nodes.Any(node => node.Answer is not null)) MemberCommand.Latest(group, nodes);
+                if (!isJson && answered.Count > 0) MemberCommand.Latest(group, nodes);
                 // Groups may have different members.
-                var answers = group.InGroup(nodes).Where((a, i) => !isAll || a.Answer is not null || nodes[i].Answer is null).ToList();
+                var inGroup = group.InGroup(nodes);
+                var isOnSomeNodes = isAll || inGroup.Any(a => a.Answer?.IsPlaced == true);
+                var answers = inGroup.Where((a, i) => !isOnSomeNodes || a.Answer is not null || nodes[i].Answer is null).ToList();
                 if (isJson)
                     foreach (var (endpoint, status, failure) in answers)
-                        terminal.Text.WriteLine(JsonSerializer.Serialize(new(endpoint, status, failure), CliJson.Default.JsonLine));
+                        terminal.Text.WriteLine(JsonSerializer.Serialize(new(endpoint, status, failure,
+                            group == groups[^1] && endpoint == placement.Endpoint ? placement.Answer : null), CliJson.Default.JsonLine));
                 else
                     Print(terminal, answers, groups.Count > 1 ? group.Group : null);
                 wrong.AddRange(Wrong(answers).Select(what => groups.Count > 1 ? $"group {group.Group}: {what}" : what));
             }
+            if (!isJson && placement.Answer is { } shown) PlacementTables.Print(terminal, shown, isAll);
+            wrong.AddRange(placement.Answer?.Problems ?? (placement.Failure is { } why ? [$"the placement is unknown: {why}"] : []));
             foreach (var what in wrong) terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(what)}");
             return wrong.Count == 0 ? 0 : 1;
         });
         return command;
+    }
+
+    // A node that is cut off has a stale copy and reaches no replica, so the best node reports.
+    private static async Task<(string Endpoint, PlacementStatus? Answer, string? Failure)> GetPlacement(Endpoints endpoints,
+        IEnumerable<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> nodes, CancellationToken cancel)
+    {
+        var best = nodes.Where(node => node.Answer?.HasPlacement == true)
+            .OrderBy(node => (node.Answer!.NotReady is not null, node.Answer.Warning is not null)).Select(node => node.Endpoint).ToList();
+        return best.Count == 0 ? default : await endpoints.Only(best).GetFirst<PlacementStatus>("/placement", cancel);
     }
 
     // Nodes of earlier releases report only the problem that keeps them from their work.
@@ -75,7 +99,7 @@ internal static class StatusCommand
             else if (NotReady(status) is { } why) yield return $"{endpoint}: node {status.Node} is not ready: {why}";
         }
         var answered = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>().ToList();
-        if (answered.MaxBy(a => a.Configuration) is not { } latest) yield break;
+        if (answered.MaxBy(a => a.Configuration) is not { Peers.Count: > 0 } latest) yield break;
         foreach (var alarm in answered.MaxBy(a => a.SlotOut)!.Alarms ?? []) yield return $"alarm {alarm}: {Meaning(alarm)}";
         List<NodeId> voters = [.. latest.Peers.Where(p => p.Votes).Select(p => new NodeId(p.Node)).Order()];
         var there = answered.Select(a => new NodeId(a.Node)).ToHashSet();
@@ -105,10 +129,8 @@ internal static class StatusCommand
         static string Text(int version) => version > 0 ? $"{version}" : "unknown";
     }
 
-    private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers,
-        string? oneOfSeveral)
+    private static void PrintTable(Terminal terminal, IEnumerable<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers)
     {
-        if (oneOfSeveral is not null) terminal.Text.WriteLine($"group {oneOfSeveral}:");
         var table = new Table { Border = TableBorder.Ascii }
             .AddColumns("endpoint", "id", "role", "leader", "ballot", "slotIn", "slotOut", "checksum", "reaches");
         table.Columns[1].Alignment = table.Columns[5].Alignment = table.Columns[6].Alignment = Justify.Right;
@@ -138,8 +160,15 @@ internal static class StatusCommand
             }.Select(cell => new Text(cell)));
         }
         terminal.Write(table);
-        if (oneOfSeveral is null
-            && answers.SelectMany(a => a.Answer?.Groups ?? []).Select(g => g.Group).Distinct().ToList() is { Count: > 0 } others)
+    }
+
+    private static void Print(Terminal terminal, IReadOnlyList<(string Endpoint, Gateway.NodeReport? Answer, string? Failure)> answers,
+        string? oneOfSeveral)
+    {
+        if (oneOfSeveral is not null) terminal.Text.WriteLine($"group {oneOfSeveral}:");
+        if (answers.All(a => a.Answer?.Group != "")) PrintTable(terminal, answers);
+        var others = answers.SelectMany(a => a.Answer?.Groups ?? []).Where(g => !g.IsPlaced).Select(g => g.Group).Distinct().ToList();
+        if (oneOfSeveral is null && others.Count > 0)
             terminal.Text.WriteLine($"other groups (use --group to show one): {string.Join(", ", others)}");
         var reports = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>()
             .SelectMany(node => oneOfSeveral is null ? node.Groups?.Prepend(node) ?? [node] : [node]);

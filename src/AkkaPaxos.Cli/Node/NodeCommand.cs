@@ -226,7 +226,14 @@ internal static class NodeCommand
                     return Next.Restart;
                 }
                 if (first == system.WhenTerminated && !cancel.IsCancellationRequested)
-                    throw new CliException("the actor system terminated unexpectedly; see the log");
+                {
+                    // The placement removes members that stay unreachable. They can join again only as a new actor system.
+                    if (CoordinatedShutdown.Get(system).ShutdownReason is not CoordinatedShutdown.ClusterDowningReason)
+                        throw new CliException("the actor system terminated unexpectedly; see the log");
+                    output.Write(DateTime.UtcNow, LogLevel.WarningLevel,
+                        $"node {settings.NodeId} was removed from the Akka cluster, and is restarting within this process");
+                    return Next.Restart;
+                }
                 ServiceManager.ReportStopping();
                 log.Info("node {0} is shutting down", settings.NodeId);
                 await gateway.Drain(ClientsLeaveWithin, ClientsLeaveAtMost);

@@ -29,6 +29,7 @@ internal sealed class Endpoints : IDisposable
     private TimeSpan _timeout;
     private readonly TimeSpan _timeoutOfAll;
     private readonly TimeSpan _timeoutOfBulk;
+    private string? _lastAnswered;
 
     private Endpoints(IReadOnlyList<string> all, TimeSpan? timeout, AuthenticateRequest? user, SocketsHttpHandler handler)
     {
@@ -50,7 +51,7 @@ internal sealed class Endpoints : IDisposable
     /// <summary>The gateways, each as <c>host:port</c> or <c>host:port/path</c>, with <c>https://</c> in front if it uses TLS.</summary>
     public IReadOnlyList<string> All { get; private set; }
 
-    /// <summary>The group that <see cref="Status"/> and <see cref="Write"/> apply to; null: the key-value store's.</summary>
+    /// <summary>The group that <see cref="Status"/> and writes apply to; null: the key-value store's.</summary>
     public string? Group { get; set; }
 
     /// <summary>The option that selects <see cref="Group"/>, to append to a suggested command; empty if there is none.</summary>
@@ -64,11 +65,19 @@ internal sealed class Endpoints : IDisposable
         return view;
     }
 
+    /// <summary>Some of the endpoints. They share the connections, so dispose only the original.</summary>
+    public Endpoints Only(IEnumerable<string> endpoints)
+    {
+        var view = (Endpoints)MemberwiseClone();
+        view.All = [.. endpoints];
+        return view;
+    }
+
     /// <summary>Some of the endpoints, with a longer timeout. They share the connections, so dispose only the original.</summary>
     public Endpoints ForSlowRequest(IEnumerable<string> endpoints)
     {
-        var view = (Endpoints)MemberwiseClone();
-        (view.All, view._timeout) = ([.. endpoints], _timeoutOfBulk);
+        var view = Only(endpoints);
+        view._timeout = _timeoutOfBulk;
         return view;
     }
 
@@ -168,7 +177,7 @@ internal sealed class Endpoints : IDisposable
         List<Task<Attempt<T>>> asked = [];
         for (var next = 0; ;)
         {
-            if (next < All.Count) asked.Add(Post<T>(All[next++], path, body, isRead: true, patience.Token, cancel));
+            if (next < All.Count) asked.Add(Post(All[next++], path, body, KvJson.Parse<T>, isRead: true, patience.Token, cancel));
             else if (asked.Count == 0) throw new CliException($"no endpoint answers: {string.Join("; ", failed)}");
             var pause = Task.Delay(next < All.Count ? Patience : Timeout.InfiniteTimeSpan, CancellationToken.None);
             if (await Task.WhenAny([pause, .. asked]) is not Task<Attempt<T>> over) continue;
@@ -189,9 +198,16 @@ internal sealed class Endpoints : IDisposable
     /// <see cref="Group"/> goes only to a gateway that lists that group: an earlier release would apply it to the store's group.
     /// </summary>
     /// <exception cref="CliException">No gateway can be reached, or the write was refused, or its outcome is not known.</exception>
-    public async Task<T> Write<T>(string path, IMessage request, CancellationToken cancel) where T : class, IMessage, new()
+    public Task<T> Write<T>(string path, IMessage request, CancellationToken cancel) where T : class, IMessage, new() =>
+        Write(path, KvJson.Format(request), KvJson.Parse<T>, cancel);
+
+    /// <summary>The same, for a request without a body whose answer is a type of <see cref="CliJson"/>.</summary>
+    /// <inheritdoc cref="Write{T}(string, IMessage, CancellationToken)"/>
+    public Task<T> WriteJson<T>(string path, CancellationToken cancel) where T : class =>
+        Write(path, "", text => (T?)JsonSerializer.Deserialize(text, typeof(T), CliJson.Default) ?? throw new JsonException(), cancel);
+
+    private async Task<T> Write<T>(string path, string body, Func<string, T> parse, CancellationToken cancel) where T : class
     {
-        var body = KvJson.Format(request);
         List<string> failures = [];
         var withoutGroup = 0;
         foreach (var endpoint in All)
@@ -212,7 +228,7 @@ internal sealed class Endpoints : IDisposable
             }
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             patience.CancelAfter(_timeout);
-            var attempt = await Post<T>(endpoint, path, body, isRead: false, patience.Token, cancel, Group);
+            var attempt = await Post(endpoint, path, body, parse, isRead: false, patience.Token, cancel, Group);
             if (attempt.Answer is { } answer) return answer;
             if (attempt.WasSent)
                 throw new CliException(attempt.GoOn ? $"{attempt}; the write may have been applied, or may still be" : $"{attempt}");
@@ -226,14 +242,15 @@ internal sealed class Endpoints : IDisposable
     /// <param name="Groups">The groups that a request can select; earlier releases list none.</param>
     /// <param name="Entities">The groups of each type of entities.</param>
     /// <param name="Etcdserver">etcd's version; null for a web service with <c>MapPaxos</c>.</param>
-    public sealed record VersionPage(IReadOnlyList<string>? Groups, Dictionary<string, string[]>? Entities, string? Etcdserver);
+    /// <param name="Placed">The groups that have <c>replicas</c>, on whichever nodes they run; null if there are none.</param>
+    public sealed record VersionPage(IReadOnlyList<string>? Groups, Dictionary<string, string[]>? Entities, string? Etcdserver,
+        IReadOnlyList<string>? Placed);
 
     private string NoSuchGroup(string node, IEnumerable<string> groups) =>
-        $"{node} has no group \"{Group}\": it has {string.Join(", ", groups)}";
+        $"{node} has no group \"{Group}\": it has {string.Join(", ", groups.Where(group => group.Length > 0).DefaultIfEmpty("none"))}";
 
-    private async Task<Attempt<T>> Post<T>(
-        string endpoint, string path, string body, bool isRead, CancellationToken patience, CancellationToken cancel, string? group = null)
-        where T : class, IMessage, new()
+    private async Task<Attempt<T>> Post<T>(string endpoint, string path, string body, Func<string, T> parse, bool isRead,
+        CancellationToken patience, CancellationToken cancel, string? group = null) where T : class
     {
         try
         {
@@ -246,14 +263,14 @@ internal sealed class Endpoints : IDisposable
             var text = await response.Content.ReadAsStringAsync(patience);
             if (response.IsSuccessStatusCode)
                 return new Attempt<T>(endpoint,
-                    KvJson.Parse<T>(text.StartsWith(StreamHead, StringComparison.Ordinal) ? text.TrimEnd()[StreamHead.Length..^1] : text));
+                    parse(text.StartsWith(StreamHead, StringComparison.Ordinal) ? text.TrimEnd()[StreamHead.Length..^1] : text));
             // A gateway's error for a failed write says itself whether the write may have happened.
             return ErrorIn(text) is { } error
                 ? new Attempt<T>(endpoint, null, error,
                     GoOn: isRead && response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
                 : new Attempt<T>(endpoint, null, Why(response), GoOn: !IsDenied(response), WasSent: !IsDenied(response));
         }
-        catch (FormatException)
+        catch (Exception e) when (e is FormatException or JsonException)
         {
             return new Attempt<T>(endpoint, null, NoGateway, GoOn: true);
         }
@@ -340,7 +357,7 @@ internal sealed class Endpoints : IDisposable
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             patience.CancelAfter(_timeout);
             var start = Stopwatch.GetTimestamp();
-            var attempt = await Post<T>(endpoint, path, body, isRead: true, patience.Token, cancel);
+            var attempt = await Post(endpoint, path, body, KvJson.Parse<T>, isRead: true, patience.Token, cancel);
             return new Answered<T>(endpoint, attempt.Answer, attempt.Failure, Stopwatch.GetElapsedTime(start));
         }));
     }
@@ -349,6 +366,20 @@ internal sealed class Endpoints : IDisposable
     /// <returns>For each endpoint its answer, or the reason why there is none.</returns>
     public async Task<IReadOnlyList<(string Endpoint, T? Answer, string? Failure)>> GetAll<T>(string path, CancellationToken cancel) =>
         await Task.WhenAll(All.Select(endpoint => Get<T>(endpoint, path, _timeoutOfAll, cancel)));
+
+    /// <summary>Gets a page from the first endpoint that has it. The next call starts with that endpoint.</summary>
+    /// <returns>That endpoint and its answer, or the reasons why there is none.</returns>
+    public async Task<(string Endpoint, T? Answer, string? Failure)> GetFirst<T>(string path, CancellationToken cancel) where T : class
+    {
+        List<string> failures = [];
+        foreach (var endpoint in All.OrderBy(endpoint => endpoint != _lastAnswered))
+        {
+            var (_, answer, failure) = await Get<T>(endpoint, path, _timeout, cancel);
+            if (answer is not null) return (_lastAnswered = endpoint, answer, null);
+            failures.Add($"{endpoint}: {failure}");
+        }
+        return (All[0], null, $"no endpoint answers: {string.Join("; ", failures)}");
+    }
 
     /// <summary>Why an endpoint's <c>/health</c>, which needs no credentials, reports a failure; null if it is healthy.</summary>
     public async Task<string?> WhyUnhealthy(string endpoint, CancellationToken cancel) =>

@@ -83,7 +83,10 @@ public interface IKvBackend
     /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
     internal IReadOnlyList<Paxos> Groups => [];
 
-    /// <summary>Makes a linearizable read in each of the node's other groups; returns why one failed, or null.</summary>
+    /// <summary>The placement; null if no group has <c>replicas</c>.</summary>
+    internal PaxosPlacement? Placement => null;
+
+    /// <summary>Makes a linearizable read in each other group with a member list; returns why one failed, or null.</summary>
     internal Task<string?> ProbeOtherGroups(CancellationToken cancel) => Task.FromResult<string?>(null);
 
     /// <summary>The store's quota in bytes, as this node enforces it.</summary>

@@ -71,6 +71,17 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? FailedSlot { get; init; }
 
+    /// <summary>Whether the placement chooses this group's members.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsPlaced { get; init; }
+
+    /// <summary>
+    /// Whether the node has <c>GET /placement</c>. If all its groups are placed, the outer report describes only the node, and its
+    /// <see cref="Group"/> is empty.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasPlacement { get; init; }
+
     /// <summary>Whether the node can serve clients at all: a node that only votes cannot.</summary>
     internal bool HasReplica => Roles.Any(r => r.Name == "replica");
 
@@ -108,7 +119,20 @@ public sealed record NodeReport(
         Version = status.Version,
         SupportedVersion = status.SupportedVersion,
         FailedSlot = status.FailedSlot,
+        IsPlaced = settings.Placed is not null,
     };
+
+    /// <summary>The outer report of a node that has no group with a member list.</summary>
+    internal static NodeReport WithoutGroup(PaxosNode node)
+    {
+        var (settings, durability) = (node.Settings.Shared, node.Storage.Stores.Durability);
+        return new(settings.NodeId.Value, settings.Address, "", [], $"{Consensus.Ballot.Bottom}", 0, 0, 0, $"{0:x16}", 0, [], null,
+            new DurabilityReport(durability.Word, durability.Detail), settings.Links.Word);
+    }
+
+    /// <summary>This report of a node, with the result of <see cref="PlacementReadiness"/>.</summary>
+    internal NodeReport WithPlacement((string? NotReady, string? Warning) placement) =>
+        WithWarning(placement.Warning) with { HasPlacement = true, NotReady = NotReady ?? placement.NotReady };
 
     /// <summary>This report with one more warning; unchanged if that is null.</summary>
     internal NodeReport WithWarning(string? warning) => this with { Warning = NodeStatus.JoinWarnings(Warning, warning) };

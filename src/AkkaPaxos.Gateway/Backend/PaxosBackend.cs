@@ -134,6 +134,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
+    PaxosPlacement? IKvBackend.Placement => _paxos.Node.Placement?.Operations;
+
     long IKvBackend.Quota => _upkeep.Settings.Quota;
 
     string? IKvBackend.WhyRestartIsNeeded => _paxos.WhyRestartIsNeeded;
@@ -144,7 +146,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
     {
-        var probes = Groups.Where(g => g != _paxos && g.Settings.Roles.Contains("replica"))
+        var probes = Groups.Where(g => g != _paxos && g.Settings.Placed is null && g.Settings.Roles.Contains("replica"))
             .Select(async g => await g.ProbeReadiness(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
         return (await Task.WhenAll(probes)).FirstOrDefault(problem => problem is not null);
     }

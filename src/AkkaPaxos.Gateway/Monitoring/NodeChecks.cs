@@ -31,11 +31,20 @@ internal sealed class NodeChecks(ServedNode node)
     /// <returns>How the node is, with <see cref="NodeReport.NotReady"/> where a check fails, and the checks.</returns>
     public async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> Ready(CancellationToken aborted)
     {
+        var examined = node.Placement?.Readiness.ExamineAsync(aborted);
+        var (status, checks) = await FixedGroupsAreReady(aborted);
+        if (examined is null) return (status, checks);
+        var placement = await examined;
+        return (status.WithPlacement(placement), [.. checks, new("placement", placement.NotReady)]);
+    }
+
+    private async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> FixedGroupsAreReady(CancellationToken aborted)
+    {
         var others = node.Backend.OtherGroups(aborted);
         var (status, checks) = await StoreIsReady(aborted);
         if (await others is not { Count: > 0 } groups) return (status, checks);
-        var notReady = groups.Where(g => g.NotReady is not null).Select(g => $"group {g.Group}: {g.NotReady}").FirstOrDefault()
-            ?? await node.Backend.ProbeOtherGroups(aborted);
+        var notReady = groups.Where(g => g is { IsPlaced: false, NotReady: not null }).Select(g => $"group {g.Group}: {g.NotReady}")
+            .FirstOrDefault() ?? await node.Backend.ProbeOtherGroups(aborted);
         return (status with { Groups = groups, NotReady = status.NotReady ?? notReady }, [.. checks, new("groups", notReady)]);
     }
 

@@ -12,6 +12,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 {
     private readonly Lazy<PrometheusPage> _metrics = new(() => new PrometheusPage(node.Backend.Node));
     private readonly CommonPages _common = new(node, answers);
+    private readonly PlacementPages _placement = new(node, answers);
     private readonly BackupPage _backup = new();
 
     /// <summary>Serves a request; null where there is no such page.</summary>
@@ -28,6 +29,9 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         "/snapshot" => Get(context, Snapshot),
         "/backup" => Get(context, c => _backup.Serve(c, node)),
         "/skip" => answers.Only(HttpMethods.Post, context, _common.Skip),
+        "/placement" => Get(context, Placement),
+        "/placement/drain" => answers.Only(HttpMethods.Post, context, _placement.Drain),
+        "/placement/undrain" => answers.Only(HttpMethods.Post, context, _placement.Undrain),
         "/trace" => Get(context, Trace),
         "/resources" => Get(context, c => answers.Answer(c, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
         "/version" => Get(context, Version),
@@ -73,6 +77,12 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         var status = (await checks.Ready(context.RequestAborted)).Status
             .WithWarning(settings.Certificates?.ExpiryWarning(DateTime.UtcNow));
         await answers.Answer(context, status, GatewayJson.Default.NodeReport);
+    }
+
+    private Task Placement(HttpContext context)
+    {
+        LetOtherNodesPagesRead(context);
+        return _placement.Status(context);
     }
 
     // The page of a node that has stopped, or is cut off, goes on with what the other nodes say.

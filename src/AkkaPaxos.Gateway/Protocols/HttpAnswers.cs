@@ -134,6 +134,8 @@ internal sealed record StreamErrorBody(
 /// <summary>How the gateway's own records are written as JSON.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NodeReport))]
+[JsonSerializable(typeof(PlacementStatus))]
+[JsonSerializable(typeof(DrainRecorded))]
 [JsonSerializable(typeof(TraceReport))]
 [JsonSerializable(typeof(ResourceReport))]
 [JsonSerializable(typeof(ErrorBody))]

@@ -17,8 +17,11 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     /// <summary>The node's ID.</summary>
     public abstract int Id { get; }
 
-    /// <summary>The groups that a call can select; empty if the node does not support that.</summary>
+    /// <summary>The groups that run here now, which a call can select; empty if there are none, or the node lacks support.</summary>
     public abstract IReadOnlyList<Paxos> Groups { get; }
+
+    /// <summary>The placement; null if no group has <c>replicas</c>.</summary>
+    public abstract PaxosPlacement? Placement { get; }
 
     /// <summary>Fills in what this node knows of a response's header.</summary>
     /// <param name="header">The header, with the revision from the store; null makes a new one.</param>
@@ -34,8 +37,10 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     /// <summary>Finds a group by name.</summary>
     /// <exception cref="RpcException">The node has no such group.</exception>
     public Paxos Group(string name) => Groups.FirstOrDefault(g => g.Settings.Group == name)
-        ?? throw Refusal.Of(StatusCode.NotFound, "akkapaxos: group not found", Groups.Count == 0
-            ? "this gateway does not support akkapaxos-group"
+        ?? throw Refusal.Of(StatusCode.NotFound, "akkapaxos: group not found",
+            Placement?.Node.Settings.Groups.Any(g => g.Group == name && g.Placed is not null) == true
+                ? $"node {Id} does not hold group {name}; the placement's status shows the nodes that do"
+            : Groups.Count == 0 ? Placement is null ? "this gateway does not support akkapaxos-group" : $"node {Id} holds no group"
             : $"node {Id} has no group \"{name}\": it has {string.Join(", ", Groups.Select(g => g.Settings.Group))}");
 
     /// <summary>Works on a request until its timeout.</summary>

@@ -20,7 +20,7 @@ internal sealed class SelectedGroup
         _node = node;
         Named = NameIn(call) is { } name ? node.Group(name)
             : node is ServedNode ? null
-            : node.Groups is [{ Groups.Count: 1 } only] ? only
+            : node.Placement is null && node.Groups is [{ Groups.Count: 1 } only] ? only
             : throw Refusal.Invalid($"akkapaxos: node {node.Id} has several groups: name one in the header {Key}");
     }
 

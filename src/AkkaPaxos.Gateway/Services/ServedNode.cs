@@ -31,6 +31,8 @@ internal sealed class ServedNode : AdministeredNode
 
     public override IReadOnlyList<Paxos> Groups => Backend.Groups;
 
+    public override PaxosPlacement? Placement => Backend.Placement;
+
     /// <summary>Finds out who asks.</summary>
     public Authenticator Authenticator { get; }
 

@@ -127,7 +127,7 @@ public sealed class HoconFile
         foreach (var (written, field) in _tree.All())
         {
             var (group, key) = PartOfGroup(written);
-            if (group != Ours && key == $"{Ours}.count") continue;
+            if (group != Ours && key is $"{Ours}.count" or $"{Ours}.replicas") continue;
             if (!key.StartsWith(Ours + ".", StringComparison.Ordinal) || known.Contains(key) || RetiredKeys.Contains(key)) continue;
             if (free.Any(section => key == section || key.StartsWith(section + ".", StringComparison.Ordinal))) continue;
             if (HasOwnRoles && IsInOwnSection(key, known)) continue;

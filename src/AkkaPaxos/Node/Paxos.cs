@@ -120,6 +120,8 @@ public sealed class Paxos : IExtension
     /// <summary>The actor that runs the group's roles.</summary>
     internal Props Supervisor => Props.Create(typeof(GroupSupervisor), this, _node);
 
+    internal PaxosNode Node => _node;
+
     internal PeerDirectory Peers { get; }
 
     internal PaxosSession Session => _session;

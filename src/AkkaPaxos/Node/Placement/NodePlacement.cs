@@ -32,10 +32,15 @@ internal sealed class NodePlacement : IPlacementHost
             group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)), PlacementAgent.Name);
         system.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, agent));
         system.ActorOf(Props.Create(typeof(ClusterWatch), node, Settings.Role, agent), ClusterWatch.Name);
-        if (members.Length > 1 && cluster.Settings.SeedNodes.IsEmpty) cluster.JoinSeedNodes(members.Select(Address.Parse));
+        if ((members.Length > 1 || group.Settings.JoinCluster) && cluster.Settings.SeedNodes.IsEmpty)
+            cluster.JoinSeedNodes(members.Select(Address.Parse));
+        Operations = new PaxosPlacement(system, node, this);
     }
 
     public PlacementSettings Settings { get; }
+
+    /// <summary>Status, readiness and drains.</summary>
+    public PaxosPlacement Operations { get; }
 
     /// <summary>Whether this node holds groups. Otherwise it only routes.</summary>
     public bool IsHost { get; }

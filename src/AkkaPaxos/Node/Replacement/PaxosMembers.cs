@@ -10,6 +10,7 @@ public static class PaxosMembers
     /// <summary>
     /// Replaces a node, dead or alive, in each of this node's groups that has it. The new node is added as a learner; start it then. Once
     /// it has caught up in a group, it takes the old node's place there in one step. After an interruption, repeat the call.
+    /// Groups with <c>replicas</c> are left out: see <see cref="PaxosPlacement.DrainAsync"/>.
     /// </summary>
     /// <param name="system">The actor system of a node that stays in the cluster.</param>
     /// <param name="oldNode">The ID of the node to replace.</param>
@@ -29,7 +30,10 @@ public static class PaxosMembers
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(newNode);
         if (oldNode == newNode)
             throw new ArgumentException($"node {oldNode} cannot replace itself: a node with a new disk is admitted automatically");
-        var groups = Paxos.GetAll(system);
+        var groups = Paxos.GetAll(system).Where(group => group.Settings.Placed is null).ToList();
+        if (groups.Count == 0)
+            throw new ReconfigurationRefusedException("the placement chooses the members of all groups; start the new node with seed "
+                + "nodes, and remove the old one with PaxosPlacement.DrainAsync");
         var own = groups[0].Settings;
         // The new node does not know the members yet, and the old one stops before it can confirm the result.
         if (own.NodeId.Value == oldNode || own.NodeId.Value == newNode)

@@ -1,0 +1,67 @@
+using Spectre.Console;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary>The part of <c>akkapaxos status</c> that shows the placement.</summary>
+internal static class PlacementTables
+{
+    /// <param name="terminal">The output.</param>
+    /// <param name="status">The placement.</param>
+    /// <param name="listsHealthyGroups">Whether to list every group, and not only those that are moving or not healthy.</param>
+    public static void Print(Terminal terminal, PlacementStatus status, bool listsHealthyGroups)
+    {
+        if (status.Groups.Count == 0) return; // its problems have the reason
+        terminal.Text.WriteLine($"placement, as reported by node {status.Node}:");
+        var nodes = NewTable(["node", "address", "zone", "state", "groups", "leaders"], status.Nodes.Select(node => new[]
+        {
+            $"{node.Id}",
+            HostAndPort(node.Address),
+            node.Zone.Length > 0 ? node.Zone : "-",
+            node.IsReachable ? Word(node.State) : node.State == PlacedNodeState.Active ? "unreachable" : $"{Word(node.State)}, unreachable",
+            $"{node.Groups}",
+            $"{node.Leaders}",
+        }));
+        nodes.Columns[0].Alignment = nodes.Columns[4].Alignment = nodes.Columns[5].Alignment = Justify.Right;
+        terminal.Write(nodes);
+        if (status.Routers.Count > 0) terminal.Text.WriteLine($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
+
+        var listed = status.Groups.Where(group => listsHealthyGroups || group.IsMoving || group.State != PlacedGroupState.Healthy).ToList();
+        if (listed.Count > 0)
+            terminal.Write(NewTable(["group", "state", "leader", "replicas"], listed.Select(group => new[]
+            {
+                group.Name,
+                Word(group.State) + (group.IsMoving ? ", moving" : ""),
+                group.Leader == 0 ? "none" : $"{group.Leader}",
+                string.Join(", ", group.Replicas.Select(replica => Describe(group, replica)).DefaultIfEmpty("none")),
+            })));
+        var counts = status.Groups.CountBy(group => group.State).OrderBy(count => count.Key).Select(c => $"{c.Value} {Word(c.Key)}");
+        terminal.Text.WriteLine($"{status.Groups.Count} groups: {string.Join(", ", counts)}; {status.Groups.Count(g => g.IsMoving)} moving"
+            + (listed.Count < status.Groups.Count ? " (--all-groups lists every group)" : ""));
+    }
+
+    private static Table NewTable(string[] columns, IEnumerable<string[]> rows)
+    {
+        var table = new Table { Border = TableBorder.Ascii }.AddColumns(columns);
+        foreach (var row in rows) table.AddRow(row.Select(cell => new Text(cell)));
+        return table;
+    }
+
+    private static string Describe(PlacedGroupStatus group, PlacedReplicaStatus replica) => replica switch
+    {
+        { Role: PlacedReplicaRole.Joining, SlotOut: > 0 } =>
+            $"{replica.Node} (joining, {group.Replicas.Max(other => other.SlotOut) - replica.SlotOut} slots behind)",
+        { Role: not PlacedReplicaRole.Voter } => $"{replica.Node} ({Word(replica.Role)})",
+        { Problem: not null } => $"{replica.Node} (not serving)",
+        _ => $"{replica.Node}",
+    };
+
+    private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
+
+    private static string Word<T>(T value) where T : struct, Enum => value switch
+    {
+        PlacedGroupState.UnderReplicated => "under-replicated",
+        PlacedGroupState.NoLeader => "without a leader",
+        PlacedGroupState.NoMajority => "without a majority",
+        _ => $"{value}".ToLowerInvariant(),
+    };
+}

@@ -1,0 +1,178 @@
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+using Google.Protobuf;
+
+namespace AkkaPaxos;
+
+/// <summary>Shows which nodes hold the groups that have <c>replicas</c>, and empties nodes. It works on any node of the cluster.</summary>
+public sealed class PaxosPlacement
+{
+    // A node's own status takes a second at most.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ExtendedActorSystem _system;
+    private readonly NodePlacement _placement;
+    private readonly Paxos _group;
+    private readonly IActorRef _inspector;
+
+    internal PaxosPlacement(ExtendedActorSystem system, PaxosNode node, NodePlacement placement)
+    {
+        (_system, Node, _placement, _group) = (system, node, placement, node[ClusterMap.PlacementGroup]);
+        _inspector = system.ActorOf(Props.Create(typeof(ReplicaInspector), node), ReplicaInspector.Name);
+        Readiness = new PlacementReadiness(node, placement);
+        system.RegisterOnTermination(new PlacementMeter(this).Dispose);
+    }
+
+    /// <summary>The placement of an actor system's node. The first call starts the node.</summary>
+    /// <exception cref="ConfigurationException">No group has <c>replicas</c>, or a setting is missing or invalid.</exception>
+    public static PaxosPlacement Get(ActorSystem system) => PaxosNode.Of(system).Placement?.Operations
+        ?? throw new SettingException("akkapaxos.groups", "this node has no placement, because none of its groups has replicas");
+
+    internal PaxosNode Node { get; }
+
+    internal PlacementReadiness Readiness { get; }
+
+    /// <summary>
+    /// Combines this node's copy of the placement with the live state of every replica. It needs no majority, wakes no idle group, and
+    /// waits two seconds at most for other nodes.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="NodeFailedException">This node has stopped.</exception>
+    public async Task<PlacementStatus> GetStatusAsync(CancellationToken cancellationToken = default)
+    {
+        if (Node.Stopped.IsCompletedSuccessfully) throw new NodeFailedException(Node.Stopped.Result.Message);
+        if (_system.WhenTerminated.IsCompleted) throw new NodeFailedException("the node's actor system has terminated");
+        var (state, self) = (_placement.State, Node.Settings.NodeId);
+        var map = state.Map ?? ClusterMap.Empty;
+        var reachable = PlacementSurvey.ReachableNodes(map, state.Members);
+        // Groups also serve on a node that is outside the Akka cluster. An unregistered node may run a release that lacks the message.
+        var answers = await Task.WhenAll(map.Nodes.Values
+            .Where(node => node.Id == self || reachable.Contains(node.Id) || (state.Members.All.IsEmpty && node.IsRegistered))
+            .Select(async node => (node.Id, Replicas: await InspectAsync(node, cancellationToken).ConfigureAwait(false))))
+            .ConfigureAwait(false);
+        return new PlacementSurvey(state, answers.Where(a => a.Replicas is not null).ToDictionary(a => a.Id, a => a.Replicas!))
+            .ToStatus(self);
+    }
+
+    /// <summary>
+    /// Moves all placed groups off a node, so that it can be removed. The node keeps routing calls, and gets no groups until
+    /// <see cref="UndrainAsync"/>. After an interruption, repeat the call.
+    /// </summary>
+    /// <param name="node">The node's ID, or its Akka address as <c>host:port</c>. It may be this node, or one that is down.</param>
+    /// <param name="progress">Receives the number of groups that are left.</param>
+    /// <param name="timeout">How long to wait for the groups to move. The default is 30 minutes.</param>
+    /// <param name="cancellationToken">Stops waiting. The drain continues.</param>
+    /// <returns>Completes when no group needs the node and, unless it is unreachable, it has deleted their data.</returns>
+    /// <exception cref="DrainRefusedException">
+    /// The node is unknown, its groups have nowhere to go, or the placement group does not answer. Nothing was changed.
+    /// </exception>
+    /// <exception cref="OutcomeUnknownException">The placement group stopped answering, and the drain may still begin.</exception>
+    /// <exception cref="DrainIncompleteException">The timeout has passed, or the drain was undone.</exception>
+    /// <exception cref="NodeFailedException">This node has stopped.</exception>
+    public async Task DrainAsync(string node, IProgress<DrainProgress>? progress = null, TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan) throw new ArgumentOutOfRangeException(nameof(timeout));
+        var drain = await StartDrainAsync(node, cancellationToken).ConfigureAwait(false);
+        await new DrainWatch(drain, async cancel => (await GetStatusAsync(cancel).ConfigureAwait(false), null), p => progress?.Report(p))
+            .WaitAsync(timeout ?? DrainWatch.DefaultTimeout, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Lets a draining or drained node hold groups again. They move to it in the background.</summary>
+    /// <param name="node">The node's ID, or its Akka address as <c>host:port</c>.</param>
+    /// <param name="cancellationToken">Stops waiting. The drain may still be undone.</param>
+    /// <exception cref="DrainRefusedException">The node is unknown, or the placement group does not answer.</exception>
+    /// <exception cref="OutcomeUnknownException">The placement group stopped answering, and the drain may still be undone.</exception>
+    /// <exception cref="NodeFailedException">This node has stopped.</exception>
+    public Task UndrainAsync(string node, CancellationToken cancellationToken = default) => UndoDrainAsync(node, cancellationToken);
+
+    /// <summary>The first step of <see cref="DrainAsync"/>, which does not wait for any move.</summary>
+    internal async Task<DrainRecorded> StartDrainAsync(string node, CancellationToken cancellationToken)
+    {
+        var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
+        // The placement group checks this too, but its state machine cannot know which nodes are reachable.
+        var reachable = PlacementSurvey.ReachableNodes(map, _placement.State.Members);
+        if (new Capacity(map, other => reachable.Contains(other) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyNotDrained(id)
+            is not { } refusal) return await ChangeAsync(map, id, new() { Drain = id.Value }, cancellationToken).ConfigureAwait(false);
+        var down = map.Nodes.Values.Where(other => other.Id != id && !other.IsDraining && !reachable.Contains(other.Id)).ToList();
+        throw new DrainRefusedException(down.Count == 0 ? refusal : $"{refusal} (unreachable: {string.Join(", ", down)})");
+    }
+
+    /// <inheritdoc cref="UndrainAsync"/>
+    internal async Task<DrainRecorded> UndoDrainAsync(string node, CancellationToken cancellationToken)
+    {
+        var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
+        return await ChangeAsync(map, id, new() { Undrain = id.Value }, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<LiveReplicas?> InspectAsync(NodeRecord node, CancellationToken cancellationToken)
+    {
+        var inspector = node.Id == Node.Settings.NodeId
+            ? _inspector : _system.Provider.ResolveActorRef($"{node.Address}/user/{ReplicaInspector.Name}");
+        try
+        {
+            return await inspector.Ask<LiveReplicas>(new GetLiveReplicas(), AnswerTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<(ClusterMap Map, NodeId Node)> FindAsync(string node, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (_placement.State is { Map: null } state)
+            throw new DrainRefusedException($"this node has no placement yet: {state.Problem ?? "it is starting"}");
+        var map = await WithinAsync(ReadAsync, cancellationToken).ConfigureAwait(false)
+            ?? throw new DrainRefusedException($"nothing was changed, because the placement group {ClusterMap.PlacementGroup} did not "
+                + $"answer within {ChangeTimeout.TotalSeconds} s; start a majority of its nodes");
+        var found = map.Nodes.Values.FirstOrDefault(host => node == $"{host.Id}" || Is(host.Address) || Is(HostAndPort(host)));
+        return found is not null ? (map, found.Id) : throw new DrainRefusedException($"\"{node}\" is not the ID or host:port of a node "
+            + $"that hosts groups; those are {string.Join(", ", map.Nodes.Values.Select(host => $"{host.Id} ({HostAndPort(host)})"))}");
+
+        bool Is(string name) => node.Equals(name, StringComparison.OrdinalIgnoreCase);
+
+        static string HostAndPort(NodeRecord host) => host.Address[(host.Address.IndexOf('@') + 1)..];
+    }
+
+    private async Task<DrainRecorded> ChangeAsync(ClusterMap map, NodeId node, Placement.Proto.Change change,
+        CancellationToken cancellationToken) => await WithinAsync(async cancel =>
+        {
+            var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { change } };
+            var outcome = await _group.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
+            if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal])
+                throw new DrainRefusedException(refusal);
+            return new DrainRecorded(node.Value, (await ReadAsync(cancel).ConfigureAwait(false)).Version);
+        }, cancellationToken).ConfigureAwait(false)
+        ?? throw new OutcomeUnknownException($"the placement group {ClusterMap.PlacementGroup} stopped answering, and may still record "
+            + $"the change for node {node}; check the status, and try again");
+
+    private async Task<ClusterMap> ReadAsync(CancellationToken cancellationToken)
+    {
+        var query = new Placement.Proto.Read { Since = -1 }.ToByteArray();
+        var answer = await _group.Query(query, serializable: false, cancellationToken).ConfigureAwait(false);
+        return Placement.Proto.Map.Parser.ParseFrom(answer.Span).ToMap();
+    }
+
+    /// <returns>Null after <see cref="ChangeTimeout"/>.</returns>
+    private static async Task<T?> WithinAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+        where T : class
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ChangeTimeout);
+        try
+        {
+            return await call(timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+}

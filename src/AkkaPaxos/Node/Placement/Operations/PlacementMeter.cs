@@ -1,0 +1,31 @@
+using System.Diagnostics.Metrics;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// The instruments of a node's placement, with the tag <c>node</c>. They cost nothing without a listener, and at most one
+/// <see cref="PaxosPlacement.GetStatusAsync"/> a second with one.
+/// </summary>
+internal sealed class PlacementMeter : IDisposable
+{
+    private readonly Meter _meter;
+
+    public PlacementMeter(PaxosPlacement placement)
+    {
+        _meter = new Meter(PaxosMeter.Name, null, [new("node", placement.Node.Settings.NodeId.Value)]);
+        var status = new CachedReading<PlacementStatus>(async cancel => await placement.GetStatusAsync(cancel).ConfigureAwait(false));
+        Gauge("akkapaxos.placement.groups.held", "placed groups of which this node is a member",
+            s => s.Nodes.FirstOrDefault(node => node.Id == s.Node)?.Groups ?? 0);
+        Gauge("akkapaxos.placement.groups.moving", "groups of the cluster in which a replica is joining or leaving",
+            s => s.Groups.Count(group => group.IsMoving));
+        Gauge("akkapaxos.placement.groups.under_replicated", "groups of the cluster that serve with too few working replicas",
+            s => s.Groups.Count(group => group.State == PlacedGroupState.UnderReplicated));
+        Gauge("akkapaxos.placement.groups.without_majority", "groups of the cluster in which no majority of the replicas is working",
+            s => s.Groups.Count(group => group.State == PlacedGroupState.NoMajority));
+
+        void Gauge(string name, string description, Func<PlacementStatus, long?> read) =>
+            _meter.CreateObservableGauge(name, () => status.Measure(read), "{group}", description);
+    }
+
+    public void Dispose() => _meter.Dispose();
+}

@@ -1,0 +1,75 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// Decides whether a node's placed groups let a rolling restart go on to the next node: the node must have a placement, and be ready in
+/// every group that counts on its vote.
+/// </summary>
+internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement)
+{
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <returns>Why the node is not ready, and what needs attention although it is; each may be null.</returns>
+    public async Task<(string? NotReady, string? Warning)> ExamineAsync(CancellationToken cancellationToken)
+    {
+        if (node.Stopped.IsCompletedSuccessfully) return (node.Stopped.Result.Message, null);
+        var state = placement.State;
+        var needed = node.AllGroups.Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
+        // During adoption, placement begins only after the last node has restarted.
+        if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
+        var results = await Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken))).ConfigureAwait(false);
+        return (results.Select(result => result.NotReady).FirstOrDefault(text => text is not null),
+            state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null));
+    }
+
+    /// <summary>
+    /// Whether a group counts on a node. A move keeps the number of voters, so neither of its ends is needed. A voter that has lost its
+    /// disk is a learner without a substitute, and is needed.
+    /// </summary>
+    internal static bool IsNeeded(PlacedGroup group, NodeId self) => group.View is var view && (view.IsUnmanaged
+        || (view.Record is { } record && record.Target.Contains(self)
+            && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < group.Set.Replicas))));
+
+    // A set that a rolling upgrade adds cannot be created before several nodes have restarted, so one serving group is enough.
+    private static string? WhyNoGroupServes(AgentState state) =>
+        state.Map is not { } map ? $"this node has no placement yet: {state.Problem ?? "it is starting"}"
+        : map.Groups.Values.Any(group => group is { Stage: GroupStage.Established, Name: not ClusterMap.PlacementGroup }) ? null
+        : state.Problem ?? new Capacity(map, _ => NodeHealth.Reachable).Problems().FirstOrDefault() ?? "the groups are being created";
+
+    private static async Task<(string? NotReady, string? Warning)> ExamineAsync(Paxos group, AgentState state,
+        CancellationToken cancellationToken)
+    {
+        var status = await group.Status(cancellationToken).ConfigureAwait(false);
+        var isChanging = group.Settings.Placed!.View.Record is { } record && (record.IsMoving || record.Settled < record.Configuration);
+        var why = (group.Failed.IsCompletedSuccessfully ? group.Failed.Result.Message : null)
+            ?? (isChanging ? status with { IsReconfiguring = false } : status).NotReady
+            ?? (group.Settings.Roles.Contains("replica") ? await group.ProbeReadiness(cancellationToken).ConfigureAwait(false) : null);
+        // A move may have taken the group away meanwhile.
+        if (why is null || !IsNeeded(group.Settings.Placed, status.NodeId)) return (null, InGroup(status.Warning));
+        // No call waits for the placement group, so only a replica that lags behind a working one holds up a restart.
+        return status.Group != ClusterMap.PlacementGroup
+            || (state.Problem is null && await AnswersAsync(group, cancellationToken).ConfigureAwait(false))
+            ? (InGroup(why), null) : (null, InGroup(why));
+
+        string? InGroup(string? text) => text is null ? null : $"group {status.Group}: {text}";
+    }
+
+    private static async Task<bool> AnswersAsync(Paxos placementGroup, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ReadTimeout);
+        try
+        {
+            var query = new Placement.Proto.Read { Since = long.MaxValue }.ToByteArray();
+            await placementGroup.Query(query, serializable: false, timeout.Token).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is PaxosException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// Makes a <see cref="PlacementStatus"/> from the map and the nodes' answers. The map says which nodes should hold a group, but only they
+/// know whether it works: a reachable node may have lost its disk or stopped its replica.
+/// </summary>
+internal sealed class PlacementSurvey
+{
+    private readonly AgentState _state;
+    private readonly ClusterMap _map;
+    private readonly IReadOnlyDictionary<NodeId, LiveReplicas> _answers;
+    private readonly Dictionary<(NodeId Node, string Group), LiveReplica> _live;
+    private readonly HashSet<NodeId> _reachable;
+    private readonly Capacity _capacity;
+
+    /// <param name="state">What the node's agent knows.</param>
+    /// <param name="answers">The answers of the nodes that gave one.</param>
+    public PlacementSurvey(AgentState state, IReadOnlyDictionary<NodeId, LiveReplicas> answers)
+    {
+        (_state, _map, _answers) = (state, state.Map ?? ClusterMap.Empty, answers);
+        _live = answers.SelectMany(answer => answer.Value.All, (answer, replica) => (answer.Key, replica))
+            .ToDictionary(held => (held.Key, held.replica.Group), held => held.replica);
+        _reachable = [.. answers.Keys, .. ReachableNodes(_map, state.Members)];
+        _capacity = new Capacity(_map, node => _reachable.Contains(node) ? NodeHealth.Reachable : NodeHealth.Unreachable);
+    }
+
+    /// <summary>The nodes of a map that the Akka cluster lists as reachable.</summary>
+    public static HashSet<NodeId> ReachableNodes(ClusterMap map, ClusterMembers members) => [.. map.Nodes.Values
+        .IntersectBy(members.All.Where(member => member.IsReachable).Select(member => member.Address), node => node.Address)
+        .Select(node => node.Id)];
+
+    public PlacementStatus ToStatus(NodeId self)
+    {
+        List<PlacedGroupStatus> groups =
+            [.. _map.Sets.Values.OrderBy(set => set.Name == ClusterMap.PlacementGroup).SelectMany(_map.GroupsOf).Select(Describe)];
+        List<PlacedNodeStatus> nodes = [.. _map.Nodes.Values.OrderBy(node => node.Address, StringComparer.Ordinal).Select(node =>
+            new PlacedNodeStatus(node.Id.Value, node.Address, node.Zone, StateOf(node), _reachable.Contains(node.Id),
+                _map.Groups.Values.Count(group => group.HasMember(node.Id)), groups.Count(group => group.Leader == node.Id.Value)))];
+        var routers = _state.Members.All.Where(member => member is { IsHost: false, IsReachable: true }).Select(member => member.Address);
+        return new(self.Value, _map.Version, nodes, [.. routers.Order(StringComparer.Ordinal)], groups, [.. Problems(groups)]);
+    }
+
+    // An unreachable node cannot delete anything, so it is enough that its data is no longer needed.
+    private PlacedNodeState StateOf(NodeRecord node) => !node.IsDraining ? PlacedNodeState.Active
+        : _map.Groups.Values.All(group => !group.Involves(node.Id)
+            || (!_reachable.Contains(node.Id) && group.Departures.GetValueOrDefault(node.Id)?.RemovedIn <= group.Settled))
+            ? PlacedNodeState.Drained : PlacedNodeState.Draining;
+
+    private PlacedGroupStatus Describe(GroupRecord group)
+    {
+        var members = group.Members.Union(group.Target);
+        // The map lags behind a move, so the members' own word counts for who votes.
+        var voters = members.Select(node => (Node: node, Live: _live.GetValueOrDefault((node, group.Name))))
+            .Where(member => member.Live is { Votes: true }).ToList();
+        var serving = voters.FindAll(voter => voter.Live!.Problem is null);
+        var state = group.Stage != GroupStage.Established ? PlacedGroupState.Starting
+            : serving.Count >= _map.Sets[group.Set].Replicas ? PlacedGroupState.Healthy
+            : serving.Count > 0 ? PlacedGroupState.UnderReplicated
+            : 2 * voters.Count(voter => voter.Live!.IsRunning) > group.Voters.Count ? PlacedGroupState.NoLeader
+            : PlacedGroupState.NoMajority;
+        var leader = serving.OrderBy(voter => voter.Live!.Leader != voter.Node).Select(voter => voter.Live!.Leader).FirstOrDefault();
+        return new(group.Name, state, leader.Value, group.IsMoving,
+            [.. members.Union(group.Departures.Keys).Select(node => Describe(group, node))]);
+    }
+
+    private PlacedReplicaStatus Describe(GroupRecord group, NodeId node)
+    {
+        var live = _live.GetValueOrDefault((node, group.Name));
+        var role = group.Departures.ContainsKey(node) ? PlacedReplicaRole.Removed
+            : !group.Target.Contains(node) ? PlacedReplicaRole.Leaving
+            : group.Voters.Contains(node) ? PlacedReplicaRole.Voter
+            : PlacedReplicaRole.Joining;
+        var problem = role == PlacedReplicaRole.Removed ? null
+            : live is not null ? live.Problem
+            : _answers.ContainsKey(node) ? "the node has not started the group"
+            : _reachable.Contains(node) ? "the node does not answer"
+            : "the node is unreachable";
+        return new(node.Value, role, live?.SlotOut ?? 0, problem);
+    }
+
+    private IEnumerable<string> Problems(List<PlacedGroupStatus> groups)
+    {
+        if (_state.Problem is { } own) yield return own;
+        foreach (var problem in _capacity.Problems()) yield return problem;
+        // Capacity has named the groups whose nodes are unreachable.
+        if (Names(PlacedGroupState.NoMajority, _capacity.HasMajority) is { } broken)
+            yield return $"no majority of the replicas is working in {broken}; start their nodes with their data, or restore a backup";
+        if (Names(PlacedGroupState.NoLeader, _ => true) is { } unled) yield return $"no replica is serving in {unled}";
+        if (Names(PlacedGroupState.Starting, group => _map.Sets[group.Set].Origin != SetOrigin.Adopted) is { } starting)
+            yield return $"{starting} cannot serve until created";
+        if (Names(PlacedGroupState.UnderReplicated, _ => true) is { } weak)
+            yield return $"too few replicas are working in {weak}; do not stop another node";
+
+        foreach (var node in _map.Nodes.Values.Where(node => !_answers.ContainsKey(node.Id)))
+            if (_map.Groups.Values.Any(group => group.HasMember(node.Id)))
+                yield return $"{node} {(_reachable.Contains(node.Id) ? "does not answer" : "is unreachable")}; start it, or drain it to "
+                    + "rebuild its groups elsewhere without waiting for akkapaxos.placement.repair-after";
+        // Each group words its problem differently, so one stands for all of a node's.
+        var failures = from status in groups
+                       where status.State != PlacedGroupState.Starting
+                       from replica in status.Replicas
+                       where replica is { Role: PlacedReplicaRole.Voter, Problem: not null } && _answers.ContainsKey(new(replica.Node))
+                       group (status.Name, replica.Problem) by replica.Node;
+        foreach (var node in failures.OrderBy(node => node.Key))
+            yield return $"node {node.Key} cannot serve group {node.First().Name}"
+                + $"{(node.Count() > 1 ? $" and {node.Count() - 1} more" : "")}: {node.First().Problem}";
+
+        string? Names(PlacedGroupState state, Func<GroupRecord, bool> isIncluded)
+        {
+            var names = groups.Where(group => group.State == state && isIncluded(_map.Groups[group.Name])).Select(g => g.Name).ToList();
+            // Only groups without a majority need action one by one.
+            var shown = state == PlacedGroupState.NoMajority ? names.Count : 3;
+            return names.Count == 0 ? null : $"group{(names.Count > 1 ? "s" : "")} {string.Join(", ", names.Take(shown))}"
+                + (names.Count > shown ? $" and {names.Count - shown} more" : "");
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+using AkkaPaxos.Wire;
+using Proto = AkkaPaxos.Placement.Proto;
+
+[assembly: Codecs<InspectionCodecs>]
+
+namespace AkkaPaxos.Node;
+
+/// <summary>To a node's <see cref="ReplicaInspector"/>. The answer is <see cref="LiveReplicas"/>.</summary>
+internal sealed record GetLiveReplicas : IPaxosMessage;
+
+/// <summary>The placed groups that run on a node.</summary>
+internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMessage;
+
+/// <summary>One group, as its node sees it.</summary>
+/// <param name="Group">Its name.</param>
+/// <param name="IsRunning">Whether the node's acceptor runs, which takes a disk that the group has acknowledged.</param>
+/// <param name="Votes">Whether the node is a voter in the latest configuration that it knows.</param>
+/// <param name="Leader">See <see cref="NodeStatus.Leader"/>.</param>
+/// <param name="SlotOut">See <see cref="NodeStatus.SlotOut"/>.</param>
+/// <param name="Problem">See <see cref="NodeStatus.Problem"/>.</param>
+internal sealed record LiveReplica(string Group, bool IsRunning, bool Votes, NodeId Leader, long SlotOut, string? Problem);
+
+/// <summary>Reports the live state of a node's placed groups to any node. It wakes no group.</summary>
+internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
+{
+    public const string Name = "paxos-inspector";
+
+    private readonly List<IActorRef> _askers = [];
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case GetLiveReplicas:
+                _askers.Add(Sender);
+                if (_askers.Count == 1) InspectAsync().PipeTo(Self);
+                break;
+            case LiveReplicas replicas:
+                foreach (var asker in _askers) asker.Tell(replicas, Self);
+                _askers.Clear();
+                break;
+            case Status.Failure: _askers.Clear(); break; // the node is stopping, and the askers time out
+            default: Unhandled(message); break;
+        }
+    }
+
+    private async Task<LiveReplicas> InspectAsync()
+    {
+        var groups = node.Groups.Where(group => group.Settings.Placed is not null);
+        var all = await Task.WhenAll(groups.Select(group => group.Status())).ConfigureAwait(false);
+        return new([.. all.Select(status => new LiveReplica(status.Group,
+            status.Roles.Any(role => role is { Name: "acceptor", IsRunning: true }),
+            status.Peers.Any(peer => peer.NodeId == status.NodeId && peer.Votes), status.Leader, status.SlotOut, status.Problem))]);
+    }
+}
+
+/// <summary>Encodes the messages of a <see cref="ReplicaInspector"/> as inspection.proto defines them.</summary>
+internal sealed class InspectionCodecs : ICodecs
+{
+    public static IEnumerable<Codec> All { get; } =
+    [
+        Codec.Of<GetLiveReplicas, Proto.GetLiveReplicas>("GetLiveReplicas/1", _ => new(), _ => new()),
+        Codec.Of<LiveReplicas, Proto.LiveReplicas>("LiveReplicas/1",
+            m => new() { Replicas = { m.All.Select(ToProto) } }, p => new(p.Replicas.Select(ToReplica).ToArray())),
+    ];
+
+    private static Proto.LiveReplica ToProto(LiveReplica m) => new()
+    {
+        Group = m.Group,
+        IsRunning = m.IsRunning,
+        Votes = m.Votes,
+        Leader = m.Leader.Value,
+        SlotOut = m.SlotOut,
+        Problem = m.Problem ?? "",
+    };
+
+    private static LiveReplica ToReplica(Proto.LiveReplica p) =>
+        new(p.Group, p.IsRunning, p.Votes, new(p.Leader), p.SlotOut, p.Problem.Length > 0 ? p.Problem : null);
+}

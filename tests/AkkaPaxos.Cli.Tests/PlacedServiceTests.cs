@@ -1,0 +1,223 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json.Nodes;
+using AkkaPaxos.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+using PuppeteerSharp;
+using static AkkaPaxos.Cli.Tests.CommandLine;
+
+namespace AkkaPaxos.Cli.Tests;
+
+/// <summary>Operating web services whose groups are placed: through the API, HTTP and the program.</summary>
+[Trait("Circle", "outer")]
+public sealed class PlacedServiceTests : IAsyncLifetime
+{
+    private static readonly HttpClient Http = new();
+
+    private readonly int[] _ports = Ports.Free(5);
+    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
+    private readonly ConcurrentDictionary<int, WebApplication> _apps = [];
+
+    public sealed record Touch : ICommand<int>;
+
+    public sealed class Cart : ReplicatedEntity
+    {
+        public Cart()
+        {
+            var count = Value<int>("count");
+            Command<Touch, int>((_, _) => ++count.Value);
+        }
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Stop([.. _apps.Keys]);
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_router_shows_the_placement_and_drains_a_node_if_its_groups_have_somewhere_to_go()
+    {
+        string[] router = ["AkkaPaxos:Placement:Role=host"], host = [.. router, "Akka:Cluster:Roles:0=host"];
+        await Start([1], host);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Http.GetAsync($"{Url(1)}/readyz")).StatusCode);
+        Assert.Contains("this node has no placement yet", await Fails(1, "drain 1"));
+        await Task.WhenAll(Start([2, 3], host), Start([5], router));
+        await Settled(5, 1, 2, 3);
+        var cart = _apps[5].Services.GetRequiredService<IReplicatedEntities<Cart>>()["a"];
+        Assert.Equal(1, await cart.SubmitAsync(new Touch()));
+
+        var shown = await Succeeds(5, "status");
+        Assert.Matches($@"\| {Id(1)} \| {Name(1)} +\| - +\| active \| +5 \|", shown);
+        Assert.EndsWith($"routers: {Name(5)}\n5 groups: 5 healthy; 0 moving (--all-groups lists every group)\n", shown);
+        Assert.Matches(@"\| carts-4 +\| healthy", await Succeeds(5, "status --all-groups"));
+        Assert.Equal("Healthy", (string?)JsonNode.Parse(await Succeeds(5, "status --json"))!["placement"]!["groups"]![0]!["state"]);
+        Assert.Contains("| role ", await Succeeds(1, "status --group carts-2"));
+        Assert.Equal("[+]placement ok\nok\n", await Http.GetStringAsync($"{Url(5)}/readyz?verbose"));
+        Assert.Contains($"akkapaxos_placement_groups_held{{node=\"{Id(1)}\"}} 5\n", await Http.GetStringAsync($"{Url(1)}/metrics"));
+        Assert.Contains("the placement chooses the members and leaders of all groups", await Fails(1, $"member remove {Id(2)}"));
+        Assert.Contains("to remove a node, drain it", await Fails(1, $"member remove {Id(2)} --group carts-1"));
+
+        Assert.EndsWith($"node {Id(1)} cannot be drained: without it, carts needs 3 replicas, but only 2 nodes can host it; add a node",
+            await Fails(5, $"drain {Name(1)}"));
+        Assert.Contains($"{Id(2)} ({Name(2)})", await Fails(5, $"drain {Name(5)}"));
+        Assert.Equal(HttpStatusCode.BadRequest, (await Http.PostAsync($"{Url(5)}/placement/drain", null)).StatusCode);
+        using var proxied = new HttpRequestMessage(HttpMethod.Post, $"{Url(5)}/placement/drain?node={Id(1)}");
+        proxied.Headers.Add("Via", "1.1 proxy");
+        Assert.Equal(HttpStatusCode.Forbidden, (await Http.SendAsync(proxied)).StatusCode);
+
+        await Start([4], host);
+        await Settled(5, 1, 2, 3, 4);
+        Assert.Equal($"node {Id(1)} is drained, and has deleted the data of its placed groups\n", await Succeeds(1, $"drain {Name(1)}"));
+        Assert.Empty(JsonNode.Parse(await Http.GetStringAsync($"{Url(1)}/version"))!["groups"]!.AsArray());
+        Assert.Matches($@"\| {Id(1)} \|.*\| drained \| +0 \| +0 \|", await Succeeds(1, "status"));
+        Assert.Equal(2, await cart.SubmitAsync(new Touch()));
+        Assert.Equal($"node {Id(1)} can hold groups again\n", await Succeeds(5, $"drain {Id(1)} --undo"));
+        await Settled(5, 1, 2, 3, 4);
+
+        // A node that is down is drained without waiting for repair-after.
+        var lost = Id(4);
+        await Stop(4);
+        await Until(5, status => !status.Nodes.Single(node => node.Id == lost).IsReachable);
+        Assert.Contains($"node {lost} at akka.tcp://akkapaxos@{Name(4)} is unreachable", await Fails(5, "status"));
+        Assert.Contains($"(unreachable: node {lost} at ",
+            (await Assert.ThrowsAsync<DrainRefusedException>(() => Placement(5).DrainAsync(Name(2)))).Message);
+        await Placement(5).DrainAsync($"{lost}");
+        await Settled(5, 1, 2, 3);
+        Assert.Equal(3, await cart.SubmitAsync(new Touch()));
+    }
+
+    [Fact]
+    public async Task A_placement_group_without_a_majority_only_degrades_the_nodes()
+    {
+        await Start([1, 2, 3], "AkkaPaxos:Placement:Replicas=1");
+        var status = await Settled(1, 1, 2, 3);
+        var holder = _apps.Keys.Single(node => Id(node) == status.Groups[^1].Replicas.Single().Node);
+        var other = _apps.Keys.First(node => node != holder);
+        await Stop(holder);
+        status = await Until(other, now => now.Groups[^1].State == PlacedGroupState.NoMajority
+            && now.Groups.Count(group => group.State == PlacedGroupState.UnderReplicated) == 4);
+        await Eventually.Holds(async () => await Health(other) is { Status: HealthStatus.Degraded } health
+            && health.Description!.StartsWith("the placement group does not answer"));
+        Assert.Contains($"akkapaxos_placement_groups_under_replicated{{node=\"{status.Node}\"}} 4\n",
+            await Http.GetStringAsync($"{Url(other)}/metrics"));
+        Assert.Contains("nothing was changed, because the placement group", await Fails(other, $"drain {Name(holder)}"));
+    }
+
+    [Fact]
+    public async Task Groups_whose_reachable_nodes_have_lost_their_disks_are_named()
+    {
+        await Start([1, 2, 3]);
+        await Settled(1, 1, 2, 3);
+        await Task.WhenAll(Stop(2), Stop(3));
+        foreach (var node in (int[])[2, 3]) Directory.Delete(Data(node), recursive: true);
+        await Start([2, 3]);
+        var status = await Until(1, now => now.Nodes.All(node => node.IsReachable)
+            && now.Groups.All(group => group.State == PlacedGroupState.NoMajority));
+        Assert.Contains(status.Problems, problem =>
+            problem.StartsWith("no majority of the replicas is working in groups carts-1, carts-2, carts-3, carts-4, paxos-placement;"));
+        Assert.Matches(@"\| carts-3 +\| without a majority", (await Cli(1, "status")).Output);
+        foreach (var node in _apps.Keys) Assert.Equal(HealthStatus.Unhealthy, (await Health(node)).Status);
+    }
+
+    [FactWithBrowser]
+    public async Task The_dashboard_shows_nodes_by_groups()
+    {
+        await Start([1, 2, 3]);
+        await Settled(1, 1, 2, 3);
+        await using var browser = await Puppeteer.LaunchAsync(new() { ExecutablePath = Browsers.Chromium, Args = ["--no-sandbox"] });
+        await using var page = await browser.NewPageAsync();
+        await page.GoToAsync(Url(1));
+        var text = "";
+        await Shows("Healthy");
+        Assert.Contains("5 groups on 3 nodes: 5 healthy; 0 moving.", text);
+        Assert.Equal(15, await page.EvaluateExpressionAsync<int>("document.querySelectorAll('#map .mark').length"));
+        await Stop(3);
+        await Shows("Degraded: 5 groups under-replicated");
+        Assert.Contains($"carts-2\tunder-replicated\t–\t{Name(3)}", text);
+        Assert.DoesNotMatch("NaN|undefined|Members", text);
+
+        Task Shows(string word) => Eventually.Holds(
+            async () => (text = await page.EvaluateExpressionAsync<string>("document.body.innerText")).StartsWith(word), () => text);
+    }
+
+    private string Name(int node) => $"127.0.0.1:{_ports[node - 1]}";
+
+    private string Data(int node) => Path.Combine(_folder, $"{node}");
+
+    private string Url(int node) => $"{_apps[node].Urls.Single()}/paxos";
+
+    private PaxosPlacement Placement(int node) => _apps[node].Services.GetRequiredService<PaxosPlacement>();
+
+    private int Id(int node) => Placement(node).Node.Settings.NodeId.Value;
+
+    private async Task<HealthReportEntry> Health(int node) =>
+        (await _apps[node].Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["akkapaxos"];
+
+    private Task Start(int[] nodes, params string[] settings) => Task.WhenAll(nodes.Select(node => Task.Run(() =>
+    {
+        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = "Production" });
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Configuration.AddCommandLine(
+        [
+            "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={_ports[node - 1]}",
+            .. Enumerable.Range(0, 3).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{Name(index + 1)}"),
+            "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:GossipInterval=200ms", "Akka:Cluster:LeaderActionsInterval=200ms",
+            $"AkkaPaxos:DataDirectory={Data(node)}", "AkkaPaxos:LinksPort=0", "AkkaPaxos:CallTimeout=60s", .. settings,
+        ]);
+        builder.AddPaxos().AddEntities<Cart>(options => (options.Name, options.Groups) = ("carts", 4));
+        var app = _apps[node] = builder.Build();
+        app.MapPaxos();
+        return app.StartAsync();
+    })));
+
+    private Task Stop(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
+    {
+        _apps.Remove(node, out var app);
+        await app!.StopAsync();
+        await app.DisposeAsync();
+    }));
+
+    private async Task<PlacementStatus> Until(int asked, Func<PlacementStatus, bool> condition)
+    {
+        PlacementStatus status = null!;
+        await Eventually.Holds(async () => condition(status = await Placement(asked).GetStatusAsync()),
+            () => System.Text.Json.JsonSerializer.Serialize(status));
+        return status;
+    }
+
+    /// <summary>Waits until the hosts have even shares, nothing moves, and all nodes are ready.</summary>
+    private async Task<PlacementStatus> Settled(int asked, params int[] hosts)
+    {
+        var status = await Until(asked, now => now.Problems.Count == 0 && now.Groups.All(group => !group.IsMoving) && hosts.All(host =>
+            now.Groups.SkipLast(1).Count(group => group.Replicas.Any(replica => replica.Node == Id(host))) == 12 / hosts.Length));
+        foreach (var node in _apps.Keys) await Eventually.Holds(async () => (await Health(node)).Status == HealthStatus.Healthy);
+        return status;
+    }
+
+    private Task<Outcome> Cli(int node, string command) =>
+        Run([.. command.Split(' '), "--endpoints", Url(node), "--command-timeout", "60s"]);
+
+    // A change of leader may make `status` fail for a moment, and the other commands can be repeated.
+    private async Task<string> Succeeds(int node, string command)
+    {
+        Outcome outcome = null!;
+        await Eventually.Holds(async () => (outcome = await Cli(node, command)).Code == 0, () => outcome.Error);
+        return outcome.Output;
+    }
+
+    private async Task<string> Fails(int node, string command)
+    {
+        var outcome = await Cli(node, command);
+        Assert.True(outcome.Code == 1, outcome.Output + outcome.Error);
+        return outcome.Error.TrimEnd();
+    }
+}
