@@ -103,7 +103,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public async Task Snapshot(Func<string, StateSnapshot, Task> send, CancellationToken cancel)
     {
         if (Interlocked.Exchange(ref _isSendingSnapshot, 1) == 1)
-            throw new OverloadedException($"node {Node} is already sending a snapshot");
+            throw new OverloadedException($"node {Node} is already sending a snapshot; retry when that has ended");
         try
         {
             await send(_paxos.Settings.Group, await _paxos.Snapshot(cancel));

@@ -115,11 +115,12 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     {
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
         await node.Backend.Snapshot(
-            async (group, state) =>
+            (group, state) =>
             {
                 context.Response.ContentType = "application/octet-stream";
-                await context.Response.Body.WriteAsync(SnapshotForm.Head(group, state.SlotOut), context.RequestAborted);
-                foreach (var chunk in state.Chunks) await context.Response.Body.WriteAsync(chunk, context.RequestAborted);
+                return SnapshotDownload.Send(state.Chunks.Prepend(SnapshotForm.Head(group, state.SlotOut)),
+                    (piece, deadline) => context.Response.Body.WriteAsync(piece, deadline).AsTask(), SnapshotDownload.StallTimeout,
+                    context.RequestAborted);
             },
             context.RequestAborted);
     }

@@ -79,12 +79,10 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
         var cancel = context.CancellationToken;
         await node.RequireRoot(context, cancel);
         await node.Backend.Snapshot(
-            async (group, state) =>
-            {
-                foreach (var piece in SnapshotForm.Sealed(state.Chunks.Prepend(SnapshotForm.Head(group, state.SlotOut))))
-                    await responseStream.WriteAsync(
-                        new SnapshotResponse { Blob = UnsafeByteOperations.UnsafeWrap(piece), Version = settings.StorageVersion }, cancel);
-            },
+            (group, state) => SnapshotDownload.Send(SnapshotForm.Sealed(state.Chunks.Prepend(SnapshotForm.Head(group, state.SlotOut))),
+                (piece, deadline) => responseStream.WriteAsync(
+                    new SnapshotResponse { Blob = UnsafeByteOperations.UnsafeWrap(piece), Version = settings.StorageVersion }, deadline),
+                SnapshotDownload.StallTimeout, cancel),
             cancel);
     }
 
