@@ -62,7 +62,6 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         foreach (var asked in IsWaiting ? _asked.ToList() : [])
         {
             var (what, client, askedAt) = asked;
-            if (!what.Force && AwaitsReports(askedAt)) continue;
             if (mustWait && !what.Force) continue; // a forced change does not wait behind one that waits for snapshots
             if (MemberChange.Apply(Decided.Latest, what.Changes, out var refusal) is { } next
                 && (refusal = Objection(what, next)).Length == 0)
@@ -72,13 +71,14 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
                 _proposed = (asked, next);
                 return next;
             }
+            if (!what.Force && AwaitsReports(askedAt)) continue;
             _asked.Remove(asked);
             client.Tell(new Reconfigured(refusal, null));
         }
         return null;
     }
 
-    // The members of a quiescent group report only once the request has woken it.
+    // The members of a quiescent group report only once the request has woken it, so a refusal may be premature.
     private bool AwaitsReports(TimeSpan askedAt) => context.Ticks.MayQuiesce && Clock.MonotonicClock - askedAt < WakeUpDelay
         && Decided.Latest.Ids.Any(node => node != context.Self && !IsHeard(node));
 
