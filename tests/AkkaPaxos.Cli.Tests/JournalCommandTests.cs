@@ -105,6 +105,23 @@ public sealed class JournalCommandTests : NodeTestBase
     }
 
     [Fact]
+    public async Task A_group_that_has_moved_away_is_verified_and_has_nothing_to_dump()
+    {
+        Directory.CreateDirectory(Data);
+        string[] erased = ["paxos-accounts-1-7-acceptor", "paxos-accounts-1-7-disk"];
+        using (var log = SegmentedLog.Open(new DiskFolder(Log, sync: true), LogSettings.Of(1 << 20)))
+        {
+            log.Commit([.. erased.Select(id => new LogEntry(id, 1, 1, 4053, "", "", "w", [1]))]);
+            log.Commit([.. erased.Append("paxos-accounts-2-7-acceptor").Select(id => new LogDeletion(id, 1, 1))]);
+        }
+        Assert.StartsWith("ok: 0 entries of 3 actors", (await Run("journal", "verify", "--data-directory", Data)).Output);
+        Assert.Equal(new Outcome(1, "",
+            "akkapaxos: the journal has no log of group accounts-1: its node has deleted the groups that moved to other nodes\n"),
+            await Run("journal", "dump", "--data-directory", Data, "--group", "accounts-1"));
+        Assert.Equal(new Outcome(0, "", ""), await Run("journal", "dump", "--data-directory", Data));
+    }
+
+    [Fact]
     public async Task An_actor_of_which_all_is_deleted_keeps_its_number()
     {
         Directory.CreateDirectory(Data);

@@ -45,9 +45,18 @@ internal static partial class JournalDump
     {
         var all = contents.PersistenceIds.Select(id => AcceptorId().Match(id)).Where(id => id.Success).ToList();
         if (all.Count == 0) throw new CliException("the journal has no log yet: its node has never voted");
+        var erased = all.FindAll(id => IsErased(contents, id.Value));
+        if (erased.Count == all.Count || erased.Exists(id => id.Groups[1].Value == group))
+            throw new CliException($"the journal has no log{(group is null ? "" : $" of group {group}")}: its node has deleted the "
+                + "groups that moved to other nodes");
+        all.RemoveAll(erased.Contains);
         if (all.FindAll(id => group is null || id.Groups[1].Value == group) is [var one]) return one.Value;
         throw new CliException($"--group: specify one of the journal's groups: {string.Join(", ", all.Select(id => id.Groups[1]))}", 2);
     }
+
+    // An emptied journal keeps its id and its highest sequence number. Only erasing a group empties that of its disk.
+    private static bool IsErased(IJournalContents contents, string acceptor) =>
+        $"{acceptor[..^"acceptor".Length]}disk" is var disk && contents.PersistenceIds.Contains(disk) && !contents.Entries(disk).Any();
 
     private static IEnumerable<PValue> Accepted(JournalPlace place, IJournalContents contents, string acceptor, long from)
     {

@@ -38,8 +38,9 @@ internal static class SnapshotCommand
             Saves the state of a running cluster to a file.
 
             The file contains all groups, or the one named by --group, with every write
-            acknowledged before the command started. It is read back and verified before
-            the command succeeds. Only its owner can read it.
+            acknowledged before the command started. It is consistent per group. It is
+            read back and verified before the command succeeds. Only its owner can read
+            it.
             """)
         {
             file,
@@ -53,7 +54,7 @@ internal static class SnapshotCommand
                 async stream => from = await endpoints.Download(await RouteOf(endpoints, cancel), stream, cancel), cancel,
                 warning => terminal.Error.WriteLine($"warning: {warning}")));
             var contents = backup.Groups is [var only] ? $"state before slot {only.SlotOut}"
-                : $"groups {string.Join(", ", backup.Groups.Select(group => group.Name))}";
+                : $"groups {BackupText.List([.. backup.Groups.Select(group => group.Name)])}";
             terminal.Text.WriteLine($"saved {Path.GetFullPath(path)}: {contents}, "
                 + $"{BackupText.Number(backup.Groups.Sum(group => group.Bytes))} bytes, from {from}");
             return 0;
@@ -68,7 +69,7 @@ internal static class SnapshotCommand
         if (endpoints.Group is { } group) return $"/backup?group={Uri.EscapeDataString(group)}";
         var pages = await endpoints.GetAll<Endpoints.VersionPage>("/version", cancel);
         return pages.Select(page => page.Answer).OfType<Endpoints.VersionPage>().ToList() is [_, ..] answers
-            && answers.All(page => page is { Etcdserver: not null, Groups: null or [_] }) ? "/snapshot" : "/backup";
+            && answers.All(page => page is { Etcdserver: not null, Groups: null or [_], Placed: null }) ? "/snapshot" : "/backup";
     }
 
     private static Command Status(Terminal terminal)

@@ -17,17 +17,18 @@ internal sealed class BackupPage
     public async Task Serve(HttpContext context, AdministeredNode node)
     {
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
-        if (node.Groups is not [var anyGroup, ..])
+        // A node that only routes runs no group.
+        if ((node.Placement?.Node.AllGroups ?? node.Groups) is not [var anyGroup, ..] groups)
             throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support backups of groups: use /snapshot");
         // Clients would retry an unavailable node.
-        if (node.Groups.All(group => group.Settings.Registry.Variant.IsSlotless))
+        if (groups.All(group => group.Settings.Registry.Variant.IsSlotless))
             throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {anyGroup.Settings.Registry.WhySlotless}");
         if (Interlocked.Exchange(ref _isSending, 1) == 1) throw new OverloadedException($"node {node.Id} is already sending a backup");
         try
         {
             context.Response.ContentType = "application/octet-stream";
             await new BackupWriter(context.Response.Body, BackupConsistency.Linearizable, context.RequestAborted)
-                .WriteAsync(anyGroup.Groups, [.. context.Request.Query["group"].OfType<string>()]);
+                .WriteAsync(anyGroup.Node, [.. context.Request.Query["group"].OfType<string>()]);
         }
         catch (Exception e) when (context.Response.HasStarted)
         {

@@ -17,7 +17,8 @@ public static class PaxosCommands
 
         Commands, to run while this instance is stopped:
           restore FILE        Fills this node's empty data directory from a backup. Run it for every
-                              node of the new cluster, with the same file and options.
+                              node of the new cluster, with the same file and options. Entities with
+                              replicas are spread over AkkaPaxos:Members.
           recover --from DIR  Fills this node's empty data directory from the one that survived the
                               permanent loss of a majority. Stop all old nodes, run it as the node that
                               owned DIR, and start the others with empty directories. DIR is only read.

@@ -35,6 +35,8 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     public IReadOnlyList<string> Groups => [.. Info.Groups.Select(group => group.Name)];
 
+    public IReadOnlyList<string> GroupsElsewhere => [];
+
     public NodeId? Survivor => null;
 
     public IReadOnlyList<string> Warnings =>
@@ -97,7 +99,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
             {
                 File.Replace(building, path, $"{path}.previous");
                 DiskSync.SyncParent(path);
-                warn?.Invoke($"{path} no longer has group {string.Join(", ", lacking)}, so the earlier file is kept as {path}.previous; "
+                warn?.Invoke($"{path} no longer has group {BackupText.List(lacking)}, so the earlier file is kept as {path}.previous; "
                     + "if that is not intended, save all groups through a node that runs them");
             }
             else DiskSync.Replace(building, path);

@@ -6,6 +6,8 @@ namespace AkkaPaxos.Node;
 /// <summary>What the commands of the program and of a host print about backups.</summary>
 internal static class BackupText
 {
+    private const int MaxListed = 16;
+
     /// <summary>One line per group, and one more if the backup may be stale.</summary>
     /// <param name="path">The file.</param>
     /// <param name="backup">Its summary.</param>
@@ -42,5 +44,9 @@ internal static class BackupText
 
     public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    private static string Nodes(List<NodeId> nodes) => $"node{(nodes.Count > 1 ? "s" : "")} {string.Join(", ", nodes)}";
+    public static string Nodes(IReadOnlyCollection<NodeId> nodes) => $"node{(nodes.Count > 1 ? "s" : "")} {string.Join(", ", nodes)}";
+
+    /// <summary>Names, of which only the first are shown if there are many.</summary>
+    public static string List(IReadOnlyList<string> names) => names.Count <= MaxListed ? string.Join(", ", names)
+        : $"{string.Join(", ", names.Take(MaxListed / 2))} and {names.Count - MaxListed / 2} more";
 }

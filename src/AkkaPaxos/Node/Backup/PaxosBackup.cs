@@ -4,7 +4,11 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos;
 
-/// <summary>Saves all groups of a node in one file, and starts a new cluster from such a file or from one surviving disk.</summary>
+/// <summary>Saves all groups of a cluster in one file, and starts a new cluster from such a file or from one surviving disk.</summary>
+/// <remarks>
+/// A backup has the node's own groups, and every group with <c>replicas</c>, whichever nodes hold it. It is consistent per group: groups
+/// are captured one after another.
+/// </remarks>
 public static class PaxosBackup
 {
     /// <summary>
@@ -33,7 +37,7 @@ public static class PaxosBackup
     public static Task<BackupInfo> SaveAsync(ActorSystem system, Stream destination, IReadOnlyCollection<string>? groups,
         BackupConsistency consistency, CancellationToken cancellationToken = default) =>
         // State machines encode their state on the thread that reads it, which must not be the caller's.
-        Task.Run(() => new BackupWriter(destination, consistency, cancellationToken).WriteAsync(Paxos.GetAll(system), groups),
+        Task.Run(() => new BackupWriter(destination, consistency, cancellationToken).WriteAsync(PaxosNode.Of(system), groups),
             cancellationToken);
 
     /// <summary>
@@ -63,7 +67,8 @@ public static class PaxosBackup
 
     /// <summary>
     /// Fills the empty data directory of one node of a new cluster from a backup. Call it for every node, with the same file and options,
-    /// before the node starts. If it fails or is interrupted, nodes refuse the directory until a later call succeeds.
+    /// before the node starts. If it fails or is interrupted, nodes refuse the directory until a later call succeeds. Groups with
+    /// <c>replicas</c> are spread over <c>akkapaxos.members</c>, and each node gets only its share.
     /// </summary>
     /// <param name="path">A backup, a snapshot of the key-value store, or the bytes of <see cref="Paxos.Snapshot"/>.</param>
     /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
@@ -83,7 +88,8 @@ public static class PaxosBackup
     /// <summary>
     /// Fills the empty data directory of one node of a new cluster from a surviving data directory, after the old cluster has permanently
     /// lost its majority. It keeps the source's snapshots and the values that it had accepted after them. The other nodes start empty and
-    /// join, unless <see cref="RestoreResult.RequiredNodes"/> names them. No node of the old cluster may be running.
+    /// join, unless <see cref="RestoreResult.RequiredNodes"/> names them. No node of the old cluster may be running. Entities with
+    /// <c>replicas</c> can be recovered only from a disk that has all their groups.
     /// </summary>
     /// <param name="fromDirectory">The data directory of a stopped node. It is only read.</param>
     /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>

@@ -35,7 +35,7 @@ public sealed record RestoreOptions
 /// <summary>What a restore or recovery has written.</summary>
 /// <param name="DataDirectory">The full path of the node's data directory.</param>
 /// <param name="Node">The node.</param>
-/// <param name="Groups">The groups that the directory now holds.</param>
+/// <param name="Groups">The groups that the directory now holds. Of those with <c>replicas</c>, it has only its share.</param>
 /// <param name="RequiredNodes">
 /// The nodes whose directories must be filled from the same source. Any other member starts with an empty directory, and joins.
 /// </param>

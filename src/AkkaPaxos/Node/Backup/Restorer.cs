@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
@@ -12,6 +13,7 @@ internal sealed class Restorer
     private readonly RestoreOptions _options;
     private readonly CancellationToken _cancellationToken;
     private readonly List<string> _warnings = [];
+    private readonly List<PaxosSettings> _groups; // all but the placement group, which a new cluster bootstraps
 
     /// <exception cref="ConfigurationException">A setting is missing or invalid.</exception>
     public Restorer(Config config, RestoreOptions options, CancellationToken cancellationToken)
@@ -20,7 +22,10 @@ internal sealed class Restorer
         if (options.RevisionIncrement is < 0 or > long.MaxValue / 2)
             throw BackupException.Usage("--bump-revision must be a non-negative number below 2^62");
         (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
+        InitialPlacement.RequireNodeId(_config);
         Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
+        _groups = [.. Node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
+        _warnings.AddRange(InitialPlacement.Check(_config, Node));
         if (Node.Groups.Select(group => group.Registry.WhySlotless).FirstOrDefault(why => why is not null) is { } slotless)
             throw BackupException.Usage($"nothing can be restored or recovered into this configuration: {slotless}");
     }
@@ -32,29 +37,28 @@ internal sealed class Restorer
     {
         var plan = Match(source);
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
+        var placed = plan.Select(step => step.Group).Where(group => group.Placed is not null)
+            .ToDictionary(group => group, group => InitialPlacement.MembersOf(group, source.Survivor));
+        var members = plan.SelectMany(step => step.Group.Membership.Latest.Ids).Distinct().Order().ToList();
+        var required = placed.Values.SelectMany(holders => source.Survivor is null ? holders : holders.Take(1)).Select(m => m.Id).ToList();
+        var share = plan.FindAll(step => placed.GetValueOrDefault(step.Group)?.Any(member => member.Id == Node.NodeId) != false);
         using var target = new RestoreTarget(_config, Node, _options, _cancellationToken);
         try
         {
             target.RequireEmpty();
-            var restored = plan.ConvertAll(step =>
-            {
-                var restorer = new GroupRestorer(source, step.Name, step.Group, target, _options, _warnings, _cancellationToken);
-                var (result, cluster) = restorer.Run();
-                return (Result: result, Cluster: cluster, restorer.OldMembers);
-            });
+            var restored = share.ConvertAll(step => Restore(source, step.Name, step.Group, placed.GetValueOrDefault(step.Group), target));
             _warnings.InsertRange(0, source.Warnings); // reading a group can add to them
-            _warnings.AddRange(restored
-                .SelectMany(group => CompareMembers(source, group.OldMembers, group.Cluster.Members), (group, text) => (group.Result, text))
-                .GroupBy(warning => warning.text, warning => warning.Result.Name)
-                .Select(same => same.Count() == plan.Count ? same.Key : $"{Plural([.. same])}: {same.Key}"));
-            var notes = target.Commit([.. plan.Select(step => step.Group.Group)]);
+            _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null)));
+            var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)]);
             return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
-                [.. restored.SelectMany(group => group.Cluster.Members.Voters).Distinct().Order()], _warnings)
+                [.. restored.SelectMany(group => group.Members.Voters).Union(required).Order()], _warnings)
             {
                 Source = source.Location,
                 IsRecovery = source.Survivor is not null,
-                Members = [.. restored.SelectMany(group => group.Cluster.Members.Ids).Distinct().Order()],
-                Notes = notes,
+                Members = members,
+                Notes = [.. placed.Keys.GroupBy(group => group.PartOf).Select(set =>
+                    $"this node has {restored.Count(group => set.Contains(group.Settings))} of the {set.Count()} groups of {set.Key}"),
+                    .. notes],
             };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -62,6 +66,26 @@ internal sealed class Restorer
             throw new BackupException($"{target.Folder} cannot be restored: {e.OneLine()}; fix that, and run the command again");
         }
     }
+
+    private Restored Restore(IStateSource source, string name, PaxosSettings group, IReadOnlyList<Member>? holders, RestoreTarget target)
+    {
+        if (holders is not null)
+        {
+            group.UseMembers(holders);
+            group.ResetMembership();
+        }
+        var restorer = new GroupRestorer(source, name, group, target, _options, _warnings, _cancellationToken);
+        var (result, cluster) = restorer.Run();
+        return new Restored(group, result, cluster.Members, restorer.OldMembers);
+    }
+
+    // The groups of one set may have been placed on different nodes, so their members are compared together.
+    private static IEnumerable<string> MemberWarnings(IStateSource source, List<Restored> restored) => restored
+        .GroupBy(group => group.Settings.PartOf ?? group.Settings.Group)
+        .SelectMany(set => CompareMembers(source, [.. set.Select(group => group.OldMembers)], set.First().Members)
+            .SelectMany(_ => set, (text, group) => (text, group.Result.Name)))
+        .GroupBy(warning => warning.text, warning => warning.Name)
+        .Select(same => same.Count() == restored.Count ? same.Key : $"{Plural([.. same])}: {same.Key}");
 
     private static IEnumerable<string> CustomRoleWarnings(IStateSource source, PaxosSettings group)
     {
@@ -76,10 +100,10 @@ internal sealed class Restorer
     }
 
     /// <returns>Warnings of stale or missing settings, and of a stale disk.</returns>
-    private static IEnumerable<string> CompareMembers(IStateSource source, Configuration old, Configuration configured)
+    private static IEnumerable<string> CompareMembers(IStateSource source, List<Configuration> old, Configuration configured)
     {
-        var (before, now) = (string.Join(", ", old.Ids.Order()), string.Join(", ", configured.Ids.Order()));
-        if (source.Survivor is { } node && old.Find(node) is null)
+        var (before, now) = (string.Join(", ", old.SelectMany(c => c.Ids).Distinct().Order()), string.Join(", ", configured.Ids.Order()));
+        if (source.Survivor is { } node && old.Exists(members => members.Find(node) is null))
             yield return $"{source.Location} is the disk of node {node}, which had been removed or had not finished joining (members: "
                 + $"{before}), so it lacks the cluster's later writes; use a member's disk or a newer backup if there is one";
         if (before == now) yield break;
@@ -94,14 +118,17 @@ internal sealed class Restorer
     private List<(string Name, PaxosSettings Group)> Match(IStateSource source)
     {
         var wanted = Wanted();
+        foreach (var set in wanted.Select(group => group.PartOf).OfType<string>().Distinct()) RequireWholeSet(source, set, wanted);
         var plan = wanted.Where(group => source.Groups.Contains(group.Group)).Select(group => (Name: group.Group, Group: group)).ToList();
         // A new cluster may rename a group, if it is clear which one is meant.
         if (plan.Count == 0 && source.Groups is [var only] && wanted is [var renamed]
-            && (only == "" || (renamed.PartOf is null && Node.Groups.All(group => group.Group != only))))
+            && (only == "" || (renamed.PartOf is null && _groups.All(group => group.Group != only))))
         {
             plan.Add((only, renamed));
             if (only != "") _warnings.Add($"group {only} of {source.Location} is now named {renamed.Group}");
         }
+        if (source.Groups.Count == 0)
+            throw new BackupException($"{source.Location} has no group: its node held none; use another disk, or restore a backup");
         if (plan.Count == 0)
             throw BackupException.Usage(source.Groups is [""]
                 ? $"{source.Location} does not record its group: name one of {Names(wanted)} with --group"
@@ -111,29 +138,49 @@ internal sealed class Restorer
 
         var skipped = source.Groups.Except(plan.Select(step => step.Name)).ToList();
         foreach (var entities in plan.Select(step => step.Group.PartOf).OfType<string>().Distinct())
-            if (skipped.Where(name => Node.Groups.All(group => group.Group != name)).Max(name => PartNumber(name, entities)) is { } count)
+            if (skipped.Where(name => _groups.All(group => group.Group != name)).Max(name => PartNumber(name, entities)) is { } count)
                 throw BackupException.Usage($"{source.Location} has group {entities}-{count}, whose entities would be lost: set "
                     + $"akkapaxos.groups.{entities}.count to {count}");
         if (skipped.Count > 0)
             _warnings.Add($"left out because not configured or not selected: {Plural(skipped)}; keep {source.Location} for that data");
-        if (Node.Groups.Except(plan.Select(step => step.Group)).Select(group => group.Group).ToList() is [_, ..] empty)
+        if (_groups.Except(plan.Select(step => step.Group)).Select(group => group.Group).ToList() is [_, ..] empty)
             _warnings.Add($"not restored, and so starting empty once all members are up: {Plural(empty)}");
         return plan;
     }
 
+    // Placement adopts or creates all groups of a set alike, and a node's disk lacks those that other nodes held.
+    private void RequireWholeSet(IStateSource source, string set, List<PaxosSettings> wanted)
+    {
+        if (source.GroupsElsewhere.Where(name => PartNumber(name, set) is not null).ToList() is [_, ..] elsewhere)
+            throw new BackupException($"{source.Location} has no current replica of {Plural(elsewhere)}, because {set} is spread over "
+                + "several nodes; keep the directory, and restore a backup, use a disk that has all those groups, or recover only other "
+                + "groups with --group");
+        var groups = _groups.FindAll(group => group.PartOf == set);
+        if (groups[0].Placed is null) return;
+        if (groups.Except(wanted).Any())
+            throw BackupException.Usage($"--group selects only some groups of {set}, which are restored together: use --group {set}");
+        List<int> saved = [.. source.Groups.Select(name => PartNumber(name, set)).OfType<int>()];
+        if (saved.Count == 0 || groups.Select(group => group.Group).Except(source.Groups).ToList() is not [_, ..] lacking) return;
+        throw BackupException.Usage($"{source.Location} lacks {Plural(lacking)}, and the groups of {set} are restored together: use a "
+            + "backup of all of them" + (saved.Max() == saved.Count
+                ? $", or set akkapaxos.groups.{set}.count to {saved.Count} if the old cluster had that many" : ""));
+    }
+
     private List<PaxosSettings> Wanted()
     {
-        if (_options.Groups is not { Count: > 0 } names) return [.. Node.Groups];
-        if (names.FirstOrDefault(name => !Node.Groups.Any(group => group.Group == name || group.PartOf == name)) is { } unknown)
-            throw BackupException.Usage($"the configuration has no group \"{unknown}\": it has {Names(Node.Groups)}");
-        return [.. Node.Groups.Where(group => names.Any(name => group.Group == name || group.PartOf == name))];
+        if (_options.Groups is not { Count: > 0 } names) return [.. _groups];
+        if (names.FirstOrDefault(name => !_groups.Any(group => group.Group == name || group.PartOf == name)) is { } unknown)
+            throw BackupException.Usage($"the configuration has no group \"{unknown}\": it has {Names(_groups)}");
+        return [.. _groups.Where(group => names.Any(name => group.Group == name || group.PartOf == name))];
     }
 
     private static int? PartNumber(string group, string entities) =>
         group.StartsWith($"{entities}-", StringComparison.Ordinal) && int.TryParse(group.AsSpan(entities.Length + 1), out var number)
             ? number : null;
 
-    private static string Names(IEnumerable<PaxosSettings> groups) => string.Join(", ", groups.Select(group => group.Group));
+    private static string Names(IEnumerable<PaxosSettings> groups) => BackupText.List([.. groups.Select(group => group.Group)]);
 
-    private static string Plural(IReadOnlyList<string> groups) => $"group{(groups.Count > 1 ? "s" : "")} {string.Join(", ", groups)}";
+    private static string Plural(IReadOnlyList<string> groups) => $"group{(groups.Count > 1 ? "s" : "")} {BackupText.List(groups)}";
+
+    private sealed record Restored(PaxosSettings Settings, RestoredGroup Result, Configuration Members, Configuration OldMembers);
 }

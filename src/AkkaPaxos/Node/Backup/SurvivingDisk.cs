@@ -4,6 +4,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Node;
@@ -34,6 +35,8 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
 
     public IReadOnlyList<string> Groups { get; private set; } = [];
 
+    public IReadOnlyList<string> GroupsElsewhere { get; private set; } = [];
+
     public NodeId? Survivor => _owner;
 
     public IReadOnlyList<string> Warnings => _warnings;
@@ -55,9 +58,11 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
         {
             disk.CopyStores();
             // Earlier releases listed only their first group.
-            var candidates = disk.ReadOwner().Union(node.Groups.Select(group => group.Group)).ToList();
+            var listed = disk.ReadOwner();
+            var candidates = listed.Union(node.Groups.Select(group => group.Group)).ToList();
             disk.RequireOutside(node.Shared.DataDirectory);
             disk.OpenJournal(candidates);
+            if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup)) disk.KeepCurrentReplicas(listed);
             return disk;
         }
         catch (Exception e)
@@ -172,6 +177,42 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
         (_stores, Groups) = (stores, found);
     }
 
+    // The disk of a placed node may have groups that it has erased, is about to erase, or has not finished receiving.
+    private void KeepCurrentReplicas(IReadOnlyList<string> listed)
+    {
+        var map = ReadPlacement();
+        var placed = (map?.Groups.Keys ?? []).Union(listed.Union(Groups).Where(MayBePlaced)).Except([ClusterMap.PlacementGroup]).ToList();
+        GroupsElsewhere = placed.FindAll(group => !Groups.Contains(group) || !IsVoter(ReadDisk(group))
+            || map?.Groups.GetValueOrDefault(group)?.Departures.ContainsKey(_owner) == true);
+        Groups = [.. Groups.Except([.. GroupsElsewhere, ClusterMap.PlacementGroup])];
+
+        // The saved placement may be older than a set, so every group with a number counts.
+        static bool MayBePlaced(string group) => group.LastIndexOf('-') is > 0 and var dash && int.TryParse(group.AsSpan(dash + 1), out _);
+
+        bool IsVoter(DiskMemory disk) =>
+            disk is { IsMember: true, Own: { } own } && (disk.Configurations?.Latest ?? disk.Founding)?.Counts(_owner, own.Disk) != false;
+    }
+
+    private ClusterMap? ReadPlacement()
+    {
+        try
+        {
+            return new MapFile(_copy!).Load();
+        }
+        catch (IOException)
+        {
+            _warnings.Add($"{Path.Combine(Location, MapFile.Name)} is damaged, so a group that had just moved away may lack later writes");
+            return null;
+        }
+    }
+
+    private DiskMemory ReadDisk(string group)
+    {
+        var disk = DiskMemory.Empty;
+        _stores.Replay(IdOf(group, "disk"), (record, _) => disk = disk.With(record));
+        return disk;
+    }
+
     private static Config SqlJournalIn(string folder) => ConfigurationFactory.ParseString($$"""
         akka.persistence.journal {
           plugin = "akka.persistence.journal.sql"
@@ -189,8 +230,7 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
     {
         try
         {
-            var (disk, acceptor, replica) = (DiskMemory.Empty, new DurableAcceptorState(_owner), IdOf(group, "replica"));
-            _stores.Replay(IdOf(group, "disk"), (record, _) => disk = disk.With(record));
+            var (disk, acceptor, replica) = (ReadDisk(group), new DurableAcceptorState(_owner), IdOf(group, "replica"));
             if (disk.Variant != "")
                 throw new BackupException($"group {group} of {Location} was written by the protocol variant {disk.Variant}, whose "
                     + "acknowledged writes recovery could lose; keep the directory, and restore a backup instead");

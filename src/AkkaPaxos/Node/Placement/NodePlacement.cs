@@ -35,6 +35,7 @@ internal sealed class NodePlacement : IPlacementHost
         if ((members.Length > 1 || group.Settings.JoinCluster) && cluster.Settings.SeedNodes.IsEmpty)
             cluster.JoinSeedNodes(members.Select(Address.Parse));
         Operations = new PaxosPlacement(system, node, this);
+        system.ActorOf(BackupSource.Props(node), BackupSource.Name);
     }
 
     public PlacementSettings Settings { get; }
@@ -77,6 +78,8 @@ internal sealed class NodePlacement : IPlacementHost
     public void Erase(PlacedGroup group, IActorRef replyTo) => _supervisor.Tell(new ReleaseGroup(group.Name, replyTo));
 
     public IActorRef AgentAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{PlacementAgent.Name}");
+
+    public IActorRef BackupSourceAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{BackupSource.Name}");
 
     public void Down(string address) => Cluster.Get(_system).Down(Address.Parse(address));
 

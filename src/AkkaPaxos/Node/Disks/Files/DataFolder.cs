@@ -97,10 +97,10 @@ internal sealed partial class DataFolder : IDisposable
                 + "command again");
     }
 
-    /// <summary>Whether a name in the folder is that of the lock, the journal, the snapshots or a state machine's files.</summary>
+    /// <summary>Whether a name in the folder is that of the lock, the placement, the stores or a state machine's files.</summary>
     public static bool IsOwnEntry(string name) => name is LockName or HolderName or GroupsName or "log" or "log.ready"
         || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal)
-        || name.StartsWith(StateName, StringComparison.Ordinal);
+        || name.StartsWith(StateName, StringComparison.Ordinal) || name.StartsWith(MapFile.Name, StringComparison.Ordinal);
 
     /// <summary>Whether a name in the folder is that of a file that <see cref="Take"/> creates.</summary>
     public static bool IsLockEntry(string name) => name is LockName or HolderName;

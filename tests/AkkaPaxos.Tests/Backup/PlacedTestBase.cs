@@ -1,0 +1,47 @@
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+using static AkkaPaxos.Tests.Typed.TypedNodeTests;
+
+namespace AkkaPaxos.Tests.Backup;
+
+/// <summary>Clusters whose accounts are placed.</summary>
+public abstract class PlacedTestBase : RestoreTestBase
+{
+    private const string Clustered = """
+        akka.actor.provider = cluster
+        akka.cluster { seed-node-timeout = 1s, gossip-interval = 200ms, leader-actions-interval = 200ms }
+        """;
+
+    protected static string Accounts(int count, int? replicas = 3) =>
+        Group<AccountOnDisk>("accounts", $"count = {count}{(replicas is null ? "" : $", replicas = {replicas}")}");
+
+    protected static IReplicatedEntities<Account> AccountsOf(ActorSystem node) => Replicated.GetEntities<Account>(node, "accounts");
+
+    private protected static ClusterMap? MapOf(ActorSystem node) => PaxosNode.Of(node).Placement!.State.Map;
+
+    protected Config[] Placed(string name, int size, string settings) =>
+        [.. Cluster(name, size, settings).Select(config => With(Clustered, config))];
+
+    protected static Config With(string settings, Config config) => ConfigurationFactory.ParseString(settings).WithFallback(config);
+
+    /// <summary>A node that has only a seed node, and no member list.</summary>
+    protected Config Joining(string name, ActorSystem seed, string settings) => With($"""
+        akkapaxos.node-id = 0
+        akkapaxos.members = []
+        akka.cluster.seed-nodes = ["{PaxosNode.Of(seed).Settings.Shared.Address}"]
+        """, Placed(name, 1, settings)[0]);
+
+    /// <summary>Waits until every node knows that all groups have their replicas, spread evenly over these nodes.</summary>
+    protected static Task Settled(params ActorSystem[] nodes) => Eventually.Holds(
+        () => nodes.All(node => MapOf(node) is { Sets.Count: > 1 } map && map.Nodes.Count == nodes.Length
+            && map.Sets.Values.All(set => IsEven(map, set) && map.GroupsOf(set).All(group =>
+                group is { Stage: GroupStage.Established, IsMoving: false, Departures.IsEmpty: true }
+                && group.Voters.Count == set.Replicas))),
+        () => string.Join("\n", nodes.Select(node => $"{PaxosNode.Of(node).Placement!.State.Problem} {MapOf(node)?.ToProto()}")));
+
+    private static bool IsEven(ClusterMap map, GroupSet set) =>
+        map.Nodes.Keys.Select(node => map.GroupsOf(set).Count(group => group.HasMember(node))).ToList() is var loads
+        && loads.Max() - loads.Min() <= 1;
+}
