@@ -144,6 +144,18 @@ public class AcceptorPartsTests
     }
 
     [Fact]
+    public void Votes_are_dropped_beyond_an_eighth_of_the_heap_only_during_a_state_transfer()
+    {
+        var context = NewContext();
+        var pending = new PendingAccepts(context);
+        var limit = Math.Max(Heap.Limit / 8, 4 * context.Settings.SnapshotBytes);
+        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, 2 * limit));
+        context.Health.IsReceivingState = true;
+        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit - 100));
+        Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit + 100));
+    }
+
+    [Fact]
     public void Every_64_KiB_from_a_remote_leader_count_as_a_heartbeat()
     {
         var hints = new LivenessHints(Self, () => Seconds(60));

@@ -17,6 +17,10 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
 
     private TestProbe Peer(int node) => Peers.ReplicaProbe(node);
 
+    private TestProbe Source(int node) => Peers.SnapshotterProbe(node);
+
+    private static FetchSnapshot Fetch(long slot, long offset) => new(slot, offset) { From = new NodeId(1) };
+
     private IActorRef Start()
     {
         var fetcher = Start("fetcher", typeof(Fetcher));
@@ -242,15 +246,15 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
     {
         var fetcher = StartBehind((2, 50));
         Assert.True(Next<CatchUp>(Peer(2)).ReadsParts);
-        var peer = CreateTestProbe();
+        var peer = Source(2);
         fetcher.Tell(new SnapshotOffer(45, 5), peer.Ref);
-        peer.ExpectMsg(new FetchSnapshot(45, 0), InTime);
+        peer.ExpectMsg(Fetch(45, 0), InTime);
         fetcher.Tell(new SnapshotChunk(45, 0, 5, new byte[] { 1, 2, 3 }), peer.Ref);
         fetcher.Tell(new SnapshotChunk(45, 0, 5, new byte[] { 1, 2, 3 }), peer.Ref); // repeated
         Sync(fetcher);
         Assert.False(peer.HasMessages); // not before it is on disk
         Keep(fetcher, 45, 0, 3);
-        peer.ExpectMsg(new FetchSnapshot(45, 3), InTime);
+        peer.ExpectMsg(Fetch(45, 3), InTime);
         fetcher.Tell(new SnapshotChunk(45, 3, 5, new byte[] { 4, 5 }), peer.Ref);
         Keep(fetcher, 45, 3, 5);
         fetcher.Tell(new CaughtUp(45), Replica.Ref); // the snapshotter has told it
@@ -270,30 +274,56 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         }
         ExpectNone<CatchUp>(fetcher, Peer(3));
         fetcher.Tell(new SnapshotOffer(48, 1000), Peer(2).Ref);
-        Assert.Equal(new FetchSnapshot(48, 0), Next<FetchSnapshot>(Peer(2)));
+        Assert.Equal(Fetch(48, 0), Next<FetchSnapshot>(Source(2)));
     }
 
     [Fact]
-    public void A_chunk_that_is_lost_is_asked_for_again_and_a_transfer_that_is_cut_off_goes_on_where_the_same_snapshot_is_offered()
+    public void A_silent_source_is_asked_again_and_is_replaced_only_while_another_peer_is_reachable()
     {
         var fetcher = StartBehind((2, 50), (3, 40));
         Next<CatchUp>(Peer(2));
-        fetcher.Tell(new SnapshotOffer(45, 1000), Peer(2).Ref);
-        Assert.Equal(new FetchSnapshot(45, 0), Next<FetchSnapshot>(Peer(2)));
-        fetcher.Tell(new SnapshotChunk(45, 0, 1000, new byte[10]), Peer(2).Ref);
+        fetcher.Tell(new SnapshotOffer(45, 1000), Source(2).Ref);
+        Assert.Equal(Fetch(45, 0), Next<FetchSnapshot>(Source(2)));
+        fetcher.Tell(new SnapshotChunk(45, 0, 1000, new byte[10]), Source(2).Ref);
         Keep(fetcher, 45, 0, 10);
-        Assert.Equal(new FetchSnapshot(45, 10), Next<FetchSnapshot>(Peer(2)));
-        Looks(fetcher, 3, At(1));
-        Assert.Equal(new FetchSnapshot(45, 10), Next<FetchSnapshot>(Peer(2)));
-        Looks(fetcher, 30, At(1)); // it says nothing more
+        Assert.Equal(Fetch(45, 10), Next<FetchSnapshot>(Source(2)));
+        Looks(fetcher, 40, At(1));
+        Assert.Equal(Fetch(45, 10), Next<FetchSnapshot>(Source(2)));
+        ExpectNone<CatchUp>(fetcher, Peer(3));
+        for (var look = 0; look < 35; look++)
+        {
+            Say(fetcher, 3, 70);
+            Looks(fetcher, 1, At(1));
+        }
         Assert.Equal(1, Next<CatchUp>(Peer(3)).FromSlot);
-        fetcher.Tell(new SnapshotOffer(45, 1000), Peer(3).Ref);
-        Assert.Equal(new FetchSnapshot(45, 10), Next<FetchSnapshot>(Peer(3)));
-        fetcher.Tell(new SnapshotOffer(60, 1000), Peer(3).Ref); // it has taken another one meanwhile
-        Assert.Equal(new FetchSnapshot(60, 0), Next<FetchSnapshot>(Peer(3)));
-        fetcher.Tell(new SnapshotChunk(45, 10, 1000, new byte[990]), Peer(2).Ref); // too late
+        fetcher.Tell(new SnapshotOffer(60, 1000), Source(3).Ref);
+        Assert.Equal(Fetch(60, 0), Next<FetchSnapshot>(Source(3)));
+        fetcher.Tell(new SnapshotChunk(45, 10, 1000, new byte[990]), Source(2).Ref); // too late
         Sync(fetcher);
         Assert.False(Snapshotter.HasMessages);
+    }
+
+    [Fact]
+    public void After_a_restart_it_fetches_the_rest_and_the_log_from_the_same_source_until_the_replica_has_caught_up()
+    {
+        var fetcher = Start();
+        Say(fetcher, 2, 500);
+        Say(fetcher, 3, 600);
+        var pending = new TransferPending(new NodeId(2), new SnapshotOffer(45, 30), IsPartial: true);
+        fetcher.Tell(pending, Snapshotter.Ref);
+        Keep(fetcher, 45, 30, 20);
+        Source(2).ExpectMsg(Fetch(45, 20), InTime);
+        fetcher.Tell(new SnapshotChunk(45, 20, 30, new byte[10]), Source(2).Ref);
+        Keep(fetcher, 45, 20, 30);
+        Looks(fetcher, 10, At(45));
+        Assert.Equal(45, Next<CatchUp>(Peer(2)).FromSlot);
+        ExpectNone<CatchUp>(fetcher, Peer(3));
+        fetcher.Tell(pending, Snapshotter.Ref);
+        ExpectNone<TransferEnded>(fetcher, Snapshotter);
+
+        Looks(fetcher, 3, At(600));
+        fetcher.Tell(pending, Snapshotter.Ref);
+        Snapshotter.ExpectMsg<TransferEnded>(InTime);
     }
 
     [Fact]
@@ -302,13 +332,13 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         var fetcher = StartBehind((2, 50));
         Next<CatchUp>(Peer(2));
         fetcher.Tell(new SnapshotOffer(45, 1000), Peer(2).Ref);
-        Next<FetchSnapshot>(Peer(2));
+        Next<FetchSnapshot>(Source(2));
         fetcher.Tell(new SnapshotChunk(45, 0, 1000, new byte[10]), Peer(2).Ref);
         Keep(fetcher, 45, 0, 10);
-        Next<FetchSnapshot>(Peer(2));
+        Next<FetchSnapshot>(Source(2));
         fetcher.Tell(new SnapshotChunk(45, 10, 1000, new byte[10]), Peer(2).Ref);
         Keep(fetcher, 45, 10, 0);
-        Assert.Equal(new FetchSnapshot(45, 0), Next<FetchSnapshot>(Peer(2)));
+        Assert.Equal(Fetch(45, 0), Next<FetchSnapshot>(Source(2)));
     }
 
     [Fact]
@@ -317,9 +347,9 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         var fetcher = StartBehind((2, 50));
         Next<CatchUp>(Peer(2));
         fetcher.Tell(new SnapshotOffer(45, 1000), Peer(2).Ref);
-        Next<FetchSnapshot>(Peer(2));
+        Next<FetchSnapshot>(Source(2));
         Looks(fetcher, 10, At(45));
-        ExpectNone<FetchSnapshot>(fetcher, Peer(2));
+        ExpectNone<FetchSnapshot>(fetcher, Source(2));
         fetcher.Tell(new SnapshotChunk(45, 0, 1000, new byte[10]), Peer(2).Ref);
         Sync(fetcher);
         Assert.False(Snapshotter.HasMessages);
@@ -333,7 +363,7 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         fetcher.Tell(new SnapshotOffer(1, 10), Peer(2).Ref); // of where the replica is already
         Looks(fetcher, 1, At(1));
         Next<CatchUp>(Peer(3));
-        ExpectNone<FetchSnapshot>(fetcher, Peer(2));
+        ExpectNone<FetchSnapshot>(fetcher, Source(2));
     }
 
     [Fact]
@@ -341,6 +371,6 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
     {
         var fetcher = Start();
         fetcher.Tell(new SnapshotOffer(45, 1000), Peer(2).Ref);
-        ExpectNone<FetchSnapshot>(fetcher, Peer(2));
+        ExpectNone<FetchSnapshot>(fetcher, Source(2));
     }
 }

@@ -33,6 +33,9 @@ public class RecordChecksumTests : RoleTestBase
         new(new ReplicaSnapshot(7, new byte[] { 0, 1, 254, 255 }), "ReplicaSnapshot", "080712040001FEFF", "E8E00FCF"),
         new(new SavedSnapshot(7, 1000, 400, 2, 5), "SavedSnapshot", "080710E80718900320022805", "2D5138BB"),
         new(new SavedChunk(7, 400, new byte[] { 0, 1, 254, 255 }), "SavedChunk", "08071090031A040001FEFF", "C1F1F5F2"),
+        new(new SavedDecisions([new Decision(9, B(4, 2), Value.NoOp)]), "SavedDecisions", "0A0A08091204080410021A00", "D60CAD16"),
+        new(new SavedSnapshot(7, 1000, 400, 2, 5) { Transfers = Transfers }, "SavedSnapshot",
+            "080710E8071890032002280532230A0103120A08031064180A2001280218642003283230023A0A08091064180A20032804", "5A3DBA74"),
         new(new DiskStarted(Third, IsAdopted: true, WaitsForWelcome: false), "DiskStarted",
             "0A1409070000000000000010031909000000000000001001", "D80E2C92"),
         new(new StartWelcomed(), "StartWelcomed", "", "CE4B6BE4"),
@@ -53,6 +56,17 @@ public class RecordChecksumTests : RoleTestBase
     ];
 
     private static Configuration OfOne => new([new Member(new NodeId(1), "a", Disk: new DiskId(7))]);
+
+    private static SavedTransfers Transfers => new()
+    {
+        Receivers = [new NodeId(3)],
+        Retained = new SavedSnapshot(3, 100, 10, 1, 2),
+        StateBytes = 100,
+        LogFrom = 3,
+        LogBytes = 50,
+        Source = new NodeId(2),
+        Partial = new SavedSnapshot(9, 100, 10, 3, 4),
+    };
 
     private static DiskStart Third => new(new DiskId(7), 3, 9);
 

@@ -13,7 +13,7 @@ namespace AkkaPaxos.Tests;
 /// The snapshotter of node 1 among probes, the replica beside it one of them, in virtual time: when it takes a snapshot, what it serves,
 /// what survives which restart, and what the acceptor may forget (invariant A3).
 /// </summary>
-public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, virtualTime: true)
+public sealed partial class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, virtualTime: true)
 {
     private TestProbe Replica => Peers.ReplicaProbe(1);
 
@@ -297,8 +297,8 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         for (var offset = from; ; offset += chunk)
         {
             snapshotter.Tell(snapshot.Chunk(offset, chunk), Fetcher.Ref);
-            if (offset + chunk >= snapshot.Bytes.Length) return Fetcher.ExpectMsg<SnapshotKept>(InTime);
-            Fetcher.ExpectMsg(new SnapshotKept(snapshot.SlotOut, offset + chunk), InTime);
+            if (offset + chunk >= snapshot.Bytes.Length) return Next<SnapshotKept>(Fetcher);
+            Assert.Equal(new SnapshotKept(snapshot.SlotOut, offset + chunk), Next<SnapshotKept>(Fetcher));
         }
     }
 
@@ -418,7 +418,9 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         Replica.ExpectMsg(CaptureState.Whole, InTime);
         snapshotter.Tell(new CapturedState(12, () => [new byte[] { 1, 2, 3 }]), Replica.Ref);
         behind.FishForMessage(m => m is SnapshotOffer { Slot: 12, Size: 28 }, InTime);
-        AssertIs(snapshotter, 12, [1, 2, 3]);
+        snapshotter.Tell(Fetch(12, 0), behind.Ref);
+        Assert.Equal(Sent(12, [1, 2, 3]).Bytes, Next<SnapshotChunk>(behind).Bytes.ToArray());
+        Assert.Equal(11, Offered(snapshotter));
     }
 
     [Fact]
@@ -463,11 +465,11 @@ public sealed class SnapshotterTests() : RoleTestBase(GatedSnapshotStore.Hocon, 
         Assert.Equal((11, 20, 28, 8), (last.Slot, last.Offset, last.Size, last.Bytes.Length));
         snapshotter.Tell(new FetchSnapshot(11, 28), behind.Ref); // there is no such chunk
         behind.ExpectMsg(new SnapshotOffer(11, 28), InTime);
-        // That one would have to begin anew with a newer one, and so again and again: none is taken for 3 s.
+        // The next snapshot is postponed for 3 s.
         for (var look = 0; look < 30; look++) ExpectNotDue(snapshotter, At(21));
-        Take(snapshotter, 21, [4, 5]);
-        snapshotter.Tell(new FetchSnapshot(11, 20), behind.Ref); // it is not there any more
-        behind.ExpectMsg(new SnapshotOffer(21, 27), InTime);
+        TakeWithLog(snapshotter, 11, 21, [4, 5]);
+        snapshotter.Tell(new FetchSnapshot(11, 20), behind.Ref); // it names no node, like an earlier release
+        Assert.Equal(last.Bytes.ToArray(), behind.ExpectMsg<SnapshotChunk>(InTime).Bytes.ToArray());
     }
 
     [Fact]

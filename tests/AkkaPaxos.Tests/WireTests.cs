@@ -91,6 +91,7 @@ public class WireTests : RoleTestBase
         new ReplicaSnapshot(7, Bytes),
         new SavedSnapshot(7, 1L << 40, 1 << 19, 2, 1L << 41),
         new SavedChunk(7, 1L << 33, Bytes),
+        new SavedDecisions([new Decision(9, B(4, 2), Value.NoOp)]),
         new Hello(new NodeId(1), "akka.tcp://a@b:1",
             [new Member(new NodeId(1), "akka.tcp://a@b:1"), new Member(new NodeId(2), "akka.tcp://a@b:2")], "acceptor: full"),
         new Hello(new NodeId(1), "akka.tcp://a@b:1", [], "", ClientUrl: "http://b:2379"),

@@ -51,10 +51,10 @@ public sealed record LeaderRound(long Round) : IPaxosRecord;
 /// Its bytes (StateStream.cs); 0 where there is no snapshot yet, or the application's own files hold the state of this slot or a later one.
 /// </param>
 /// <param name="ChunkBytes">Those of each chunk but the last.</param>
-/// <param name="Place">Where its chunks are: 1 or 2, in turn; 0 where it is a single record (Upgrades/ReplicaSnapshot.cs).</param>
+/// <param name="Place">Where its chunks are: 1 or 2, or 3 in a transfer; 0 for a single record (Upgrades/ReplicaSnapshot.cs).</param>
 /// <param name="FirstChunk">The number of its first chunk, which is higher than any chunk's of an earlier try.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int Place, long FirstChunk) : IPaxosRecord
+public sealed partial record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int Place, long FirstChunk) : IPaxosRecord
 {
     /// <summary>What counts before anything was saved.</summary>
     internal static readonly SavedSnapshot None = new(1, 0, 1, 0, 0);
@@ -63,9 +63,10 @@ public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int
     /// <param name="replica">The replica's persistence id.</param>
     internal string ChunksOf(string replica) => Place == 0 ? replica : $"{replica}-chunks-{Place}";
 
-    /// <summary>The persistence ids that chunks can have besides the replica's own.</summary>
+    /// <summary>The persistence ids that chunks and retained log pages can have besides the replica's own.</summary>
     internal static IEnumerable<string> ChunkIdsOf(string replica) =>
-        Enumerable.Range(1, 2).Select(place => (None with { Place = place }).ChunksOf(replica));
+        Enumerable.Range(1, MaxPlace).Select(place => (None with { Place = place }).ChunksOf(replica))
+            .Append(SavedDecisions.PersistenceId(replica));
 
     /// <summary>The number of the chunk that begins with a byte.</summary>
     internal long NumberOf(long offset) => FirstChunk + offset / ChunkBytes;

@@ -105,8 +105,8 @@ internal sealed class MultiPaxosCodecs : ICodecs
             m => new() { Slot = m.Slot, Size = m.Size },
             p => new(p.Slot, p.Size)),
         Codec.Of<FetchSnapshot, Proto.FetchSnapshot>("FetchSnapshot/1",
-            m => new() { Slot = m.Slot, Offset = m.Offset },
-            p => new(p.Slot, p.Offset)),
+            m => new() { Slot = m.Slot, Offset = m.Offset, From = m.From.Value },
+            p => new(p.Slot, p.Offset) { From = new(p.From) }),
         Codec.Of<SnapshotChunk, Proto.SnapshotChunk>("SnapshotChunk/1",
             m => new() { Slot = m.Slot, Offset = m.Offset, Size = m.Size, Bytes = m.Bytes.ToProto() },
             p => new(p.Slot, p.Offset, p.Size, p.Bytes.Memory)),
@@ -145,14 +145,49 @@ internal sealed class MultiPaxosCodecs : ICodecs
         Codec.Of<ReplicaSnapshot, Proto.ReplicaSnapshot>("ReplicaSnapshot/1",
             m => new() { SlotOut = m.SlotOut, State = m.State.ToProto() },
             p => new(p.SlotOut, p.State.Memory)),
-        Codec.Of<SavedSnapshot, Proto.SavedSnapshot>("SavedSnapshot/1",
-            m => new() { SlotOut = m.SlotOut, Size = m.Size, ChunkBytes = m.ChunkBytes, Place = m.Place, FirstChunk = m.FirstChunk },
-            p => p.ChunkBytes > 0 ? new(p.SlotOut, p.Size, p.ChunkBytes, p.Place, p.FirstChunk)
-            : throw new FormatException("a snapshot's chunk size must be positive")),
+        Codec.Of<SavedSnapshot, Proto.SavedSnapshot>("SavedSnapshot/1", ToProto, ToSnapshot),
         Codec.Of<SavedChunk, Proto.SavedChunk>("SavedChunk/1",
             m => new() { SlotOut = m.SlotOut, Offset = m.Offset, Bytes = m.Bytes.ToProto() },
             p => new(p.SlotOut, p.Offset, p.Bytes.Memory)),
+        Codec.Of<SavedDecisions, Proto.Decisions>("SavedDecisions/1",
+            m => new() { Entries = { m.Entries.Select(ToProto) } },
+            p => new(p.Entries.Select(ToDecision).ToArray())),
     ];
+
+    private static Proto.SavedSnapshot ToProto(SavedSnapshot m) => new()
+    {
+        SlotOut = m.SlotOut,
+        Size = m.Size,
+        ChunkBytes = m.ChunkBytes,
+        Place = m.Place,
+        FirstChunk = m.FirstChunk,
+        Transfers = m.Transfers is not { } t ? null : new()
+        {
+            Receivers = { t.Receivers.Select(node => node.Value) },
+            Retained = t.Retained is null ? null : ToProto(t.Retained),
+            StateBytes = t.StateBytes,
+            LogFrom = t.LogFrom,
+            LogBytes = t.LogBytes,
+            Source = t.Source.Value,
+            Partial = t.Partial is null ? null : ToProto(t.Partial),
+        },
+    };
+
+    private static SavedSnapshot ToSnapshot(Proto.SavedSnapshot p) =>
+        p.ChunkBytes <= 0 ? throw new FormatException("a snapshot's chunk size must be positive")
+        : new(p.SlotOut, p.Size, p.ChunkBytes, p.Place, p.FirstChunk)
+        {
+            Transfers = p.Transfers is not { } t ? null : new()
+            {
+                Receivers = t.Receivers.Select(node => new NodeId(node)).ToArray(),
+                Retained = t.Retained is null ? null : ToSnapshot(t.Retained),
+                StateBytes = t.StateBytes,
+                LogFrom = t.LogFrom,
+                LogBytes = t.LogBytes,
+                Source = new(t.Source),
+                Partial = t.Partial is null ? null : ToSnapshot(t.Partial),
+            },
+        };
 
     private const long RoundBelowEveryBallot = -1;
 

@@ -22,6 +22,8 @@ namespace AkkaPaxos.MultiPaxos;
 //     |<------SnapshotChunk-----|
 //     |-SnapshotChunk--->Snapshotter1                written to the disk here, and so on with the next chunk
 //     |<-SnapshotKept----|
+//     |-CatchUp---->|-CatchUp-->|                    once replica 1 has loaded the snapshot
+//     |<--------Decisions-------|                    from the log that snapshotter 2 has retained on disk meanwhile
 //
 //   Replica1   Snapshotter1
 //     |-GetState------>|                             when the replica starts, or when a snapshot is on disk that is
@@ -105,13 +107,30 @@ public sealed record SnapshotOffer(long Slot, long Size) : IPaxosMessage;
 /// Fetcher to the snapshotter that made an offer, or replica to the one beside it: send me the chunk that begins at this byte.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage;
+public sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage
+{
+    /// <summary>The fetcher's node; <see cref="NodeId.None"/> from the local replica, and from earlier releases.</summary>
+    internal NodeId From { get; init; }
+}
 
 /// <summary>
 /// A chunk of a snapshot. The fetcher hands it to the snapshotter beside it, which writes it and answers with <see cref="SnapshotKept"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotChunk(long Slot, long Offset, long Size, ReadOnlyMemory<byte> Bytes) : IPaxosMessage;
+public sealed record SnapshotChunk(long Slot, long Offset, long Size, ReadOnlyMemory<byte> Bytes) : IPaxosMessage
+{
+    /// <summary>The node that sent it. The fetcher sets this for the local snapshotter; it is not serialized.</summary>
+    internal NodeId Source { get; init; }
+}
+
+/// <summary>Snapshotter to the local fetcher, until it answers <see cref="TransferEnded"/>: a state transfer has begun.</summary>
+/// <param name="Source">The sending node.</param>
+/// <param name="Snapshot">The snapshot that is being received, or else the latest one.</param>
+/// <param name="IsPartial">Whether chunks of it are missing.</param>
+internal sealed record TransferPending(NodeId Source, SnapshotOffer Snapshot, bool IsPartial) : INodeMessage;
+
+/// <summary>Fetcher to the local snapshotter: the replica has caught up, or the sending node was given up.</summary>
+internal sealed record TransferEnded : INodeMessage;
 
 /// <summary>Snapshotter to the local fetcher: this much of a peer's snapshot is on disk.</summary>
 /// <param name="Slot">The snapshot's.</param>
@@ -197,6 +216,9 @@ public sealed record CaptureState : INodeMessage
 
     /// <summary>Whether the application's part is wanted in any case.</summary>
     internal bool IsWhole { get; private init; }
+
+    /// <summary>Whether the acceptor first journals which slots were executed, for a <see cref="LogPageReader"/> after a crash.</summary>
+    internal bool RecordsExecuted { get; init; }
 }
 
 /// <summary>

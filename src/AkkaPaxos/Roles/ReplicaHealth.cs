@@ -7,6 +7,7 @@ internal sealed class ReplicaHealth
 {
     private volatile bool _isFailing;
     private volatile bool _isRebuilding;
+    private volatile bool _isReceivingState;
     private volatile bool _isBehindSnapshot;
     private volatile bool _acceptorKeepsDigests;
     private volatile string? _snapshotProblem;
@@ -27,6 +28,9 @@ internal sealed class ReplicaHealth
     /// the missing slots decided again, and the replica would execute them with code that may have changed instead of fetching them.
     /// </summary>
     public bool IsBehindSnapshot { get => _isBehindSnapshot; set => _isBehindSnapshot = value; }
+
+    /// <summary>Whether the replica is receiving a peer's state, or the log after it. The local acceptor then bounds its log.</summary>
+    public bool IsReceivingState { get => _isReceivingState; set => _isReceivingState = value; }
 
     /// <summary>Whether damaged state files were moved aside, and the replica has not regained what they held.</summary>
     public bool IsRebuilding => _isRebuilding;

@@ -228,6 +228,11 @@ public class ReplicatedState
     internal bool Open(string folder)
     {
         if (_files?.Open(folder) is not { } kept) return false;
+        if (CanCommitPartialRestore && kept.Span.SequenceEqual(PartialRestore))
+        {
+            _files.Clear();
+            return false;
+        }
         RestoreFirst(kept);
         if (RestoredChecksum != _saved?.Checksum)
             throw new StateFilesException($"the state machine's files in {folder} are corrupt: their state before slot "
@@ -257,6 +262,21 @@ public class ReplicatedState
         _files?.Open(folder);
         _files?.Clear();
     }
+
+    /// <summary>
+    /// Commits the parts that were restored so far, because one transaction would put a second copy of the state into SQLite's write-ahead
+    /// log. The snapshot must be on disk: after a crash, <see cref="Open"/> finds no state in the files.
+    /// </summary>
+    internal void CommitPartialRestore()
+    {
+        if (CanCommitPartialRestore) _files?.Checkpoint(PartialRestore.ToArray())();
+    }
+
+    // Only the library's own stores. Other state machines may take a checkpoint for the end of a restore.
+    private bool CanCommitPartialRestore => _application is IScrubbable;
+
+    // Not a valid protobuf, so earlier releases refuse such files.
+    private static ReadOnlySpan<byte> PartialRestore => [0];
 
     /// <summary>Closes the application's own files.</summary>
     internal void Close() => _files?.Close();

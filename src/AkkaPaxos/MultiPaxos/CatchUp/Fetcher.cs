@@ -9,17 +9,15 @@ namespace AkkaPaxos.MultiPaxos;
 /// requests decisions from one that stays ahead.
 /// </summary>
 /// <remarks>
-/// If the peer no longer keeps the decisions, it offers its snapshot, which is passed in chunks to the local snapshotter. The fetcher has
-/// no state that must survive a restart.
+/// If the peer no longer keeps the decisions, it offers its snapshot, which is passed in chunks to the local snapshotter. The fetcher then
+/// stays with that peer (<see cref="TransferSource"/>). It stores nothing: after a restart the snapshotter reminds it of the transfer.
 /// </remarks>
 public class Fetcher : UntypedActor, IWithTimers
 {
     // The fetcher looks once a progress interval. After so many looks without an answer it asks another replica.
     private const long Patience = 3;
-    // A snapshot takes longer, as each chunk is read from a disk there and written to one here. Each MiB that is here earns another look:
-    // another node has a snapshot of another slot, and all would have to be fetched again.
-    private const long TransferPatience = 30;
-    private const long MostTransferPatience = 300;
+    // After this many looks without an answer from the local snapshotter, a chunk is fetched again.
+    private const long WriteTimeout = 30;
 
     private readonly RoleContext _context;
     private readonly RoleLink _link;
@@ -35,7 +33,8 @@ public class Fetcher : UntypedActor, IWithTimers
     private bool _isBrought;               // the replica has been given what came, and has not said how far it led
     private SnapshotTransfer? _transfer;
     private long _transferLook;            // the last look at which something of it came, or was asked for again
-    private bool _isGoingOn;               // the transfer goes on where it was broken off, and nothing has come since
+    private TransferSource? _source;       // never null during a transfer
+    private bool _hasHadSource;
     private bool _isWriting;               // a chunk is on its way to the disk
 
     /// <summary>The fetcher of a node.</summary>
@@ -75,6 +74,7 @@ public class Fetcher : UntypedActor, IWithTimers
             case SnapshotOffer m: OnSnapshotOffer(m); break;
             case SnapshotChunk m: OnSnapshotChunk(m); break;
             case SnapshotKept m: OnSnapshotKept(m); break;
+            case TransferPending m: OnTransferPending(m); break;
             case CaughtUp m: OnCaughtUp(m); break;
             case GetOthersProgress: Sender.Tell(new OthersProgress([.. _lag.Peers]), Self); break;
             default: Unhandled(message); break;
@@ -104,19 +104,22 @@ public class Fetcher : UntypedActor, IWithTimers
         foreach (var peer in _context.Membership.Replicas(_slotOut).Where(n => n != _context.Self)) Tell(peer, _progress);
 
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;
-        if (_transfer is not null) AskAgain();
+        if (_transfer is null ? !replica.IsRecalling : !_isWriting) ReviewSource(); // otherwise the delay is this node's own
+        if (_transfer is not null)
+        {
+            _lag.WaitFor(_source!.Node, _looks);
+            AskAgain();
+        }
         if (replica.IsRecalling) return; // another node might send its whole state for what is on the disk here
-        if (_lag.Look(_slotOut, replica.Decided, replica.DecidedBy, _looks, PatienceNow) is { } next) Ask(next);
+        if (_lag.Look(_slotOut, replica.Decided, replica.DecidedBy, _looks, Patience) is { } next) Ask(next);
     }
-
-    private long PatienceNow =>
-        _transfer is { } transfer ? Math.Min(TransferPatience + (transfer.Offset >> 20), MostTransferPatience) : Patience;
 
     // A node that is no member, or none any more, learns from the answer what has become of the cluster. It gets one answer between two
     // looks, as it may take this node for a stranger, too.
     private void OnProgress(Progress other)
     {
         _lag.Heard(other);
+        _source?.OnReport(other.From);
         // A peer that is awake gets reports as from an idle group. The answer to this replica's own report comes too soon to cause another.
         if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.IdleSlowdown * _context.Settings.ProgressInterval / 2)
         {
@@ -139,10 +142,15 @@ public class Fetcher : UntypedActor, IWithTimers
 
     private void OnDecisions(Decisions decisions)
     {
-        if (decisions.Entries is not [var first, ..]) _lag.Answered(_slotOut, false, _looks); // the other node does not have them either
+        if (decisions.Entries is not [var first, ..]) // the other node does not have them either
+        {
+            if (_transfer is not null) SetSource(null);
+            _lag.Answered(_slotOut, false, _looks);
+        }
         else if (first.Slot == _askedFrom && !_isBrought) // else the network has repeated this or an earlier answer
         {
             (_isBrought, _transfer) = (true, null);
+            _source?.OnAdvanced();
             Replica.Tell(decisions, Self);
         }
     }
@@ -168,38 +176,67 @@ public class Fetcher : UntypedActor, IWithTimers
         }
         if (offer.Slot <= _slotOut)
         {
-            _transfer = null;
+            SetSource(null);
             _lag.Answered(_slotOut, false, _looks);
             return;
         }
-        // A transfer that was broken off goes on, but only once. A node that repeats its offer instead of sending the next chunk has chunks
-        // of another size, as its page-bytes differs.
-        var goesOn = _transfer?.Offer == offer && !_isGoingOn;
-        _isGoingOn = goesOn;
-        if (!goesOn)
-        {
+        if (_transfer?.Offer != offer)
             _log.Info("node {0} is at slot {1} and is fetching a snapshot of slot {2} ({3} bytes)", _context.Self,
                 _slotOut, offer.Slot, offer.Size);
-            _transfer = new SnapshotTransfer(offer, Self);
-            _isWriting = false;
-        }
-        Advanced();
-        _transfer!.Ask(Sender);
+        if (_source?.Node != _lag.Asked) SetSource(new TransferSource(_lag.Asked, 0));
+        // If the snapshotter has a part of this snapshot, it answers the first chunk with how much that is.
+        BeginTransfer(offer, isWriting: false);
+        Fetch();
     }
+
+    private void OnTransferPending(TransferPending pending)
+    {
+        if (_hasHadSource)
+        {
+            if (_source is null) Sender.Tell(new TransferEnded(), Self);
+            return;
+        }
+        var offer = pending.Snapshot;
+        SetSource(new TransferSource(pending.Source, offer.Size));
+        if (!pending.IsPartial) return;
+        _log.Info("node {0} resumes fetching the snapshot of slot {1} from node {2}", _context.Self, offer.Slot, pending.Source);
+        BeginTransfer(offer, isWriting: true);
+        Sender.Tell(new SnapshotChunk(offer.Slot, offer.Size, offer.Size, default), Self); // it answers with how much it has
+    }
+
+    private void BeginTransfer(SnapshotOffer offer, bool isWriting)
+    {
+        (_transfer, _isWriting, _transferLook) = (new SnapshotTransfer(offer, Self) { Receiver = _context.Self }, isWriting, _looks);
+        _lag.WaitFor(_source!.Node, _looks);
+    }
+
+    private void SetSource(TransferSource? source) =>
+        (_source, _lag.Preferred, _transfer, _hasHadSource) =
+        (source, source?.Node ?? NodeId.None, null, _hasHadSource || source is not null);
+
+    private void ReviewSource()
+    {
+        if (_source is null) return;
+        _source.Tick(isCaughtUp: _transfer is null && _lag.Peers.Count > 0
+            && _lag.Peers.All(p => p.SnapshotSlot <= _slotOut && p.SlotOut <= _slotOut + _context.Window));
+        if (_source.IsOver) SetSource(null);
+    }
+
+    // Addressed by node, because the actor that made the offer may have been restarted.
+    private void Fetch() => _transfer!.Ask(_context.Peers.Snapshotter(_source!.Node));
 
     private void Advanced()
     {
         _transferLook = _looks;
-        _lag.StillAnswering(_looks);
+        _source!.OnAdvanced();
     }
 
     private void OnSnapshotChunk(SnapshotChunk chunk)
     {
         if (_isWriting || _transfer?.IsNext(chunk) != true) return; // a repeated chunk, or one of a transfer that was given up
-        _isGoingOn = false;
         _isWriting = true;
         Advanced();
-        Snapshotter.Tell(chunk, Self);
+        Snapshotter.Tell(chunk with { Source = _source!.Node }, Self);
     }
 
     private void OnSnapshotKept(SnapshotKept kept)
@@ -210,7 +247,7 @@ public class Fetcher : UntypedActor, IWithTimers
         Advanced();
         if (!transfer.IsComplete)
         {
-            transfer.AskAgain();
+            Fetch();
             return;
         }
         // The snapshotter has told the replica, which will say how far the snapshot led.
@@ -221,9 +258,9 @@ public class Fetcher : UntypedActor, IWithTimers
     // The other node, or the snapshotter beside this actor, may have started again.
     private void AskAgain()
     {
-        if (_looks - _transferLook < (_isWriting ? TransferPatience : Patience)) return;
+        if (_looks - _transferLook < (_isWriting ? WriteTimeout : Patience)) return;
         (_transferLook, _isWriting) = (_looks, false);
-        _transfer!.AskAgain();
+        Fetch();
     }
 }
 
@@ -248,6 +285,9 @@ internal sealed class ReplicaLag(NodeId self)
 
     /// <summary>The node that is being asked; <see cref="NodeId.None"/> where none is.</summary>
     public NodeId Asked => _asked;
+
+    /// <summary>The node to ask even if it is silent; <see cref="NodeId.None"/> if any will do.</summary>
+    public NodeId Preferred { get; set; }
 
     public void Heard(Progress progress)
     {
@@ -275,7 +315,7 @@ internal sealed class ReplicaLag(NodeId self)
 
         var ahead = _peers.Values.Where(p => p.SlotOut > slotOut)
             .OrderBy(p => p.From == _silent).ThenByDescending(p => p.SlotOut).ThenBy(p => p.From);
-        var whom = ahead.FirstOrDefault()?.From ?? decidedBy;
+        var whom = Preferred != NodeId.None ? Preferred : ahead.FirstOrDefault()?.From ?? decidedBy;
         if (whom == NodeId.None || whom == self) return null;
         (_asked, _askedAt) = (whom, look);
         return whom;
@@ -295,4 +335,7 @@ internal sealed class ReplicaLag(NodeId self)
 
     /// <summary>A part of a long answer came, so patience starts anew.</summary>
     public void StillAnswering(long look) => _askedAt = look;
+
+    /// <summary>A snapshot is being fetched from this node, so no other is asked.</summary>
+    public void WaitFor(NodeId node, long look) => (_asked, _askedAt) = (node, look);
 }

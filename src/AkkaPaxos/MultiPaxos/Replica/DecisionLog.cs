@@ -177,12 +177,15 @@ internal sealed class DecisionLog
         var (page, room) = (new List<Decision>(), _settings.PageBytes);
         for (var slot = first; _decided.TryGetValue(slot, out var decision); slot++)
         {
-            room -= decision.Value!.Encoded.Length + 32; // about what slot, ballot and framing take
+            room -= SizeOf(decision);
             if (room < 0 && page.Count > 0) break;
             page.Add(decision);
         }
         return new Decisions(page);
     }
+
+    /// <summary>The encoded size of a decision, with an estimate for its slot, ballot and framing.</summary>
+    public static long SizeOf(Decision decision) => decision.Value!.Encoded.Length + 32;
 
     // ---- execution ----
 
@@ -310,6 +313,7 @@ internal sealed class DecisionLog
     /// <param name="isWhole">Whether the application's part is wanted also where its own files hold it.</param>
     public CapturedState Capture(bool isWhole)
     {
+        if (isWhole && State.HasFiles) return CaptureWhole(); // an export, during which checkpoints go on
         Uncaptured = 0;
         if (isWhole || State.Checkpoint() is not { } sync) return Paced(CaptureWhole());
         return new CapturedState(SlotOut, () =>

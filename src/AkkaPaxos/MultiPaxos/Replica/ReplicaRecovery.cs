@@ -58,7 +58,11 @@ internal sealed class ReplicaRecovery(
                 break;
             case Progress m: OnProgress(m); break;
             case GetSnapshot: Reply(log.CaptureWhole()); break;
-            case CaptureState m: Reply(log.Doubt is null ? log.Capture(m.IsWhole) : new NotCaptured()); break;
+            case CaptureState when log.Doubt is not null: Reply(new NotCaptured()); break;
+            case CaptureState m:
+                if (m.RecordsExecuted) _replay.Flush(replica.System.DeadLetters); // no reply is needed
+                Reply(log.Capture(m.IsWhole));
+                break;
             case SnapshotSaved m: OnSnapshotSaved(m.SlotOut); break;
             case StopExecuting: IsStopping = true; _replay.Flush(replica.Sender); break;
             case RestoreFrom or SnapshotChunk: break; // a reply to a repeated request

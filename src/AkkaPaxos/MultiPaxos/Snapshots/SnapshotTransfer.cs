@@ -1,4 +1,5 @@
 using Akka.Actor;
+using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -18,6 +19,9 @@ internal sealed class SnapshotTransfer(SnapshotOffer offer, IActorRef to)
     /// <summary>Whether all have come.</summary>
     public bool IsComplete => Offset == offer.Size;
 
+    /// <summary>The receiver's node, if it is not the sender's.</summary>
+    public NodeId Receiver { get; init; }
+
     /// <summary>Asks for the next chunk.</summary>
     /// <param name="from">The snapshotter that has it.</param>
     public void Ask(IActorRef from)
@@ -27,7 +31,7 @@ internal sealed class SnapshotTransfer(SnapshotOffer offer, IActorRef to)
     }
 
     /// <summary>Asks for the next chunk once more, as question or answer may be lost.</summary>
-    public void AskAgain() => _from.Tell(new FetchSnapshot(offer.Slot, Offset), to);
+    public void AskAgain() => _from.Tell(new FetchSnapshot(offer.Slot, Offset) { From = Receiver }, to);
 
     /// <summary>Whether a chunk is the next one.</summary>
     public bool IsNext(SnapshotChunk chunk) =>

@@ -22,6 +22,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
     private readonly RoleJournal _store = new(replica, context);
     private SnapshotTransfer? _transfer;
     private StateStreamReader? _parts;
+    private long _committed;   // bytes of the snapshot that were committed to the state machine's files
     private bool _hasAdvanced; // since the last tick
     private bool _isFromFiles; // the state is the one that the application's own files held
 
@@ -111,7 +112,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
         if (_transfer?.Offer != offer)
         {
             log.ClearState(); // so that memory never holds two states
-            _isFromFiles = false;
+            (_isFromFiles, _committed) = (false, 0);
             _transfer = new SnapshotTransfer(offer, replica.Self);
             _parts = new StateStreamReader(offer.Size, log.State.Restore);
         }
@@ -125,7 +126,13 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
         transfer.Has(chunk.Offset + chunk.Bytes.Length);
         if (!transfer.IsComplete) transfer.AskAgain(); // the snapshotter reads the next chunk while this one is restored
         _parts!.Add(chunk.Bytes);
-        if (!transfer.IsComplete) return;
+        if (!transfer.IsComplete)
+        {
+            if (transfer.Offset - _committed < context.Settings.SnapshotBytes) return;
+            _committed = transfer.Offset;
+            log.State.CommitPartialRestore();
+            return;
+        }
         if (!_parts.IsWhole) throw new FormatException($"its last part is truncated after {chunk.Size} bytes");
         log.State.Restored();
         if (log.SlotOut != chunk.Slot) throw new FormatException($"expected slot {chunk.Slot}, found slot {log.SlotOut}");
