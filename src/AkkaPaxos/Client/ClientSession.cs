@@ -306,6 +306,7 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     {
         _patience = TicksToRetry;
         _calls.SawRound(response.Round);
+        IActorRef? refusing = null;
         foreach (var result in response.Results)
         {
             if (!_reads.TryGetValue(result.Id, out var call)) continue;
@@ -318,12 +319,19 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                     AddPart(result.Id, call, result.Result);
                     continue;
                 case QueryStatus.Ok: call.Answer(result.Result); break;
+                // The replica may only be replaying its log, or waiting for its new disk to be admitted.
+                case QueryStatus.Overloaded when _contacts.RetriesRefusedReads && ++call.Refusals < MostRefusals:
+                    refusing = call.SentTo;
+                    continue;
                 case QueryStatus.Overloaded: call.Fail(new OverloadedException(Encoding.UTF8.GetString(result.Result.Span))); break;
                 case QueryStatus.TooLarge: call.Fail(new RequestTooLargeException(Encoding.UTF8.GetString(result.Result.Span))); break;
                 case QueryStatus.Failed: call.Fail(new QueryFailedException(Encoding.UTF8.GetString(result.Result.Span))); break;
             }
             _reads.Remove(result.Id);
         }
+        if (refusing is null) return;
+        _contacts.OnTimeout(refusing);
+        SendToCurrentContact();
     }
 
     // A part comes twice where the session asked for it twice.

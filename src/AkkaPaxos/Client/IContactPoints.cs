@@ -11,6 +11,9 @@ internal interface IContactPoints
     /// <summary>Whether they can be on different nodes.</summary>
     bool AreSeveral { get; }
 
+    /// <summary>Whether a read that one replica refuses goes to the next, because the caller has not chosen that replica.</summary>
+    bool RetriesRefusedReads => false;
+
     /// <summary>A replica has not answered in time, so another should be next.</summary>
     void OnTimeout(IActorRef contact);
 }

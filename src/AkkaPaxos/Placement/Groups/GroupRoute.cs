@@ -42,6 +42,8 @@ internal sealed class GroupRoute : IContactPoints
 
     public bool AreSeveral => true;
 
+    public bool RetriesRefusedReads => true;
+
     public IActorRef Current
     {
         get
