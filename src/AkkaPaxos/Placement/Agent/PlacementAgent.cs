@@ -83,6 +83,10 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private bool IsMaster => IsCurrent && _map?.Groups[ClusterMap.PlacementGroup].Leader == _self.Id && _members.All.Length > 0;
 
+    private bool StoresPlacementGroup => context.Held.Stored?.Contains(ClusterMap.PlacementGroup) == true;
+
+    private bool IsOldestHost => _members.All.FirstOrDefault(member => member.IsHost)?.Address == _self.Address;
+
     protected override void PreStart()
     {
         var self = Self;
@@ -130,9 +134,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         Timers.TickAfter(isBusy ? BusyInterval : IdleInterval);
         var problem = IsCurrent ? null : AskMembers();
         NoteProblem(_whyNotSaved ?? problem);
+        StartRead();
         if (_map is null) return;
         if (_whyNotSaved is not null) Follow();
-        StartRead();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, context.Host, _log) : null;
         if (!_isSubmitting) Submit(_master?.Plan(_map, _members, Now) ?? []);
         RejoinIfApart();
@@ -149,7 +153,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         if (_members.All.IsEmpty && _map is null)
             return "this node has not joined an Akka cluster; check akka.cluster.seed-nodes, and that the first seed node is running";
         var hosts = _members.All.Where(member => member.IsHost).ToList();
-        var isProposer = _map is null && hosts.FirstOrDefault()?.Address == _self.Address;
+        var isProposer = _map is null && IsOldestHost;
         var others = hosts.FindAll(host => host.IsReachable && (isProposer || host.Address != _self.Address));
         for (var asked = 0; asked < others.Count && (isProposer || asked < MembersAskedAtOnce); asked++)
             context.Host.AgentAt(others[_nextMember = (_nextMember + 1) % others.Count].Address)
@@ -174,21 +178,25 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         !context.Settings.MayBootstrap ? "no node has a placement, and akkapaxos.placement.bootstrap is off; start the nodes with the data"
         : context.Members.Except(_members.All.Select(member => member.Address)).FirstOrDefault() is { } absent
         ? $"placement starts once every node of akkapaxos.members has enabled it, and {absent} has not joined the Akka cluster"
+        : context.Held.Stored is null ? "it has not read its journal yet"
+        : StoresPlacementGroup ? "it has data of a placement group, and is waiting for a majority of that group; start its other nodes"
         : null;
 
     private void OnLocated(Located located)
     {
-        if (_map is null) _bootstrap?.Add(located, Now);
-        else if (located.Cluster != 0 && located.Cluster != _map.Cluster) _foreigner = located.Node.Address;
+        // An answer from before this node became the oldest host may predate the proposal of its predecessor.
+        if (_map is null && IsOldestHost) _bootstrap?.Add(located, Now);
+        else if (_map is not null && located.Cluster != 0 && located.Cluster != _map.Cluster) _foreigner = located.Node.Address;
         if (located.Map is { } map && (_map is null || (map.Cluster == _map.Cluster && map.Version > _map.Version))) Learn(map);
     }
 
     private void StartRead()
     {
-        if (_isReading || _map is null) return;
+        // If every node has lost its saved map, those that store the placement group still find it.
+        if (_isReading || (_map is null && !StoresPlacementGroup)) return;
         _isReading = true;
         var self = Self;
-        context.Session.Send(new Proto.Read { Since = _map.Version }.ToByteArray(), CallKind.Read,
+        context.Session.Send(new Proto.Read { Since = _map?.Version ?? -1 }.ToByteArray(), CallKind.Read,
             result => self.Tell(new Read(result), ActorRefs.NoSender));
     }
 
@@ -196,7 +204,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     {
         _isReading = false;
         if (read.Result is not { } result || Proto.Map.Parser.ParseFrom(result.Span) is not { Cluster: not 0 } changes) return;
-        if (changes.Cluster != _map!.Cluster)
+        if (_map is not null && changes.Cluster != _map.Cluster)
         {
             Refuse("its saved placement belongs to another cluster; check its data directory");
             return;
@@ -204,7 +212,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         (_readAt, _foreigner) = (Now, null);
         var isFirst = _confirmedVersion is null;
         _confirmedVersion ??= changes.Version;
-        if (changes.Version > _map.Version) Learn(_map.Merge(changes.ToMap()));
+        if (_map is null || changes.Version > _map.Version) Learn((_map ?? ClusterMap.Empty).Merge(changes.ToMap()));
         else if (isFirst) Follow();
     }
 
@@ -235,9 +243,13 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         ImmutableSortedSet<NodeId> unreachable = [.. nodes.Values.Where(node => !reachable.Contains(node.Address)).Select(node => node.Id)];
         if (!unreachable.SetEquals(_unreachable)) _unreachable = unreachable;
         Save();
+        // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
+        var mayAdopt = _confirmedVersion is not null || context.Members.Count > 1;
         foreach (var group in context.Groups)
-            group.Update(new(_map?.Groups.GetValueOrDefault(group.Name), nodes, _unreachable, context.Held.IsUnmanaged(group, _map)),
-                _confirmedVersion is not null);
+        {
+            var isUnmanaged = (mayAdopt || group.Name == ClusterMap.PlacementGroup) && context.Held.IsUnmanaged(group, _map);
+            group.Update(new(_map?.Groups.GetValueOrDefault(group.Name), nodes, _unreachable, isUnmanaged), _confirmedVersion is not null);
+        }
         context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
         context.Publish(new AgentState(_map, _members, _problem.Text));
     }
@@ -306,7 +318,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
             Node = _self.ToProto(),
             Sets = { _sets.Select(MapEncoding.ToProto) },
             Stored = { stored },
-            HasRegistered = _saved?.Nodes.GetValueOrDefault(_self.Id)?.IsRegistered == true,
+            // An initial member of the placement group runs that group before it can register.
+            HasRegistered = _saved?.Nodes.GetValueOrDefault(_self.Id) is { } own
+                && (own.IsRegistered || stored.All(name => name == ClusterMap.PlacementGroup)),
         };
 
     private void OnSubmitted(Submitted submitted)
