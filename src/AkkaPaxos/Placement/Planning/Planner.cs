@@ -25,6 +25,12 @@ internal sealed class Planner
     private List<NodeId> _receivers = [];
     private bool _usesZones;
 
+    /// <summary>A change of one replica. It lacks a source or a destination if the number of replicas is wrong.</summary>
+    private sealed record Step(GroupRecord Group, NodeId? From, NodeId? To)
+    {
+        public ImmutableSortedSet<NodeId> Kept => From is { } leaving ? Group.Voters.Remove(leaving) : Group.Voters;
+    }
+
     private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, int maxMoves) =>
         (_map, _health, _capacity, _maxMoves) = (map, health, new Capacity(map, health), maxMoves);
 
@@ -59,7 +65,7 @@ internal sealed class Planner
         foreach (var group in movable.Where(group => group.IsMoving)) CancelIfStuck(group);
         var resting = movable.FindAll(group => !group.IsMoving);
         // Groups that are closest to losing their majority come first.
-        foreach (var group in resting.OrderBy(_capacity.ReachableVoters)) Repair(group, set.Replicas);
+        Repair(resting.OrderBy(_capacity.ReachableVoters), set.Replicas);
         Balance(resting.FindAll(group => group.Voters.All(IsReachable)));
         if (!groups.Exists(group => group.IsMoving || _planned.Contains(group.Name)))
             _changes.AddRange(LeaderPlanner.Plan(resting, _receivers));
@@ -90,20 +96,38 @@ internal sealed class Planner
         _changes.Add(new() { Retarget = PlanOf(group, group.Voters.Except(group.Departures.Keys)) });
     }
 
-    private void Repair(GroupRecord group, int replicas)
+    // Choosing each receiver by itself can leave an imbalance that would take further moves.
+    private void Repair(IEnumerable<GroupRecord> groups, int replicas)
+    {
+        List<Step> steps = [];
+        var received = _receivers.ToDictionary(node => node, _ => new List<Step>());
+        foreach (var step in groups.Select(group => RepairOf(group, replicas)).OfType<Step>())
+        {
+            steps.Add(step);
+            AddLoad(step, 1);
+            if (step.To is { } to) received[to].Add(step);
+        }
+        var otherLoad = _receivers.ToDictionary(node => node, node => _load[node] - received[node].Count);
+        new EvenSpread<Step>(received, node => otherLoad[node], step => _receivers.Where(node => Fits(node, step.Group, step.Kept)))
+            .Apply();
+        var receivers = received.SelectMany(node => node.Value, (node, step) => (step.Group.Name, (NodeId?)node.Key)).ToDictionary();
+        foreach (var step in steps)
+        {
+            AddLoad(step, -1);
+            Move(step with { To = receivers.GetValueOrDefault(step.Group.Name) });
+        }
+    }
+
+    private Step? RepairOf(GroupRecord group, int replicas)
     {
         var voters = group.Voters;
         var worstFirst = voters.OrderByDescending(node => (!_load.ContainsKey(node), !IsReachable(node),
-            SharesZone(node, voters.Remove(node)), _load.GetValueOrDefault(node), node != group.Leader)).ToList();
-        if (voters.Count > replicas) Move(group, worstFirst[0], null);
-        else if (voters.Count < replicas && BestReceiver(group, voters) is { } added) Move(group, null, added);
-        else
-            foreach (var misplaced in worstFirst.Where(node => !_load.ContainsKey(node) || SharesZone(node, voters.Remove(node))))
-                if (BestReceiver(group, voters.Remove(misplaced)) is { } replacement)
-                {
-                    Move(group, misplaced, replacement);
-                    return;
-                }
+            SharesZone(node, voters.Remove(node)), _load.GetValueOrDefault(node), node != group.Leader));
+        return voters.Count > replicas ? new Step(group, worstFirst.First(), null)
+            : voters.Count < replicas && BestReceiver(group, voters) is { } added ? new Step(group, null, added)
+            : worstFirst.Where(node => !_load.ContainsKey(node) || SharesZone(node, voters.Remove(node)))
+                .Select(node => new Step(group, node, BestReceiver(group, voters.Remove(node))))
+                .FirstOrDefault(step => step.To is not null);
     }
 
     private void Balance(List<GroupRecord> groups)
@@ -111,17 +135,18 @@ internal sealed class Planner
         // Moving a follower needs no change of leader.
         var held = _receivers.ToDictionary(node => node, _ => new List<GroupRecord>());
         var replicas = groups.SelectMany(group => group.Voters.Select(node => (Node: node, Group: group)));
-        foreach (var (node, group) in replicas.OrderBy(replica => replica.Node == replica.Group.Leader)) held.GetValueOrDefault(node)?.Add(group);
-        while (NextBalancingMove(held) is var (group, from, to)) Move(group, from, to);
+        foreach (var (node, group) in replicas.OrderBy(replica => replica.Node == replica.Group.Leader))
+            held.GetValueOrDefault(node)?.Add(group);
+        while (NextBalancingMove(held) is { } step) Move(step);
     }
 
-    private (GroupRecord Group, NodeId From, NodeId To)? NextBalancingMove(Dictionary<NodeId, List<GroupRecord>> held)
+    private Step? NextBalancingMove(Dictionary<NodeId, List<GroupRecord>> held)
     {
         var byLoad = _receivers.OrderBy(node => _load[node]).ToList();
         foreach (var from in Enumerable.Reverse(byLoad))
             foreach (var to in byLoad.TakeWhile(to => _load[from] - _load[to] > 1))
                 if (held[from].Find(group => !_planned.Contains(group.Name) && Fits(to, group, group.Voters.Remove(from))) is { } group)
-                    return (group, from, to);
+                    return new Step(group, from, to);
         return null;
     }
 
@@ -137,17 +162,20 @@ internal sealed class Planner
     private bool SharesZone(NodeId node, ImmutableSortedSet<NodeId> others) =>
         _usesZones && _map.Nodes[node].Zone is { Length: > 0 } zone && others.Any(other => _map.Nodes[other].Zone == zone);
 
-    private void Move(GroupRecord group, NodeId? from, NodeId? to)
+    private void Move(Step step)
     {
-        var target = group.Voters;
-        if (from is { } leaving) target = target.Remove(leaving);
-        if (to is { } joining) target = target.Add(joining);
-        AddLoad(from, -1);
-        AddLoad(to, 1);
+        var (group, target) = (step.Group, step.To is { } joining ? step.Kept.Add(joining) : step.Kept);
+        AddLoad(step, 1);
         _planned.Add(group.Name);
         if (Participants(group, target).Any(node => _moves.GetValueOrDefault(node) >= _maxMoves)) return;
         CountMove(group, target);
         _changes.Add(new() { Retarget = PlanOf(group, target) });
+    }
+
+    private void AddLoad(Step step, int sign)
+    {
+        AddLoad(step.From, -sign);
+        AddLoad(step.To, sign);
     }
 
     private void AddLoad(NodeId? node, int groups)
