@@ -19,9 +19,13 @@ internal static class GroupBenches
     {
         var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
         var simulate = new Option<bool>("--simulate") { Description = "Simulates 3, 9 and 30 machines, at 20 µs per message." };
-        var groups = new Command("groups", "Measures writes per second and idle CPU usage with 1, 4 and 16 groups.") { rounds, simulate };
-        groups.SetAction((parsed, cancel) =>
-            parsed.GetValue(simulate) ? Task.Run(() => Machines(cancel), cancel) : Groups(parsed.GetValue(rounds), cancel));
+        var placement = new Option<bool>("--placement") { Description = "Simulates placed groups on 3, 30 and 100 machines, likewise." };
+        var groups = new Command("groups", "Measures writes per second and idle CPU usage with 1, 4 and 16 groups.")
+        {
+            rounds, simulate, placement,
+        };
+        groups.SetAction((parsed, cancel) => parsed.GetValue(placement) ? Task.Run(() => PlacementScale.Print(cancel), cancel)
+            : parsed.GetValue(simulate) ? Task.Run(() => Machines(cancel), cancel) : Groups(parsed.GetValue(rounds), cancel));
 
         var count = Options.Number("--count", "Number of entities.", 100_000, 1, 10_000_000);
         var entities = new Command("entities", "Measures entities while a node is killed. Compares with Akka.Cluster.Sharding if "

@@ -41,6 +41,32 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches("\nchecks: .*A1 [1-9].*history [1-9]", outcome.Output);
     }
 
+    [Theory]
+    [InlineData("--profile cannot be combined with --placement", "--profile", "calm")]
+    [InlineData("--nodes: 3 is less than 9", "--nodes", "3")]
+    [InlineData("expected one of erases-too-early, ", "--mutant", "accepts-before-persist")]
+    [InlineData("unknown fault \"crash.x\"", "--without", "drain,crash.x")]
+    public async Task Placement_rejects_options_that_it_cannot_use(string error, params string[] options)
+    {
+        var outcome = await CommandLine.Run(["simulate", "--placement", .. options]);
+
+        Assert.Equal(2, outcome.Code);
+        Assert.Contains(error, outcome.Error);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_failed_placement_run_prints_its_events_and_a_command_that_replays_it()
+    {
+        var failed = await CommandLine.Run(
+            "simulate", "--placement", "--seed", "1", "--runs", "20", "--nodes", "9", "--time", "8s", "--mutant", "erases-too-early");
+        var replayed = await CommandLine.Run([.. CommandLine.Words(failed.Error.Split("violated: akkapaxos ")[1].Trim())]);
+
+        Assert.Equal((1, 1), (failed.Code, replayed.Code));
+        Assert.Equal(failed.Error, replayed.Error);
+        Assert.Matches(@"s  n\d erases .*\n.* ms: erasure: ", replayed.Output);
+    }
+
     [Fact]
     public async Task What_fails_on_the_log_is_replayed_on_the_log()
     {

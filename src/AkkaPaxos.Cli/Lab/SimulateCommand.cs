@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
 using AkkaPaxos.TestKit.Mutants;
+using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
 using NodeId = AkkaPaxos.Consensus.NodeId;
@@ -30,6 +31,12 @@ internal static class SimulateCommand
         public VariantOptions Variant { get; } = new();
 
         public StudyOptions Study { get; } = new();
+
+        public Option<bool> Placement { get; } = new("--placement")
+        {
+            Description = "Simulate entity groups that move between 9 to 30 nodes, with joins, drains and faults. It takes --runs, --seed, "
+                + "--nodes, --groups, --time, --without, --mutant and --threads.",
+        };
 
         public IEnumerable<Option> All =>
         [
@@ -140,7 +147,7 @@ internal static class SimulateCommand
             last events. Exits with 1 on a violation, and with 3 if no run completed
             a client operation.
             """);
-        foreach (var option in options.All.Append(load)) command.Add(option);
+        foreach (var option in options.All.Append(options.Placement).Append(load)) command.Add(option);
         // The runs have a thread of their own, as Ctrl-C reaches an action only once it has returned its task.
         command.SetAction((parsed, cancel) => Task.Run(() =>
         {
@@ -155,6 +162,9 @@ internal static class SimulateCommand
         var threads = AtLeast(options.Threads, parsed.GetValue(options.Threads), 1) ?? Environment.ProcessorCount;
         var runs = AtLeast(options.Runs, parsed.GetValue(options.Runs), 1);
         var seed = parsed.GetValue(options.Seed);
+        if (parsed.GetValue(options.Placement))
+            return PlacementSimulation.Run(terminal, PlacementCaseOf(options, parsed, seed ?? RandomSeed()),
+                runs ?? (seed is null ? RunsUnlessTold : 1), threads, cancel);
         if (parsed.GetValue(options.Mutants))
         {
             if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads])
@@ -165,7 +175,7 @@ internal static class SimulateCommand
         }
         var report = new SimulationReport(terminal);
         var variant = options.Variant.Read(parsed);
-        var first = variant(Case(options, parsed, seed ?? RandomNumberGenerator.GetInt32(1, 1_000_000_000)));
+        var first = variant(Case(options, parsed, seed ?? RandomSeed()));
         if (VariantOptions.IgnoredKeys(first.Config).ToList() is [_, ..] ignored)
             terminal.Error.WriteLine($"warning: only custom roles read --set, so the standard roles ignore {string.Join(", ", ignored)}");
         var count = runs ?? (seed is null ? RunsUnlessTold : 1);
@@ -181,14 +191,35 @@ internal static class SimulateCommand
         throw new CliException(report.Failed(failed, keep, cancel));
     }
 
+    private static int RandomSeed() => RandomNumberGenerator.GetInt32(1, 1_000_000_000);
+
+    private static string[] FaultsWithout(Options options, ParseResult parsed) =>
+        parsed.GetValue(options.Without)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];
+
+    private static PlacementCase PlacementCaseOf(Options options, ParseResult parsed, int seed)
+    {
+        Option[] known =
+            [options.Runs, options.Seed, options.Nodes, options.Groups, options.Time, options.Without, options.Mutant, options.Threads];
+        if (options.All.Except(known).FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false }) is { } other)
+            throw new CliException(
+                $"{other.Name} cannot be combined with --placement, which takes {string.Join(", ", known.Select(o => o.Name))}", 2);
+        return new PlacementCase(seed)
+        {
+            Nodes = AtLeast(options.Nodes, parsed.GetValue(options.Nodes), PlacementCase.MinNodes),
+            Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
+            Time = parsed.GetValue(options.Time),
+            Without = PlacementSimulation.RequireKnown(FaultsWithout(options, parsed)),
+            Mutant = parsed.GetValue(options.Mutant) is { } mutant ? PlacementSimulation.MutantNamed(mutant) : null,
+        };
+    }
+
     private static SimulationCase Case(Options options, ParseResult parsed, int seed)
     {
         var one = new SimulationCase(seed);
         var mutant = parsed.GetValue(options.Mutant);
         if (mutant is not null && Mutant.All.All(m => m.Name != mutant))
             throw new CliException($"--mutant: unknown mutant {mutant}; expected one of {string.Join(", ", Mutant.All)}", 2);
-        var without = parsed.GetValue(options.Without)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            ?? [];
+        var without = FaultsWithout(options, parsed);
         foreach (var fault in without)
             if (!SimulationCase.IsFault(fault))
                 throw new CliException(

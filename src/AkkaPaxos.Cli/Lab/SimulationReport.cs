@@ -143,7 +143,8 @@ internal sealed class SimulationReport(Terminal terminal)
 
     private static string Count(long number, string what) => $"{number:N0} {what}{(number == 1 ? "" : "s")}";
 
-    private static string Counts(IReadOnlyDictionary<string, long> counts) =>
+    /// <summary>Lists counts by name, in one line.</summary>
+    public static string Counts(IReadOnlyDictionary<string, long> counts) =>
         counts.Count == 0 ? "none"
             : string.Join(", ", counts.OrderBy(c => c.Key, StringComparer.Ordinal).Select(c => $"{c.Key} {c.Value:N0}"));
 }

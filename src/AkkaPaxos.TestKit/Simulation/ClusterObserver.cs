@@ -512,6 +512,10 @@ internal sealed class ClusterObserver(
     /// </summary>
     public bool IsGone(string node) => !IsMember(node) && _acceptors.ContainsKey(node) && IsLatestSelfSufficient;
 
+    /// <summary>Whether a quorum of some configuration since a node's removal has saved everything that earlier voters decided.</summary>
+    public bool IsDispensable(string node) => _members.History.Entries.Reverse().TakeWhile(e => e.Configuration.Find(Id(node)) is null)
+        .Any(e => e.QuorumsFrom == 1 || e.Configuration.IsKeptBy(HaveBelow(_saved, e.QuorumsFrom)));
+
     private bool IsLatestSelfSufficient =>
         (!areIntroduced || Members.IsKeptBy(
             Members.Ids.Where(id => MemoryOf($"n{id}").Configurations?.Latest.Version >= Members.Version).ToHashSet()))

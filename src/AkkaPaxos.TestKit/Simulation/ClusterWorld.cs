@@ -501,7 +501,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         Func<NodeId, IActorRef> others = id => start.Peer($"n{id}", gate);
         Action<Gatekeeper.Unfitness> unfit = why => Faults.After(TimeSpan.Zero, () => OnUnfit(group, name, number, why));
         yield return new SimulatedRole(gate, Props.Create(typeof(Gatekeeper),
-            settings, context, others, stores, hasPredecessor, Numbers(group, name, number), _settings.TrustsOwnDisk, unfit));
+            settings, context, others, stores, hasPredecessor, Numbers(group, name, number), _settings.TrustsOwnDisk, unfit, null));
         foreach (var (role, _) in roles) yield return role with { Gate = gate };
     }
 

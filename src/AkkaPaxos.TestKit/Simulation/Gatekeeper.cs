@@ -17,10 +17,10 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <param name="draw">Makes numbers that no other disk has.</param>
 /// <param name="trustsItself">Whether the node goes on with its disk whatever others know of it, for a mutant.</param>
 /// <param name="unfit">Hears why the node cannot go on as it is.</param>
+/// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster.</param>
 internal sealed class Gatekeeper(
     PaxosSettings settings, RoleContext context, Func<NodeId, IActorRef> others, IReadOnlyList<StoreWatch> stores,
-    bool hasPredecessor, Func<ulong> draw, bool trustsItself,
-    Action<Gatekeeper.Unfitness> unfit)
+    bool hasPredecessor, Func<ulong> draw, bool trustsItself, Action<Gatekeeper.Unfitness> unfit, PeerFence? fence)
     : UntypedActor, IWithTimers
 {
     /// <summary>Its role's name.</summary>
@@ -65,7 +65,8 @@ internal sealed class Gatekeeper(
 
     protected override void PreStart()
     {
-        _introduction = Context.ActorOf(Introduction.Props(settings, others, null, context.Ticks, livePeers: context.LivePeers), "self");
+        _introduction = Context.ActorOf(
+            Introduction.Props(settings, others, null, context.Ticks, fence: fence, livePeers: context.LivePeers), "self");
         _gate.Watch(Self);
         Start();
         LookLater();

@@ -32,6 +32,10 @@ internal sealed class SimulatedDisk
     /// <summary>The persistent actors that have events, or had some.</summary>
     public IEnumerable<string> PersistenceIds => _journals.Where(j => j.Value.Highest > 0).Select(j => j.Key);
 
+    /// <summary>The persistence ids that have events or snapshots now.</summary>
+    public IEnumerable<string> IdsWithData => _journals.Where(j => j.Value.Events.Count > 0).Select(j => j.Key)
+        .Union(_snapshots.Where(s => s.Value.Count > 0).Select(s => s.Key));
+
     /// <summary>A disk with the same events, for a trial.</summary>
     public SimulatedDisk CopyOfJournals()
     {

@@ -206,10 +206,10 @@ public sealed class PaxosSettings
     public static Config DefaultConfig() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);
 
     /// <summary>This node's id.</summary>
-    public NodeId NodeId { get; }
+    public NodeId NodeId { get; private set; }
 
     /// <summary>The group's name.</summary>
-    public string Group { get; }
+    public string Group { get; private set; }
 
     /// <summary>Whether the group is one of <c>akkapaxos.groups</c>, rather than that of <c>akkapaxos.state-machine</c>.</summary>
     internal bool IsNamedGroup => _path != "akkapaxos";
@@ -223,7 +223,7 @@ public sealed class PaxosSettings
     internal string? PartOf { get; }
 
     /// <summary>The group's connection to the placement; null if it has a fixed member list instead of <c>replicas</c>.</summary>
-    internal PlacedGroup? Placed { get; set; }
+    internal PlacedGroup? Placed { get; private set; }
 
     /// <summary>The state machine's class.</summary>
     internal Type StateMachineType => _stateMachine;
@@ -240,8 +240,18 @@ public sealed class PaxosSettings
     /// <summary>Replaces the configured members with those that the placement has given the group.</summary>
     internal void UseMembers(IEnumerable<Member> members) => _configuredMembers = new(members, window: _configuredMembers.Window);
 
+    /// <summary>These settings for a placed group on another node. A simulation starts too many groups to parse those of each.</summary>
+    internal PaxosSettings CopyFor(PlacedGroup group, Member self, IEnumerable<Member>? members)
+    {
+        var copy = (PaxosSettings)MemberwiseClone();
+        (copy.Placed, copy.Group, copy.NodeId, copy.Address) = (group, group.Name, self.Id, self.Address);
+        copy.UseMembers(members ?? [self]);
+        copy.ResetMembership();
+        return copy;
+    }
+
     /// <summary>This node's address, from the member list.</summary>
-    public string Address { get; }
+    public string Address { get; private set; }
 
     /// <summary>The settings of the roles.</summary>
     public ProtocolSettings Protocol { get; }

@@ -13,7 +13,7 @@ namespace AkkaPaxos.Placement;
 /// It keeps no state about a move, so any node can crash at any step. A step is valid only for the configuration that the placement has
 /// on record. So a stale placement cannot undo a later move, and the placement group learns of every node that has been a member.
 /// </remarks>
-internal class Mover(RoleContext context, PlacedGroup group) : UntypedActor, IWithTimers
+internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedActor, IWithTimers
 {
     public const string Name = "mover";
 
@@ -86,18 +86,15 @@ internal class Mover(RoleContext context, PlacedGroup group) : UntypedActor, IWi
                 Learners = { Encode(latest.Members.Where(member => !member.Votes)) },
                 Epoch = replica.Ballot.Epoch,
             });
-        if (record.Stage == GroupStage.Established && record.Identity == identity && IsCurrent(record, latest) && Now >= _waitsUntil)
-            TakeStep(record, view, latest, replica);
+        if (record.Stage == GroupStage.Established && record.Identity == identity && record.Configuration == latest.Version
+            && Now >= _waitsUntil) TakeStep(record, view, latest, replica);
     }
 
     private static IEnumerable<Proto.Node> Encode(IEnumerable<Member> members) =>
         members.Select(member => new Proto.Node { Id = member.Id.Value, Address = member.Address });
 
-    /// <summary>Whether the record describes this configuration.</summary>
-    protected virtual bool IsCurrent(GroupRecord record, Configuration latest) => record.Configuration == latest.Version;
-
     /// <summary>Whether a quorum of the voters has in snapshots everything that former voters decided (M3).</summary>
-    protected virtual bool IsSettled(ConfigurationHistory history, ReplicaStatus replica)
+    private bool IsSettled(ConfigurationHistory history, ReplicaStatus replica)
     {
         HashSet<NodeId> saved = [.. _others
             .Where(other => other.SnapshotSlot >= history.QuorumsFrom && history.Latest.Counts(other.From, other.Disk))

@@ -74,8 +74,8 @@ internal class PlacedGroup(string name, GroupSet set)
     public void OnDiskJudged(Configuration? founding, long? recorded) =>
         _replica = _replica with { Identity = _replica.Identity ?? IdentityOf(founding), Recorded = recorded ?? _replica.Recorded };
 
-    // Those that join a cluster without initial members record a substitute, which is no identity.
-    private static ulong IdentityOf(Configuration? founding) =>
+    /// <summary>A hash of the initial members. It is 0 for the substitute that nodes record if they join a cluster without any.</summary>
+    public static ulong IdentityOf(Configuration? founding) =>
         founding is { Version: 0 } && founding.Members.All(member => member.Disk != DiskId.None)
             ? XxHash3.HashToUInt64(founding.ToProto().ToByteArray()) | 1 : 0;
 }

@@ -1,0 +1,45 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.TestKit.Placed;
+
+/// <summary>The nodes of a <see cref="PlacedCluster"/>, which are named n1, n2, ..., and the settings that they share.</summary>
+/// <param name="Nodes">The number of nodes, including those that join later.</param>
+/// <param name="Groups">The number of entity groups.</param>
+/// <param name="Protocol">Keys of <c>akkapaxos</c>, as HOCON.</param>
+internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
+{
+    public int Replicas { get; init; } = 3;
+
+    public int PlacementReplicas { get; init; } = 3;
+
+    /// <summary>The number of zones, over which the nodes are spread in turn; 0 if they name none.</summary>
+    public int Zones { get; init; }
+
+    /// <summary>The number of the last nodes that only route.</summary>
+    public int Routers { get; init; }
+
+    public int MaxMoves { get; init; } = 4;
+
+    public TimeSpan RepairAfter { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>The longest time that a node takes to learn of a change in the Akka cluster.</summary>
+    public TimeSpan GossipDelay { get; init; } = TimeSpan.FromSeconds(1);
+
+    public IEnumerable<NodeId> Ids => Enumerable.Range(1, Nodes).Select(id => new NodeId(id));
+
+    public GroupSet Entities => new("entities", Groups, Replicas, "store");
+
+    public IEnumerable<GroupSet> Sets => [Entities, new(ClusterMap.PlacementGroup, 0, PlacementReplicas, "placement")];
+
+    public static string NameOf(NodeId node) => $"n{node}";
+
+    public static string AddressOf(NodeId node) => $"akka://n{node}";
+
+    public bool IsHost(NodeId node) => node.Value <= Nodes - Routers;
+
+    public string ZoneOf(NodeId node) => Zones == 0 ? "" : $"z{node.Value % Zones}";
+
+    public override string ToString() => $"{Nodes} nodes ({Routers} only route) in {Zones} zones, {Groups} groups of {Replicas}, "
+        + $"a placement group of {PlacementReplicas}, max-moves {MaxMoves}";
+}

@@ -1,0 +1,128 @@
+using System.Globalization;
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.TestKit.Placed;
+
+/// <summary>The outcome of a <see cref="PlacementCase"/>.</summary>
+/// <param name="Case">The run.</param>
+/// <param name="Shape">Its cluster.</param>
+/// <param name="Violation">The first violation; null if every invariant held.</param>
+/// <param name="Events">See <see cref="PlacedCluster.Events"/>.</param>
+/// <param name="Faults">How often each fault happened.</param>
+/// <param name="Checks">How often each invariant was checked.</param>
+/// <param name="Answered">The number of calls that were answered.</param>
+/// <param name="VirtualTime">The time at the end.</param>
+/// <param name="TraceHash">A hash of all that happened, which is equal for equal runs.</param>
+internal sealed record PlacementOutcome(PlacementCase Case, ClusterShape Shape, Violation? Violation, IReadOnlyList<string> Events,
+    IReadOnlyDictionary<string, long> Faults, IReadOnlyDictionary<string, long> Checks, long Answered, TimeSpan VirtualTime,
+    ulong TraceHash);
+
+/// <summary>
+/// One seeded run of a <see cref="PlacedCluster"/>. A few nodes bootstrap it, and the others join while clients call entities and faults
+/// happen. Then the faults end, the placement must converge, and every acknowledged write must still be there.
+/// </summary>
+/// <param name="Seed">Determines the whole run, and whatever is not set here.</param>
+internal sealed record PlacementCase(int Seed)
+{
+    /// <summary>The fewest nodes that leave room for zones, routers and nodes that leave.</summary>
+    public const int MinNodes = 9;
+
+    private const int MaxNodes = 30;
+    private const int EntitiesPerGroup = 3;
+    private const int MaxPendingPerGroup = 10;
+    // Slow timers and a small window keep a run cheap. Frequent snapshots make moves transfer state.
+    private const string Protocol = """
+        leader { heartbeat-interval = 150ms, timeout = 450ms }
+        resend-interval = 250ms, progress-interval = 200ms, window = 4
+        snapshot { slots = 30, keep-slots = 5 }
+        """;
+
+    private static readonly TimeSpan DefaultTime = TimeSpan.FromSeconds(15);
+    // A creation that a fault has stalled is abandoned only after 30 s.
+    private static readonly TimeSpan TimeToConverge = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan TimeToAnswer = TimeSpan.FromSeconds(60);
+
+    public int? Nodes { get; init; }
+
+    public int? Groups { get; init; }
+
+    /// <summary>When the faults end; null for 15 s.</summary>
+    public TimeSpan? Time { get; init; }
+
+    /// <summary>The faults that are disabled: kinds, or single faults such as <c>crash.2</c>.</summary>
+    public IReadOnlyList<string> Without { get; init; } = [];
+
+    public PlacementMutant? Mutant { get; init; }
+
+    public PlacementOutcome Run()
+    {
+        var random = PlacedCluster.RandomFor(Seed, "case");
+        var (shape, time) = (DrawShape(random), Time ?? DefaultTime);
+        var lossy = random.Next(2) * 0.02;
+        var settings = new SimulationSettings { Drop = lossy, Duplicate = lossy, Delay = lossy, Without = Without.ToHashSet() };
+        using var cluster = new PlacedCluster(Seed, shape, settings, Mutant);
+        var faults = new PlacementFaults(cluster);
+        var founders = Math.Max(shape.Replicas, shape.PlacementReplicas) + random.Next(3);
+        foreach (var machine in cluster.Machines)
+            cluster.Faults.After(machine.Id.Value <= founders ? TimeSpan.Zero : time * Math.Sqrt(random.NextDouble()),
+                () => cluster.Start(machine));
+        // One run in four has faults during the bootstrap.
+        cluster.Faults.After(random.Next(4) == 0 ? TimeSpan.Zero : time / 5, () => faults.Begin(random));
+        CallUntil(time, cluster, PlacedCluster.RandomFor(Seed, "clients"));
+        cluster.RunFor(time);
+        faults.End();
+        CheckEnd(cluster, random);
+        return new(this, shape, cluster.Observer.Violation, cluster.Events, cluster.Faults.Counts, cluster.Observer.Checks,
+            cluster.Clients.Answered, cluster.Now, cluster.Driver.Trace.Value);
+    }
+
+    /// <summary>The command that replays the run.</summary>
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"akkapaxos simulate --placement --seed {Seed}")
+        + (Nodes is null ? "" : $" --nodes {Nodes}") + (Groups is null ? "" : $" --groups {Groups}")
+        + (Time is { } time ? string.Create(CultureInfo.InvariantCulture, $" --time {time.TotalMilliseconds}ms") : "")
+        + (Without.Count == 0 ? "" : $" --without {string.Join(',', Without)}") + (Mutant is null ? "" : $" --mutant {Mutant}");
+
+    // Small clusters are more frequent, because they are cheaper and their nodes hold several groups.
+    private ClusterShape DrawShape(Random random)
+    {
+        var (nodes, groups) = (MinNodes + (int)((MaxNodes - MinNodes + 1) * Math.Pow(random.NextDouble(), 2)), random.Next(3, 8));
+        var replicas = random.Next(10) switch { 0 => 1, 1 => 5, _ => 3 };
+        return new ClusterShape(Nodes ?? nodes, Groups ?? groups, Protocol)
+        {
+            Replicas = replicas,
+            PlacementReplicas = random.Next(6) == 0 ? 5 : 3,
+            Zones = random.Next(2) * (Math.Max(replicas, 3) + random.Next(2)),
+            Routers = random.Next(3),
+            MaxMoves = 1 << random.Next(3),
+        };
+    }
+
+    // The last groups get few calls, so that idle groups move too.
+    private static void CallUntil(TimeSpan end, PlacedCluster cluster, Random random) =>
+        cluster.Faults.After(TimeSpan.FromMilliseconds(random.Next(150)), () =>
+        {
+            if (cluster.Now >= end) return;
+            CallUntil(end, cluster, random);
+            var group = cluster.Shape.Entities.GroupNames.ElementAt((int)(cluster.Shape.Groups * Math.Pow(random.NextDouble(), 3)));
+            if (cluster.Running.ToList() is not { Count: > 0 } nodes
+                || cluster.Clients.Pending.Count(call => call.Group == group) >= MaxPendingPerGroup) return;
+            var (node, entity) = (nodes[random.Next(nodes.Count)], random.Next(EntitiesPerGroup));
+            if (random.Next(3) == 0) cluster.Clients.Read(node, group, entity);
+            else cluster.Clients.Write(node, group, entity);
+        });
+
+    private static void CheckEnd(PlacedCluster cluster, Random random)
+    {
+        var destroyed = cluster.Observer.Destroyed;
+        // A destroyed group keeps its nodes, which may hold up the moves of others.
+        if (destroyed.Count > 0) cluster.RunFor(cluster.Shape.RepairAfter);
+        else cluster.Await("convergence", () => Convergence.Missing(cluster), TimeToConverge);
+        if (cluster.Observer.Violation is not null) return;
+        var nodes = cluster.Running.ToList();
+        foreach (var group in cluster.Shape.Entities.GroupNames)
+            for (var entity = 0; entity < EntitiesPerGroup; entity++) cluster.Clients.Read(nodes[random.Next(nodes.Count)], group, entity);
+        cluster.Await("liveness", () => cluster.Clients.Pending.Where(call => !destroyed.Contains(call.Group))
+            .Select(call => $"group {call.Group} has not answered {call.Node.Machine}").FirstOrDefault(), TimeToAnswer);
+        if (cluster.Observer.Violation is null) cluster.Clients.CheckHistories();
+    }
+}

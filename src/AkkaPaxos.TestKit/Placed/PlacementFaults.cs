@@ -1,0 +1,218 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+using AkkaPaxos.TestKit.Simulation;
+using Google.Protobuf;
+using Change = AkkaPaxos.Placement.Proto.Change;
+using Changes = AkkaPaxos.Placement.Proto.Changes;
+
+namespace AkkaPaxos.TestKit.Placed;
+
+/// <summary>Injects the faults and the operator's actions of a seeded run. Most hit the master or a node in a move.</summary>
+internal sealed class PlacementFaults(PlacedCluster cluster)
+{
+    private static readonly (string Kind, double MeanSeconds, Func<PlacementFaults, Random, bool> Inject)[] All =
+    [
+        ("crash", 3, (faults, random) => faults.Crash(random)),
+        ("partition", 5, (faults, random) => faults.Partition(random)),
+        ("drain", 3, (faults, random) => faults.Drain(random)),
+        ("kill", 8, (faults, random) => faults.Kill(random)),
+        ("lost-disk", 3, (faults, random) => faults.LoseDisk(random)),
+        ("lost-map", 3, (faults, random) => faults.LoseMap(random)),
+        ("placement-outage", 15, (faults, random) => faults.StopPlacementMajority(random)),
+        ("false-suspicion", 8, (faults, random) => faults.Suspect(random)),
+        ("destroyed-group", 25, (faults, random) => faults.DestroyGroup(random)),
+    ];
+
+    private readonly HashSet<Machine> _drained = [];
+    private bool _hasEnded;
+
+    /// <summary>The names that <c>--without</c> takes.</summary>
+    public static IEnumerable<string> Kinds => [.. All.Select(fault => fault.Kind), "drop", "duplicate", "delay"];
+
+    private ClusterMap Map => cluster.Observer.Map;
+
+    /// <summary>Starts a random subset of the kinds, so that no kind always hides what another would show.</summary>
+    public void Begin(Random subset)
+    {
+        foreach (var (kind, mean, inject) in All.Where(_ => subset.Next(4) > 0))
+            cluster.Faults.Every(kind, _ => _hasEnded ? null : TimeSpan.FromSeconds(mean), chance =>
+            {
+                var isMoving = Map.Groups.Values.Any(IsMoving);
+                if (!inject(this, new Random(chance.Next(int.MaxValue)))) return false;
+                if (isMoving) cluster.Faults.Count($"{kind} during a move");
+                return true;
+            });
+    }
+
+    /// <summary>Heals the network, and starts every machine that is not dead.</summary>
+    public void End()
+    {
+        cluster.Note("the faults end");
+        _hasEnded = true;
+        cluster.Network.EndFaults();
+        cluster.AkkaCluster.EndFaults();
+        foreach (var machine in cluster.Machines) cluster.Start(machine);
+    }
+
+    private static bool IsMoving(GroupRecord group) => group.IsMoving || !group.Departures.IsEmpty;
+
+    private static TimeSpan Seconds(Random random, double max) => TimeSpan.FromSeconds(max * random.NextDouble());
+
+    // One outage in three is long enough for the node's groups to be rebuilt elsewhere.
+    private TimeSpan Outage(Random random) => random.Next(3) == 0 ? cluster.Shape.RepairAfter + Seconds(random, 5) : Seconds(random, 1.5);
+
+    private static T? OneOf<T>(IEnumerable<T> all, Random random) =>
+        all.ToList() is { Count: > 0 } list ? list[random.Next(list.Count)] : default;
+
+    private Machine? Victim(Random random, Func<Machine, bool>? condition = null)
+    {
+        var moving = Map.Groups.Values.Where(IsMoving);
+        IEnumerable<NodeId>[] choices =
+        [
+            moving.SelectMany(group => group.Voters.SymmetricExcept(group.Target).Union(group.Departures.Keys)),
+            moving.Select(group => group.Leader),
+            Map.Groups.Values.Where(group => group.Name == ClusterMap.PlacementGroup).Select(group => group.Leader),
+            Map.Groups.Values.SelectMany(group => group.Members),
+            cluster.Shape.Ids,
+        ];
+        return choices.Where((_, index) => index >= 3 || random.Next(index == 0 ? 2 : 4) == 0)
+            .Select(nodes => OneOf(nodes.Where(node => node != NodeId.None).Select(node => cluster[node])
+                .Where(machine => machine.Process is not null && condition?.Invoke(machine) != false), random))
+            .FirstOrDefault(machine => machine is not null);
+    }
+
+    // ---- processes and links ----
+
+    private bool Crash(Random random)
+    {
+        if (Victim(random) is not { } machine) return false;
+        if (Map.Groups.GetValueOrDefault(ClusterMap.PlacementGroup)?.Leader == machine.Id) cluster.Faults.Count("crash of the master");
+        cluster.Restart(machine, Outage(random));
+        return true;
+    }
+
+    private bool StopPlacementMajority(Random random)
+    {
+        if (Map.Groups.GetValueOrDefault(ClusterMap.PlacementGroup)?.Voters is not { } voters) return false;
+        var downtime = Seconds(random, 6);
+        foreach (var node in voters.OrderBy(_ => random.Next()).Take((voters.Count + 1) / 2)) cluster.Restart(cluster[node], downtime);
+        return true;
+    }
+
+    private bool Partition(Random random)
+    {
+        if (Victim(random) is not { Id: var one } || Victim(random, machine => machine.Id != one) is not { Id: var other }) return false;
+        var side = cluster.Shape.Ids.Where(_ => random.Next(2) == 0).ToHashSet();
+        (string Name, Func<NodeId, NodeId, bool> Cut) partition = random.Next(5) switch
+        {
+            0 => ($"the partition of nodes {string.Join(' ', side)}", (from, to) => side.Contains(from) != side.Contains(to)),
+            1 => ($"the loss of messages to n{one}", (_, to) => to == one),
+            2 => ($"the loss of messages from n{one}", (from, _) => from == one),
+            3 => ($"the cut between n{one} and n{other}", (from, to) => (from, to) == (one, other) || (to, from) == (one, other)),
+            _ => ($"the isolation of n{one}", (from, to) => from == one || to == one),
+        };
+        cluster.Network.Cut(partition.Cut, Outage(random), partition.Name);
+        return true;
+    }
+
+    private bool Suspect(Random random)
+    {
+        if (Victim(random) is not { } machine) return false;
+        cluster.AkkaCluster.Suspect(machine, cluster.Shape.RepairAfter * 3 * random.NextDouble());
+        return true;
+    }
+
+    // ---- nodes that leave ----
+
+    // The nodes that remain once all have joined must be able to hold every group.
+    private bool MayRetire(Machine leaving)
+    {
+        var shape = cluster.Shape;
+        var hosts = cluster.Machines.Where(machine => shape.IsHost(machine.Id) && machine != leaving && !machine.IsDead)
+            .Except(_drained).ToList();
+        return hosts.Count >= Math.Max(shape.Replicas, shape.PlacementReplicas)
+            && hosts.DistinctBy(machine => shape.ZoneOf(machine.Id)).Count() >= shape.Zones;
+    }
+
+    private bool Drain(Random random)
+    {
+        if (Victim(random, machine => MayRetire(machine) && !_drained.Contains(machine)) is not { } machine) return false;
+        _drained.Add(machine);
+        var takenBackAfter = random.Next(3) > 0 ? Seconds(random, 5) : (TimeSpan?)null;
+        Submit(new Change { Drain = machine.Id.Value }, $"drains {machine}", random, () =>
+        {
+            if (takenBackAfter is { } time)
+                cluster.Faults.After(time, () => Submit(new Change { Undrain = machine.Id.Value }, $"undrains {machine}", random,
+                    () => _drained.Remove(machine)));
+        });
+        return true;
+    }
+
+    private void Submit(Change change, string action, Random random, Action done)
+    {
+        if (_hasEnded || OneOf(cluster.Running.Where(node => node.Map is not null), random) is not { } node) return;
+        cluster.Note($"the operator {action}");
+        node.SessionOf(ClusterMap.PlacementGroup).Send(new Changes { Cluster = node.Map!.Cluster, Changes_ = { change } }.ToByteArray(),
+            CallKind.Command, answer =>
+            {
+                if (node.IsAlive && answer is not null) done();
+            });
+    }
+
+    private bool Kill(Random random)
+    {
+        if (Victim(random, machine => MayRetire(machine) && IsExpendable(machine)) is not { } machine) return false;
+        cluster.LoseDisk(machine);
+        cluster.Note($"{machine} is dead");
+        machine.IsDead = true;
+        return true;
+    }
+
+    // ---- disks ----
+
+    private bool IsExpendable(Machine machine) => !cluster.Observer.GroupsThatNeed(machine).Any();
+
+    private bool LoseDisk(Random random)
+    {
+        if (Victim(random, IsExpendable) is not { } machine) return false;
+        ReplaceDisk(machine, random);
+        return true;
+    }
+
+    // A node that replaces a damaged disk itself keeps its map.
+    private void ReplaceDisk(Machine machine, Random random)
+    {
+        cluster.LoseDisk(machine);
+        if (random.Next(2) == 0) machine.SavedMaps.Clear();
+        cluster.Restart(machine, Outage(random));
+    }
+
+    private bool DestroyGroup(Random random)
+    {
+        if (cluster.Observer.LogOf(ClusterMap.PlacementGroup) is not { } placement) return false;
+        var group = OneOf(Map.Groups.Values.Where(group => group.Stage == GroupStage.Established
+            && group.Members.Count(node => placement.IsMember(ClusterShape.NameOf(node))) <= 1
+            && !group.Members.Any(node => cluster.Observer.GroupsThatNeed(cluster[node]).Contains(ClusterMap.PlacementGroup))), random);
+        if (group is null || group.Name == ClusterMap.PlacementGroup) return false;
+        foreach (var node in group.Members) ReplaceDisk(cluster[node], random);
+        return true;
+    }
+
+    // The most harmful older copy tells the node to erase a group that it holds again.
+    private bool LoseMap(Random random)
+    {
+        var machine = Victim(random, machine => HarmfulCopies(machine).Any()) ?? Victim(random, machine => machine.SavedMaps.Count > 0);
+        if (machine is null) return false;
+        var (maps, harmful) = (machine.SavedMaps, OneOf(HarmfulCopies(machine), random));
+        var kept = harmful is not null ? maps.LastIndexOf(harmful) + 1 : random.Next(2) * random.Next(maps.Count);
+        cluster.Restart(machine, Seconds(random, 1));
+        maps.RemoveRange(kept, maps.Count - kept);
+        machine.HasLostMap = true;
+        cluster.Note(kept == 0 ? $"{machine} loses its map" : $"{machine} gets back version {maps[^1].Version} of its map");
+        return true;
+    }
+
+    private IEnumerable<ClusterMap> HarmfulCopies(Machine machine) => machine.SavedMaps.Where(saved => saved.Groups.Values.Any(group =>
+        group.Departures.ContainsKey(machine.Id) && Map.Groups[group.Name].HasMember(machine.Id)));
+}

@@ -1,0 +1,42 @@
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.TestKit.Placed;
+
+/// <summary>A placement that breaks one rule on purpose, to show that the simulation notices.</summary>
+/// <param name="Name">Its name for <c>--mutant</c>.</param>
+/// <param name="Invariant">The check that catches it.</param>
+internal sealed record PlacementMutant(string Name, string Invariant)
+{
+    public static IReadOnlyList<PlacementMutant> All { get; } =
+    [
+        new("erases-too-early", "erasure") { Held = (self, groups, host) => new ErasesTooEarly(self, groups, host) },
+        new("trusts-stale-placement", "erasure") { Held = (self, groups, host) => new TrustsStalePlacement(self, groups, host) },
+        new("recreates-group", "P1") { Group = (name, set) => new RecreatesGroup(name, set) },
+    ];
+
+    public Func<NodeRecord, IReadOnlyList<PlacedGroup>, IPlacementHost, HeldGroups>? Held { get; private init; }
+
+    public Func<string, GroupSet, PlacedGroup>? Group { get; private init; }
+
+    public override string ToString() => Name;
+
+    /// <summary>Erases a replica as soon as it is removed, before the new voters have saved what it voted for.</summary>
+    private sealed class ErasesTooEarly(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IPlacementHost host)
+        : HeldGroups(self, groups, host)
+    {
+        protected override bool IsDispensable(GroupRecord record, Departure departure) => true;
+    }
+
+    /// <summary>Erases a replica because its saved map says so, without checking that the map is current.</summary>
+    private sealed class TrustsStalePlacement(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IPlacementHost host)
+        : HeldGroups(self, groups, host)
+    {
+        protected override bool MayErase(bool isConfirmed) => true;
+    }
+
+    /// <summary>Bootstraps a group whenever all its members have empty disks, as a group with a fixed member list does.</summary>
+    private sealed class RecreatesGroup(string name, GroupSet set) : PlacedGroup(name, set)
+    {
+        public override bool MayBootstrap => View.Record is not null && Local.Identity is null;
+    }
+}
