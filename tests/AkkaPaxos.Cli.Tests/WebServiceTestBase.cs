@@ -94,9 +94,13 @@ public abstract class WebServiceTestBase : IAsyncLifetime
         await app.StartAsync();
     }
 
-    protected Task Ready(params int[] nodes) => Eventually.Holds(async () =>
-        (await Task.WhenAll(nodes.SelectMany(node => Paxos.GetAll(SystemOf(node))).Select(async group =>
-            (await group.Status()).NotReady ?? await group.ProbeRead(default)))).All(problem => problem is null));
+    protected Task Ready(params int[] nodes)
+    {
+        string?[] problems = [];
+        return Eventually.Holds(async () => (problems = await Task.WhenAll(nodes.SelectMany(node => Paxos.GetAll(SystemOf(node)))
+                .Select(async group => (await group.Status()).NotReady ?? await group.ProbeRead(default)))).All(problem => problem is null),
+            () => string.Join("; ", problems));
+    }
 
     private protected Task<CommandLine.Outcome> Cli(string command, string prefix = "/paxos") =>
         Run([.. command.Split(' '), "--endpoints", $"{Url()}{prefix}", "--command-timeout", "60s"]);
