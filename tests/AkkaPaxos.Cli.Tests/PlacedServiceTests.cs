@@ -117,7 +117,10 @@ public sealed class PlacedServiceTests : IAsyncLifetime
     {
         await Start([1, 2, 3]);
         await Settled(1, 1, 2, 3);
-        await Task.WhenAll(Stop(2), Stop(3));
+        // Looking wakes no group. If it did, they would never be found quiescent afterwards.
+        var carts = _apps.Keys.SelectMany(node => Placement(node).Node.Entities["carts"].Groups).ToList();
+        await Until(1, _ => carts.TrueForAll(group => group.Ticks.IsQuiescent));
+        await Stop(2, 3);
         foreach (var node in (int[])[2, 3]) Directory.Delete(Data(node), recursive: true);
         await Start([2, 3]);
         var status = await Until(1, now => now.Nodes.All(node => node.IsReachable)
