@@ -43,6 +43,17 @@ public sealed class TicklessSchedulerTests : IDisposable
     }
 
     [Fact]
+    public void A_repeating_timer_overtakes_a_backlog()
+    {
+        Timers.ScheduleOnce(TimeSpan.Zero, () =>
+        {
+            Timers.ScheduleOnce(TimeSpan.Zero, () => _fired.Add("backlog"));
+            Timers.ScheduleRepeatedly(TimeSpan.Zero, TimeSpan.FromHours(1), () => _fired.Add("heartbeat"));
+        });
+        Assert.Equal(["heartbeat", "backlog"], [Next(), Next()]);
+    }
+
+    [Fact]
     public void A_timer_repeats_until_it_is_cancelled()
     {
         var (cancelable, count) = (new Cancelable(Timers), 0);

@@ -16,6 +16,7 @@ namespace AkkaPaxos.Threads;
 /// <para>
 /// Timers that are due together fire in small batches, each after the thread pool has reached the previous one. So the ticks and timeouts
 /// of a thousand groups slow down together on an overloaded node. Otherwise they would crowd out the messages that they wait for.
+/// Repeating timers, which groups do not use, go first, or Akka.Cluster's heartbeats would be late and the node would seem unreachable.
 /// </para>
 /// </remarks>
 internal sealed class TicklessScheduler : SchedulerBase, IDisposable
@@ -32,6 +33,7 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly PriorityQueue<Entry, (TimeSpan Due, long Order)> _entries = new(); // also the monitor that guards the other fields
+    private readonly PriorityQueue<Entry, (TimeSpan Due, long Order)> _repeating = new();
     private long _order;
     private int _purgeAt = MinPurgeCount;
     private TimeSpan _sleepsUntil; // zero while the thread is awake
@@ -54,6 +56,7 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
         {
             _isStopped = true;
             _entries.Clear();
+            _repeating.Clear();
             Monitor.Pulse(_entries);
         }
     }
@@ -86,20 +89,22 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
         {
             // Akka's own actors expect this exception during termination.
             if (_isStopped) throw new SchedulerException("cannot enqueue after timer shutdown");
-            if (_entries.Count >= _purgeAt) RemoveCancelled();
-            _entries.Enqueue(entry, (due, _order++));
+            if (_entries.Count + _repeating.Count >= _purgeAt)
+                _purgeAt = Math.Max(MinPurgeCount, 2 * (Purge(_entries) + Purge(_repeating)));
+            (interval > TimeSpan.Zero ? _repeating : _entries).Enqueue(entry, (due, _order++));
             if (due >= _sleepsUntil) return;
             _sleepsUntil = TimeSpan.Zero;
             Monitor.Pulse(_entries);
         }
     }
 
-    private void RemoveCancelled()
+    /// <returns>The number of timers that are left.</returns>
+    private static int Purge(PriorityQueue<Entry, (TimeSpan Due, long Order)> queue)
     {
-        var live = _entries.UnorderedItems.Where(item => !item.Element.IsCancelled).ToList();
-        _entries.Clear();
-        _entries.EnqueueRange(live);
-        _purgeAt = Math.Max(MinPurgeCount, 2 * live.Count);
+        var live = queue.UnorderedItems.Where(item => !item.Element.IsCancelled).ToList();
+        queue.Clear();
+        queue.EnqueueRange(live);
+        return live.Count;
     }
 
     private void RunUntilStopped()
@@ -138,13 +143,15 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
             while (!_isStopped)
             {
                 var now = MonotonicClock;
-                if (!_entries.TryPeek(out var entry, out var at)) Sleep(now, TimeSpan.MaxValue);
-                else if (entry.IsCancelled) _entries.Dequeue();
+                var queue = _repeating.TryPeek(out _, out var repeats)
+                    && (repeats.Due <= now || !_entries.TryPeek(out _, out var once) || repeats.Due < once.Due) ? _repeating : _entries;
+                if (!queue.TryPeek(out var entry, out var at)) Sleep(now, TimeSpan.MaxValue);
+                else if (entry.IsCancelled) queue.Dequeue();
                 else if (at.Due > now) Sleep(now, at.Due);
                 else
                 {
-                    _entries.Dequeue();
-                    if (entry.Interval > TimeSpan.Zero) _entries.Enqueue(entry, (NextDue(at.Due, entry.Interval, now), _order++));
+                    queue.Dequeue();
+                    if (entry.Interval > TimeSpan.Zero) queue.Enqueue(entry, (NextDue(at.Due, entry.Interval, now), _order++));
                     return entry;
                 }
             }
