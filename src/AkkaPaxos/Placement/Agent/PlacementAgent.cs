@@ -151,7 +151,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private string? AskMembers()
     {
         if (_members.All.IsEmpty && _map is null)
-            return "this node has not joined an Akka cluster; check akka.cluster.seed-nodes, and that the first seed node is running";
+            return "this node has not joined an Akka cluster; check its discovery or akka.cluster.seed-nodes, whose first node must run";
         var hosts = _members.All.Where(member => member.IsHost).ToList();
         var isProposer = _map is null && IsOldestHost;
         var others = hosts.FindAll(host => host.IsReachable && (isProposer || host.Address != _self.Address));
@@ -176,7 +176,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private string? ObjectionToBootstrap() =>
         !context.Settings.MayBootstrap ? "no node has a placement, and akkapaxos.placement.bootstrap is off; start the nodes with the data"
-        : context.Members.Except(_members.All.Select(member => member.Address)).FirstOrDefault() is { } absent
+        : context.Members.Except([_self.Address, .. _members.All.Select(member => member.Address)]).FirstOrDefault() is { } absent
         ? $"placement starts once every node of akkapaxos.members has enabled it, and {absent} has not joined the Akka cluster"
         : context.Held.Stored is null ? "it has not read its journal yet"
         : StoresPlacementGroup ? "it has data of a placement group, and is waiting for a majority of that group; start its other nodes"
