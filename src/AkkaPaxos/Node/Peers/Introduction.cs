@@ -192,6 +192,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 RecordClientUrls();
                 SayHello();
                 var reachable = Lately().ToHashSet();
+                if (_settings.Placed is not null) _peerLog.Forget(IsRemoved);
                 _peerLog.Reached(reachable, Context.System.Scheduler.Now);
                 _releases?.Retain(reachable, _tick >= TicksForOthers);
                 Decide();
@@ -402,8 +403,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private void OnClaim(NodeId from, DiskClaim claim, SkipReport? skips)
     {
         var (reason, news) = _disk.Claimed(from, claim);
-        // A node that gets a placed group a second time has erased the disk by which its peers remember it.
-        var isExpected = _settings.Placed is not null && _settings.Membership.Latest.Find(from) is { Votes: false, Disk.Value: 0 };
+        // A node that gets a placed group a second time has erased the disk by which its peers remember it. They forget that disk only
+        // when their own has recorded the configuration that admits the new one.
+        var isExpected = _settings.Placed is not null && _settings.Membership.Latest.Find(from) is { } member
+            && (member is { Votes: false, Disk.Value: 0 }
+                || (member.Disk == claim.Start.Disk && _disk.Memory?.DiskOf(from) != member.Disk));
         if (reason is not null && !isExpected && IsFirstReport($"{from} {claim.Start}"))
             _log.Warning("node {0} must not vote: {1}", from, reason);
         foreach (var start in news) Context.Parent.Tell(start, Self);
@@ -492,6 +496,12 @@ internal sealed class PeerLog
     {
         foreach (var peer in _peers.Values.Where(p => p.Address == address))
             peer.Why = why.Replace(address["akka.".Length..], "").TrimEnd();
+    }
+
+    /// <summary>Stops logging about some nodes. One that a group has moved away from is silent, but not unreachable.</summary>
+    public void Forget(Func<NodeId, bool> isGone)
+    {
+        foreach (var node in _peers.Keys.Where(isGone).ToList()) _peers.Remove(node);
     }
 
     /// <summary>Takes the nodes that are reached at this time.</summary>
