@@ -14,7 +14,7 @@ internal static class Throughput
     public static async Task<long> RunAsync(Options options, string directory, CancellationToken cancellationToken)
     {
         List<string> names = [.. Contenders.Where(options.Only.Contains)];
-        using var postgres = names.Any(IsOrleans) ? Postgres.TryStart(directory) : null;
+        using var postgres = names.Any(IsOrleans) ? StartPostgres(directory) : null;
         if (postgres is null) names.RemoveAll(IsOrleans);
         if (names.Count == 0) return 0;
         try
@@ -39,6 +39,10 @@ internal static class Throughput
             Started.KillAll();
         }
     }
+
+    private static Postgres? StartPostgres(string directory) => Postgres.TryStart(directory,
+        reason => Program.Report($"skipping Orleans: {reason}"),
+        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Contenders", "orleans.sql")));
 
     private static bool IsOrleans(string contender) => contender is OrleansHall or OrleansSeats;
 

@@ -5,8 +5,7 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>
-/// <c>scripts/bench groups</c>, <c>entities</c> and <c>state</c>: what a service gets from several groups, from replicated entities, and
-/// from state on disk. Each prints a table.
+/// <c>scripts/bench groups</c> and <c>state</c>: what a service gets from several groups, and from state on disk. Each prints a table.
 /// </summary>
 internal static class GroupBenches
 {
@@ -27,15 +26,10 @@ internal static class GroupBenches
         groups.SetAction((parsed, cancel) => parsed.GetValue(placement) ? Task.Run(() => PlacementScale.Print(cancel), cancel)
             : parsed.GetValue(simulate) ? Task.Run(() => Machines(cancel), cancel) : Groups(parsed.GetValue(rounds), cancel));
 
-        var count = Options.Number("--count", "Number of entities.", 100_000, 1, 10_000_000);
-        var entities = new Command("entities", "Measures entities while a node is killed. Compares with Akka.Cluster.Sharding if "
-            + "AKKAPAXOS_POSTGRES is the connection string of a scratch database.") { count };
-        entities.SetAction((parsed, cancel) => Entities(parsed.GetValue(count), cancel));
-
         var size = Options.Number("--mib", "The size of the state.", 10_240, 1, 1_000_000);
         var state = new Command("state", "Measures restart time and memory of a node whose entities are on disk.") { size };
         state.SetAction((parsed, cancel) => State(parsed.GetValue(size), cancel));
-        foreach (var command in (Command[])[groups, entities, state]) root.Add(command);
+        foreach (var command in (Command[])[groups, state]) root.Add(command);
     }
 
     private static async Task Groups(int rounds, CancellationToken cancel)
@@ -97,28 +91,6 @@ internal static class GroupBenches
                     if (open[i] is null or { IsDone: true }) (open[i], writes) = (cluster.Submit(default, 1 + i % groups), writes + 1);
             }
             return writes / time.TotalSeconds;
-        }
-    }
-
-    private static async Task Entities(int count, CancellationToken cancel)
-    {
-        Console.WriteLine("| | writes per second | p99, ms | writes per second, node killed (30 s) | longest wait, s |");
-        Console.WriteLine("|---|---:|---:|---:|---:|");
-        await Row("`PaxosEntities`, 3 groups", "memory");
-        if (ShardingNode.Database is not null) await Row("Akka.Cluster.Sharding", "sharding");
-        else Console.Error.WriteLine("scripts/bench: AKKAPAXOS_POSTGRES is not set: skipping Akka.Cluster.Sharding");
-        EmptyFolder();
-
-        async Task Row(string name, string kind)
-        {
-            await using var cluster = EmbeddedContender.Entities(kind, 3);
-            await cluster.Start(EmptyFolder(), 3, cancel);
-            await cluster.Fill(count, ValueBytes, cancel);
-            var work = new Work("put", Callers, 5, 5, ValueBytes, count);
-            var calm = Faultless(await cluster.Measure(work, cancel));
-            var killed = await cluster.MeasureOverKill(work with { Seconds = 30 }, cancel);
-            var wait = killed.Errors == 0 ? $"{killed.MaxMs / 1000:N2}" : $"{killed.Errors} writes never completed";
-            Console.WriteLine($"| {name} | {calm.PerSecond:N0} | {calm.P99Ms:N0} | {killed.PerSecond:N0} | {wait} |");
         }
     }
 

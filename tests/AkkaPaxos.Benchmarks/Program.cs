@@ -19,6 +19,7 @@ Options.AddTo(root, Run);
 Hosts.AddTo(root);
 Soak.AddTo(root);
 GroupBenches.AddTo(root);
+EntityComparison.AddTo(root);
 Restart.AddTo(root);
 ScorecardOptions.AddTo(root, (options, cancel) => Scorecard.Run(options, Console.Out, Console.Error, cancel));
 try

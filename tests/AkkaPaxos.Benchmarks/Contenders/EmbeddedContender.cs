@@ -42,8 +42,8 @@ internal sealed class EmbeddedContender : Contender
         });
 
     /// <summary>Services whose keys are entities. Started again on its folder, it is the same cluster.</summary>
-    /// <param name="kind">Where the entities are: <c>memory</c> or <c>disk</c> for ours, or <c>sharding</c>.</param>
-    /// <param name="groups">Over how many groups ours are spread.</param>
+    /// <param name="kind">Where the entities are: <c>memory</c>, <c>disk</c> or <c>placed</c> for ours, or <c>sharding</c>.</param>
+    /// <param name="groups">The number of groups or shards.</param>
     public static EmbeddedContender Entities(string kind, int groups)
     {
         string? ports = null;

@@ -28,10 +28,16 @@ internal static class Hosts
         var entities = new Command("entities") { ports, own, folder, kind, groups };
         entities.SetAction((parsed, cancel) =>
         {
-            EmbeddedNode node = parsed.GetValue(kind) == "sharding" ? new ShardingNode(Ports(parsed), parsed.GetValue(own))
-                : parsed.GetValue(kind) == "table" ? new TableNode(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder))
-                : new EntitiesNode(Ports(parsed), parsed.GetValue(own), parsed.GetRequiredValue(folder), parsed.GetValue(groups),
-                    parsed.GetValue(kind) == "disk" ? typeof(EntitiesNode.OnDisk) : typeof(EntitiesNode.InMemory));
+            var (all, index) = (Ports(parsed), parsed.GetValue(own));
+            var (store, count) = (parsed.GetRequiredValue(folder), parsed.GetValue(groups));
+            EmbeddedNode node = parsed.GetValue(kind) switch
+            {
+                "sharding" => new ShardingNode(all, index, count),
+                "placed" => new PlacedNode(all, index, store, count),
+                "table" => new TableNode(all, index, store),
+                "disk" => new EntitiesNode(all, index, store, count, typeof(EntitiesNode.OnDisk)),
+                _ => new EntitiesNode(all, index, store, count, typeof(EntitiesNode.InMemory)),
+            };
             return node.Serve(cancel);
         });
         root.Add(new Command("host") { Hidden = true, Subcommands = { ours, dotNext, entities } });

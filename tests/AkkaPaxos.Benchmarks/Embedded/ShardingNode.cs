@@ -12,11 +12,12 @@ namespace AkkaPaxos.Benchmarks;
 /// </summary>
 internal sealed class ShardingNode : EmbeddedNode
 {
-    private const int Shards = 30;
+    private const string DatabaseVariable = "AKKAPAXOS_POSTGRES";
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(2);
     private readonly Akka.Cluster.Cluster _cluster;
     private readonly IActorRef _region;
-    private readonly (int Own, int Of) _nodes;
+    private readonly IActorRef? _journalProbe; // on the first node; it answers once the tables exist
+    private readonly int _nodes;
 
     // The actor persists a value, and answers an empty message with the latest one.
     private sealed class Register(string id) : UntypedPersistentActor
@@ -43,14 +44,15 @@ internal sealed class ShardingNode : EmbeddedNode
 
     /// <param name="ports">The ports of all nodes.</param>
     /// <param name="own">The place of this node's among them.</param>
-    public ShardingNode(int[] ports, int own)
+    /// <param name="shards">The number of shards.</param>
+    public ShardingNode(int[] ports, int own, int shards)
     {
-        // By default a dead node's shards would wait for twice 20 s.
+        // By default a dead node's shards would wait for twice 20 s. With min-nr-of-members, any node could be the oldest and have the
+        // coordinator, and its successor would wait for the dead node's region forever. Nodes that create the tables at once would collide.
         var system = EntitiesNode.StartSystem(ports[own], ClusterSharding.DefaultConfig(), $$"""
             akka.actor.provider = cluster
             akka.cluster {
               seed-nodes = ["{{EntitiesNode.AddressAt(ports[0])}}"]
-              min-nr-of-members = {{ports.Length}}
               split-brain-resolver.stable-after = 5s
               sharding { state-store-mode = ddata, passivate-idle-entity-after = off }
             }
@@ -58,22 +60,39 @@ internal sealed class ShardingNode : EmbeddedNode
             akka.persistence.journal.plugin = "akka.persistence.journal.sql"
             akka.persistence.journal.sql {
               class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
+              auto-initialize = {{(own == 0 ? "on" : "off")}}
               provider-name = "PostgreSQL.15"
               connection-string = {{HoconText.Quote($"{Database};Maximum Pool Size=20")}}
             }
             """);
-        (_cluster, _nodes) = (Akka.Cluster.Cluster.Get(system), (own, ports.Length));
+        (_cluster, _nodes) = (Akka.Cluster.Cluster.Get(system), ports.Length);
         // The port keeps the entities of one run from those of another.
         _region = ClusterSharding.Get(system).Start("registers", id => Props.Create(() => new Register($"{ports[0]}-{id}")),
-            ClusterShardingSettings.Create(system), HashCodeMessageExtractor.Create(Shards, _ => null));
+            ClusterShardingSettings.Create(system), HashCodeMessageExtractor.Create(shards, _ => null));
+        if (own == 0) _journalProbe = system.ActorOf(Props.Create(() => new Register("probe")));
     }
 
-    /// <summary>The connection string of the server; null where none is named.</summary>
-    public static string? Database => Environment.GetEnvironmentVariable("AKKAPAXOS_POSTGRES");
+    /// <summary>The server's connection string, in a variable that node processes inherit; null if it is not set.</summary>
+    public static string? Database
+    {
+        get => Environment.GetEnvironmentVariable(DatabaseVariable);
+        set => Environment.SetEnvironmentVariable(DatabaseVariable, value);
+    }
 
     /// <inheritdoc/>
-    public override Task<bool> Leads(CancellationToken cancel) =>
-        Task.FromResult(_nodes.Own == 0 && _cluster.State.Members.Count(m => m.Status == MemberStatus.Up) == _nodes.Of);
+    public override async Task<bool> Leads(CancellationToken cancel)
+    {
+        if (_journalProbe is null || _cluster.State.Members.Count(m => m.Status == MemberStatus.Up) < _nodes) return false;
+        try
+        {
+            await _journalProbe.Ask(Array.Empty<byte>(), AskAgainAfter, cancel);
+            return (await _region.Ask<CurrentRegions>(GetCurrentRegions.Instance, AskAgainAfter, cancel)).Regions.Count == _nodes;
+        }
+        catch (AskTimeoutException)
+        {
+            return false;
+        }
+    }
 
     /// <inheritdoc/>
     protected override async Task Put(string key, ReadOnlyMemory<byte> value, CancellationToken cancel)

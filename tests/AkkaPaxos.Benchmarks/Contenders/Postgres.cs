@@ -4,7 +4,7 @@ using Npgsql;
 
 namespace AkkaPaxos.Benchmarks;
 
-/// <summary>A private PostgreSQL server with Orleans' tables. It listens only on a Unix socket in its own data directory.</summary>
+/// <summary>A private PostgreSQL server. It listens only on a Unix socket in its own data directory.</summary>
 internal sealed class Postgres : IDisposable
 {
     private const string Installations = "/usr/lib/postgresql";
@@ -30,7 +30,10 @@ internal sealed class Postgres : IDisposable
     private static string? User => Environment.IsPrivilegedProcess ? "postgres" : null;
 
     /// <summary>Starts the server, or reports why it cannot and returns null.</summary>
-    public static Postgres? TryStart(string directory)
+    /// <param name="directory">The parent of its data directory.</param>
+    /// <param name="report">Receives the reason.</param>
+    /// <param name="schema">SQL to run first; null for none.</param>
+    public static Postgres? TryStart(string directory, Action<string> report, string? schema = null)
     {
         var programs = (Directory.Exists(Installations) ? Directory.GetDirectories(Installations) : [])
             .OrderBy(path => double.TryParse(Path.GetFileName(path), out var version) ? version : 0)
@@ -38,19 +41,19 @@ internal sealed class Postgres : IDisposable
             .LastOrDefault(path => File.Exists(Path.Combine(path, "pg_ctl")));
         if (programs is null)
         {
-            Program.Report($"skipping Orleans: there is no PostgreSQL server in {Installations} (Debian: apt-get install postgresql)");
+            report($"there is no PostgreSQL server in {Installations} (Debian: apt-get install postgresql)");
             return null;
         }
         var server = new Postgres(programs, Path.Combine(directory, "postgres"));
         try
         {
-            server.Start();
+            server.Start(schema);
             return server;
         }
         catch (Exception e) when (e is IOException or Win32Exception or NpgsqlException)
         {
             server.Dispose();
-            Program.Report($"skipping Orleans: PostgreSQL did not start in {directory}: {e.Message}");
+            report($"PostgreSQL did not start in {directory}: {e.Message}");
             return null;
         }
     }
@@ -60,12 +63,12 @@ internal sealed class Postgres : IDisposable
         if (File.Exists(Path.Combine(_data, "postmaster.pid"))) Run(Path.Combine(_programs, "pg_ctl"), User, "-m", "immediate", "stop");
     }
 
-    private void Start()
+    private void Start(string? schema)
     {
         Directory.CreateDirectory(_data);
         if (User is not null) Run("chown", null, User, _data);
         Run(Path.Combine(_programs, "initdb"), User, "--auth=trust", "--username=postgres", "--no-locale", "--encoding=UTF8", "--no-sync");
-        // Each of the three silos has a pool of up to 100 connections.
+        // Enough for three Orleans silos, each with a pool of 100 connections.
         File.AppendAllText(Path.Combine(_data, "postgresql.conf"), $"""
             listen_addresses = ''
             port = 5432
@@ -75,9 +78,10 @@ internal sealed class Postgres : IDisposable
             synchronous_commit = on
             """);
         Run(Path.Combine(_programs, "pg_ctl"), User, "--wait", "--log", Path.Combine(_data, "server.log"), "start");
+        if (schema is null) return;
         using var database = NpgsqlDataSource.Create(ConnectionString);
-        using var schema = database.CreateCommand(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Contenders", "orleans.sql")));
-        schema.ExecuteNonQuery();
+        using var command = database.CreateCommand(schema);
+        command.ExecuteNonQuery();
     }
 
     private void Run(string program, string? user, params string[] arguments)

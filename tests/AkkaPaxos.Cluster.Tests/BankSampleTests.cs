@@ -1,0 +1,30 @@
+using System.Diagnostics;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>Runs <c>samples/Bank/run</c>, whose six processes take the whole machine.</summary>
+[Collection(Alone.Name)]
+[Trait("Circle", "outer")]
+[Trait("Pair", "neither")]
+[Trait("Build", "jit")]
+public sealed class BankSampleTests
+{
+    [Fact]
+    public async Task Every_deposit_is_there_once_after_growth_a_kill_and_a_drain()
+    {
+        using var run = Process.Start(new ProcessStartInfo(Path.Combine(Repository.Folder, "samples", "Bank", "run"))
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        var (reading, errors) = (run.StandardOutput.ReadToEndAsync(), run.StandardError.ReadToEndAsync());
+        await run.WaitForExitAsync();
+        var output = await reading;
+
+        Assert.True(run.ExitCode == 0, $"{output}{await errors}");
+        Assert.Matches(@" [1-9]\d{2,} deposits were acknowledged", output);
+        Assert.Contains(" 0 lost, 0 duplicated, 0 wrong balances.", output);
+        Assert.Matches(@"shares of the deposits: ([45]\d %, ){5}[45]\d %\.", output);
+        Assert.Matches("groups by instance: 3: 4[7-9], 4: 4[7-9], 5: 4[7-9], 6: 4[7-9];", output);
+    }
+}
