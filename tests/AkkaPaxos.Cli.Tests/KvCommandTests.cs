@@ -290,7 +290,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         string[][] lists = [[], .. Program.Root(terminal).Subcommands.Where(c => c.Subcommands.Count > 0).Select(c => (string[])[c.Name])];
         foreach (var command in lists)
         {
-            var lines = (await Run([.. command, "--help"])).Output.Split('\n');
+            var lines = (await Run([.. command, "--help"])).Output.TrimEnd().Split('\n');
             Assert.InRange(lines.Length, 5, 50);
             Assert.All(lines, line => Assert.True(line.Length <= 80, line));
         }

@@ -316,7 +316,7 @@ public sealed class PaxosSession
     }
 
     /// <summary>Closes the session locally. Calls in flight fail with an exception.</summary>
-    public void Close() => ((IInternalActorRef)_actor).Stop();
+    public void Close() => _actor.Tell(PoisonPill.Instance, ActorRefs.NoSender);
 }
 
 internal enum CallKind
