@@ -26,6 +26,9 @@ internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
     /// <summary>The longest time that a node takes to learn of a change in the Akka cluster.</summary>
     public TimeSpan GossipDelay { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The longest time for one step of writing a snapshot. A large state takes long to save, and so does its move.</summary>
+    public TimeSpan SnapshotDelay { get; init; }
+
     public IEnumerable<NodeId> Ids => Enumerable.Range(1, Nodes).Select(id => new NodeId(id));
 
     public GroupSet Entities => new("entities", Groups, Replicas, "store");

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
@@ -128,7 +129,17 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
         while (Observer.Violation is null && Now < deadline && missing() is not null) RunFor(TimeSpan.FromMilliseconds(200));
         if (Observer.Violation is not null) return;
         var problem = missing();
+        if (problem is not null) NoteReplicas();
         Observer.Check(invariant, problem is null, () => $"after {timeout.TotalSeconds} s without faults, {problem}");
+    }
+
+    private void NoteReplicas()
+    {
+        foreach (var node in Running.ToList())
+            foreach (var group in node.Held.Keys.ToList())
+                Note($"{node.Machine} has {group} " + (node.Machine.Node.Current!
+                    .Ask($"{PlacedNode.Role}/{group}/replica", GetReplicaStatus.Instance) is [ReplicaStatus replica]
+                    ? $"at slot {replica.SlotOut}, ballot {replica.Ballot}{(replica.IsLed ? "" : ", no leader")}" : "without a replica"));
     }
 
     public void Dispose()
@@ -198,6 +209,9 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
     }
 
     public override TimeSpan SyncDelay(SimulatedNode node) => _syncDelay ?? TimeSpan.FromMicroseconds(_random.Next(50, 5000));
+
+    public override TimeSpan TurnDelay(string path) => Shape.SnapshotDelay > TimeSpan.Zero
+        && path.Contains("snapshotter/writer-", StringComparison.Ordinal) ? Shape.SnapshotDelay * _random.NextDouble() : TimeSpan.Zero;
 
     public override void OnSynced(SimulatedNode node, IReadOnlyList<IDiskOperation> operations)
     {

@@ -70,8 +70,10 @@ internal sealed record PlacementCase(int Seed)
         cluster.Faults.After(random.Next(4) == 0 ? TimeSpan.Zero : time / 5, () => faults.Begin(random));
         CallUntil(time, cluster, PlacedCluster.RandomFor(Seed, "clients"));
         cluster.RunFor(time);
-        faults.End();
-        CheckEnd(cluster, random);
+        CheckEnd(cluster, faults, random);
+        // These faults need groups that have moved away from the first nodes, and back.
+        if (cluster.Observer is { Violation: null, Destroyed.Count: 0 } && faults.InjectLast(random)) CheckEnd(cluster, faults, random);
+        if (cluster.Observer.Violation is null) cluster.Clients.CheckHistories();
         return new(this, shape, cluster.Observer.Violation, cluster.Events, cluster.Faults.Counts, cluster.Observer.Checks,
             cluster.Clients.Answered, cluster.Now, cluster.Driver.Trace.Value);
     }
@@ -94,6 +96,7 @@ internal sealed record PlacementCase(int Seed)
             Zones = random.Next(2) * (Math.Max(replicas, 3) + random.Next(2)),
             Routers = random.Next(3),
             MaxMoves = 1 << random.Next(3),
+            SnapshotDelay = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 5 : 200),
         };
     }
 
@@ -111,8 +114,10 @@ internal sealed record PlacementCase(int Seed)
             else cluster.Clients.Write(node, group, entity);
         });
 
-    private static void CheckEnd(PlacedCluster cluster, Random random)
+    private static void CheckEnd(PlacedCluster cluster, PlacementFaults faults, Random random)
     {
+        if (cluster.Observer.Violation is not null) return;
+        faults.End();
         var destroyed = cluster.Observer.Destroyed;
         // A destroyed group keeps its nodes, which may hold up the moves of others.
         if (destroyed.Count > 0) cluster.RunFor(cluster.Shape.RepairAfter);
@@ -123,6 +128,5 @@ internal sealed record PlacementCase(int Seed)
             for (var entity = 0; entity < EntitiesPerGroup; entity++) cluster.Clients.Read(nodes[random.Next(nodes.Count)], group, entity);
         cluster.Await("liveness", () => cluster.Clients.Pending.Where(call => !destroyed.Contains(call.Group))
             .Select(call => $"group {call.Group} has not answered {call.Node.Machine}").FirstOrDefault(), TimeToAnswer);
-        if (cluster.Observer.Violation is null) cluster.Clients.CheckHistories();
     }
 }

@@ -21,7 +21,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         ("lost-map", 3, (faults, random) => faults.LoseMap(random)),
         ("placement-outage", 15, (faults, random) => faults.StopPlacementMajority(random)),
         ("false-suspicion", 8, (faults, random) => faults.Suspect(random)),
-        ("destroyed-group", 25, (faults, random) => faults.DestroyGroup(random)),
+        ("destroyed-group", 40, (faults, random) => faults.DestroyGroup(random)),
     ];
 
     private readonly HashSet<Machine> _drained = [];
@@ -53,6 +53,17 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         cluster.Network.EndFaults();
         cluster.AkkaCluster.EndFaults();
         foreach (var machine in cluster.Machines) cluster.Start(machine);
+    }
+
+    /// <summary>Injects one more fault into a cluster that has converged.</summary>
+    /// <returns>False if it has injected none.</returns>
+    public bool InjectLast(Random random)
+    {
+        var kind = random.Next(3) == 0 ? "destroyed-group"
+            : cluster.Machines.Any(machine => HarmfulCopies(machine).Any()) ? "lost-map" : null;
+        if (kind is null || !cluster.Faults.Has(kind) || !All.Single(fault => fault.Kind == kind).Inject(this, random)) return false;
+        cluster.Faults.Count(kind);
+        return true;
     }
 
     private static bool IsMoving(GroupRecord group) => group.IsMoving || !group.Departures.IsEmpty;
@@ -214,5 +225,5 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     }
 
     private IEnumerable<ClusterMap> HarmfulCopies(Machine machine) => machine.SavedMaps.Where(saved => saved.Groups.Values.Any(group =>
-        group.Departures.ContainsKey(machine.Id) && Map.Groups[group.Name].HasMember(machine.Id)));
+        group.Settled >= group.Departures.GetValueOrDefault(machine.Id)?.RemovedIn && Map.Groups[group.Name].HasMember(machine.Id)));
 }

@@ -28,6 +28,8 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private const int BytesOfPatience = 1 << 20; // for each so many bytes in flight the session waits as long again
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
     private const int MostRefusals = 10;
+    // A read that replicas keep refusing waits for its timeout, so that it does not circle among them.
+    private const int PromptRetries = 2;
 
     private readonly IContactPoints _contacts;
     private readonly SessionSettings _settings;
@@ -320,8 +322,8 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                     continue;
                 case QueryStatus.Ok: call.Answer(result.Result); break;
                 // The replica may only be replaying its log, or waiting for its new disk to be admitted.
-                case QueryStatus.Overloaded when _contacts.RetriesRefusedReads && ++call.Refusals < MostRefusals:
-                    refusing = call.SentTo;
+                case QueryStatus.Overloaded when _contacts.RetriesRefusedReads:
+                    if (++call.Refusals <= PromptRetries) refusing = call.SentTo;
                     continue;
                 case QueryStatus.Overloaded: call.Fail(new OverloadedException(Encoding.UTF8.GetString(result.Result.Span))); break;
                 case QueryStatus.TooLarge: call.Fail(new RequestTooLargeException(Encoding.UTF8.GetString(result.Result.Span))); break;

@@ -1,0 +1,99 @@
+using AkkaPaxos.TestKit.Placed;
+using AkkaPaxos.TestKit.Simulation;
+using Xunit.Abstractions;
+
+namespace AkkaPaxos.TestKit.Tests;
+
+public sealed class PlacementSimulationTests(ITestOutputHelper output)
+{
+    private static readonly RecordedSeeds Seeds = new("tests", "AkkaPaxos.TestKit.Tests", "placement.seeds");
+
+    public static TheoryData<string> Mutants => [.. PlacementMutant.All.Select(mutant => mutant.Name)];
+
+    [Fact]
+    public void A_seed_passes_and_replays_identically()
+    {
+        var run = new PlacementCase(3) { Nodes = 9, Groups = 4, Time = TimeSpan.FromSeconds(10), Without = ["destroyed-group"] };
+
+        var (first, second) = (run.Run(), run.Run());
+
+        Assert.Null(first.Violation);
+        Assert.All((string[])["new voter", "erasure", "convergence", "history"], check => Assert.Contains(check, first.Checks));
+        Assert.Equal(first.Events, second.Events);
+        Assert.Equal(first.TraceHash, second.TraceHash);
+    }
+
+    [Theory]
+    [MemberData(nameof(Mutants))]
+    public void A_seed_catches_the_mutant(string name)
+    {
+        var mutant = PlacementMutant.All.Single(mutant => mutant.Name == name);
+        Seeds.AssertFound(name,
+            seed => new PlacementCase(seed) { Nodes = 9, Mutant = mutant }.Run().Violation?.Invariant == mutant.Invariant, output);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void Many_seeds_pass_with_every_kind_of_fault_during_moves()
+    {
+        var campaign = PlacementCampaign.Run(new PlacementCase(1), runs: 40, Environment.ProcessorCount);
+
+        Assert.True(campaign.Failed is null, $"{campaign.Failed?.Case}: {campaign.Failed?.Violation}");
+        Assert.All(PlacementFaults.Kinds, kind => Assert.Contains(kind, campaign.Faults));
+        Assert.All((string[])["crash", "partition", "lost-disk", "kill"],
+            kind => Assert.Contains($"{kind} during a move", campaign.Faults));
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void Groups_serve_and_restart_while_the_placement_group_has_no_majority()
+    {
+        using var cluster = StartCluster();
+        var map = cluster.Observer.Map;
+        var down = map.Groups["paxos-placement"].Voters.Take(2).ToList();
+        var groups = map.GroupsOf(cluster.Shape.Entities).Where(group => group.Voters.Intersect(down).Count < 2).ToList();
+
+        foreach (var machine in cluster.Machines) cluster.Crash(machine);
+        foreach (var machine in cluster.Machines.ExceptBy(down, machine => machine.Id)) cluster.Start(machine);
+        cluster.RunFor(TimeSpan.Zero);
+        foreach (var node in cluster.Running)
+            foreach (var group in groups) cluster.Clients.Write(node, group.Name, key: 0);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+
+        Assert.Null(cluster.Observer.Violation);
+        Assert.NotEmpty(groups);
+        Assert.Equal(4 * groups.Count, cluster.Clients.Answered);
+        Assert.Equal(map.Version, cluster.Observer.Map.Version);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void A_cluster_whose_nodes_have_all_lost_their_maps_keeps_its_identity_and_its_data()
+    {
+        using var cluster = StartCluster();
+        var before = cluster.Observer.Map;
+        cluster.Clients.Write(cluster.Running.First(), "entities-1", key: 0);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        foreach (var machine in cluster.Machines)
+        {
+            cluster.Restart(machine, TimeSpan.Zero);
+            machine.SavedMaps.Clear();
+        }
+        cluster.Await("convergence", () => Convergence.Missing(cluster), TimeSpan.FromSeconds(30));
+        cluster.Clients.Read(cluster.Running.Last(), "entities-1", key: 0);
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+
+        Assert.Null(cluster.Observer.Violation);
+        Assert.Equal(2, cluster.Clients.Answered);
+        Assert.All(cluster.Running, node => Assert.Equal(before.Cluster, node.Map?.Cluster));
+    }
+
+    private static PlacedCluster StartCluster()
+    {
+        var cluster = new PlacedCluster(1, new ClusterShape(Nodes: 6, Groups: 4, Protocol: ""), new SimulationSettings());
+        foreach (var machine in cluster.Machines) cluster.Start(machine);
+        cluster.Await("convergence", () => Convergence.Missing(cluster), TimeSpan.FromSeconds(30));
+        return cluster;
+    }
+}
