@@ -198,7 +198,10 @@ public class Leader : JournaledRole, IWithTimers
                 case LeaderStep.TryToLead s: Do(_leadership.TryToLead(s.Insists, Journal.MayWrite && MayLead, _round)); break;
                 case LeaderStep.SpawnScout s: SpawnScout(s.Insists); break;
                 case LeaderStep.EndBallot: EndBallot(); break;
-                case LeaderStep.Probe s: _probes.Start(s.Reason, s.Ballot); break;
+                case LeaderStep.Probe s:
+                    if (s.Reason == ProbeReason.NewDisk && _probes.IsStalled) _reads.CancelReadsAndProbes();
+                    _probes.Start(s.Reason, s.Ballot);
+                    break;
                 case LeaderStep.CancelProbes: _reads.CancelReadsAndProbes(); break;
                 case LeaderStep.BeginEpoch:
                     _slots.BeginEpoch(NewStamp);

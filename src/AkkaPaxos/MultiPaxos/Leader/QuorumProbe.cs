@@ -69,6 +69,9 @@ internal sealed class QuorumProbe(RoleContext context, ITimeProvider clock, Func
     /// <summary>The confirmers in flight, oldest first.</summary>
     public IEnumerable<LeaderChild> Confirmers => _probes.Values.Select(p => p.Confirmer);
 
+    /// <summary>Whether a probe may never complete: a watching leader resends nothing, and the voters that it asks may have left.</summary>
+    public bool IsStalled => _probes.Values.Any(p => clock.HighResMonotonicClock - p.StartedAt > context.Settings.LeaderTimeoutMax);
+
     /// <summary>Starts a probe for one of the leader's own reasons, unless such a probe is already in flight.</summary>
     public void Start(ProbeReason reason, Ballot ballot)
     {
