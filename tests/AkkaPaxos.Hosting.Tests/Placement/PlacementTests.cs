@@ -75,6 +75,13 @@ public class PlacementTests(ITestOutputHelper output)
         await _load.Round(cluster[2]);
         await _load.Verify(cluster[3]);
         await cluster.Logged("the placement group does not answer");
+        var problems = (await cluster.Node(2).Placement!.Operations.GetStatusAsync()).Problems;
+        Assert.Contains(problems, problem => problem.EndsWith($"{cluster.HostAndPort(1)} is unreachable; start it"));
+
+        await cluster.Stop(3);
+        using var moved = cluster.Build(4, $"AkkaPaxos:DataDirectory={cluster.DataDirectory(3)}");
+        Assert.Contains("restore the node's earlier address",
+            (await Assert.ThrowsAnyAsync<ConfigurationException>(() => moved.StartAsync())).Message);
     }
 
     [Fact, Trait("Circle", "outer")]

@@ -13,6 +13,7 @@ public sealed class PaxosPlacement
 {
     // A node's own status takes a second at most.
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AbsentTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ExtendedActorSystem _system;
@@ -50,10 +51,12 @@ public sealed class PaxosPlacement
         var (state, self) = (_placement.State, Node.Settings.NodeId);
         var map = state.Map ?? ClusterMap.Empty;
         var reachable = PlacementSurvey.ReachableNodes(map, state.Members);
-        // Groups also serve on a node that is outside the Akka cluster. An unregistered node may run a release that lacks the message.
-        var answers = await Task.WhenAll(map.Nodes.Values
-            .Where(node => node.Id == self || reachable.Contains(node.Id) || (state.Members.All.IsEmpty && node.IsRegistered))
-            .Select(async node => (node.Id, Replicas: await InspectAsync(node, cancellationToken).ConfigureAwait(false))))
+        bool IsExpected(NodeRecord node) => node.Id == self || reachable.Contains(node.Id) || state.Members.All.IsEmpty;
+        // Groups also serve on a node that is outside the Akka cluster, as a restarted one is while another member is unreachable. An
+        // unregistered node may run a release that lacks the message.
+        var answers = await Task.WhenAll(map.Nodes.Values.Where(node => node.Id == self || reachable.Contains(node.Id) || node.IsRegistered)
+            .Select(async node => (node.Id, Replicas:
+                await InspectAsync(node, IsExpected(node) ? AnswerTimeout : AbsentTimeout, cancellationToken).ConfigureAwait(false))))
             .ConfigureAwait(false);
         return new PlacementSurvey(state, answers.Where(a => a.Replicas is not null).ToDictionary(a => a.Id, a => a.Replicas!))
             .ToStatus(self);
@@ -110,13 +113,13 @@ public sealed class PaxosPlacement
         return await ChangeAsync(map, id, new() { Undrain = id.Value }, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<LiveReplicas?> InspectAsync(NodeRecord node, CancellationToken cancellationToken)
+    private async Task<LiveReplicas?> InspectAsync(NodeRecord node, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var inspector = node.Id == Node.Settings.NodeId
             ? _inspector : _system.Provider.ResolveActorRef($"{node.Address}/user/{ReplicaInspector.Name}");
         try
         {
-            return await inspector.Ask<LiveReplicas>(new GetLiveReplicas(), AnswerTimeout, cancellationToken).ConfigureAwait(false);
+            return await inspector.Ask<LiveReplicas>(new GetLiveReplicas(), timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
