@@ -68,7 +68,7 @@ internal static class MapChanges
             if ((map.Sets.GetValueOrDefault(own.Name) is { } agreed ? agreed.DifferenceOf(own) : WhyNameIsTaken(map, own)) is { } why)
                 return why;
         if (map.Groups.Values.FirstOrDefault(group => group.HasMember(node.Id) && !node.Sets.Contains(group.Set)) is { } held)
-            return $"it holds group {held.Name}, but {held.Set} has no replicas in its akkapaxos.groups; restore that setting";
+            return $"it holds group {held.Name}, but has no entities with replicas that are named {held.Set}; restore that name";
         if (register.HasRegistered) return null;
         return Stored(map, register).FirstOrDefault(group => IsStray(map, group, node.Id)) is { } foreign
             ? $"it has data of group {foreign.Name} that this cluster did not give it; keep that data, and check its data directory and "
