@@ -28,7 +28,7 @@ public sealed class MapChangesTests
         ["akkapaxos.groups.accounts.state-machine is Order on this node, but Account"] =
             register => register.Sets[0].StateMachine = "Order",
         ["group accounts-1 already belongs to accounts;"] = register => register.Sets.Add(new GroupSet("accounts-1", 0, 3, "").ToProto()),
-        ["it holds group accounts-1, but accounts has no replicas"] =
+        ["it holds group accounts-1, but has no entities with replicas"] =
             register => register.Node = new Proto.Node { Id = 2, Address = "akka://n2", Sets = { "orders" } },
         ["it has data of group accounts-1 that this cluster did not give it;"] = register => register.Stored.Add("accounts-1"),
     };
