@@ -92,6 +92,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
             await Change(@new, "promote", new JsonObject { ["ID"] = $"{@new.Id}", ["replaces"] = $"{old.Id}" });
             await Ends(old);
         }
+        await Task.Delay(TimeSpan.FromSeconds(10)); // so that the group is quiescent
         cluster.Start(three);
         await IsHealthy(three);
 

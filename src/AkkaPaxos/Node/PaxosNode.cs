@@ -72,7 +72,8 @@ internal sealed class PaxosNode : IExtension
         {
             foreach (var group in AllGroups) group.Peers.ReportLost(address);
         };
-        LivePeers = new LivePeers(WakeGroupsOf);
+        LivePeers = new LivePeers(WakeGroupsOf,
+            node => AllGroups.Any(group => group.IsHeld && group.Settings.Membership.Latest.Find(node) is not null));
         _supervisor = system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
         system.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Settings.NodeId, Random.Shared.Next()),
             (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers).WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);

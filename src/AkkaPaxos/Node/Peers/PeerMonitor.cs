@@ -50,6 +50,8 @@ internal sealed class PeerMonitor(NodeHeartbeat own, Func<IEnumerable<IActorRef>
                 }
                 break;
             case NodeHeartbeat heartbeat:
+                // This node may have missed the addition of the sender, whose quiescent groups would then not learn that it is back.
+                if (_heardAt.GetValueOrDefault(heartbeat.From) < _tick && live.IsStranger(heartbeat.From)) Sender.Tell(own, Self);
                 _heardAt[heartbeat.From] = _tick;
                 live.Add(heartbeat.From, heartbeat.Incarnation);
                 break;
