@@ -315,16 +315,18 @@ public sealed class HttpGateway : IAsyncDisposable
     /// and leave its outcome unknown; idle connections are safe to close. Call this before <see cref="DisposeAsync"/> if other nodes keep
     /// serving.
     /// </summary>
-    /// <param name="quiet">Stops waiting for the remaining clients after this long without a response.</param>
+    /// <param name="quiet">Stops waiting for the remaining clients after this long without a response, unless a request is pending.</param>
     /// <param name="patience">The maximum time to wait.</param>
     public async Task Drain(TimeSpan quiet, TimeSpan patience)
     {
+        _port.Refuse(); // first, or a client that is told to close could reconnect and be reset
         _answers.IsDraining = true;
-        _port.Refuse();
+        // A client that was waiting for another node until now also gets the quiet period to send its next request.
+        _answers.NoteAnswer();
         await _port.Drain();
         await _services.DisposeAsync(); // watches and leases' renewals go on at other nodes
         for (var clock = Stopwatch.StartNew(); _port.Open > 0 && clock.Elapsed < patience; await Task.Delay(5))
-            if (_answers.MillisecondsSinceLast >= quiet.TotalMilliseconds) return;
+            if (!_node.HasPendingRequests && _answers.MillisecondsSinceLast >= quiet.TotalMilliseconds) return;
     }
 
     /// <summary>Stops listening; in-flight requests get a second to finish.</summary>

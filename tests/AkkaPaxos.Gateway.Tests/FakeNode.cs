@@ -20,6 +20,9 @@ internal class FakeNode : IKvBackend
     /// <summary>Whether changes of the members are not answered, although reads are.</summary>
     public bool StallsChanges { get; set; }
 
+    /// <summary>Answers that need the leader wait for this task.</summary>
+    public Task Delay { get; set; } = Task.CompletedTask;
+
     public int Leader { get; set; } = 3;
 
     public Exception? Failure { get; set; }
@@ -168,6 +171,7 @@ internal class FakeNode : IKvBackend
     {
         if (Failure is not null) throw Failure;
         if (Stalled && !local) await Task.Delay(Timeout.Infinite, cancel);
+        if (!local) await Delay.WaitAsync(cancel);
         lock (Machine) return answer();
     }
 }

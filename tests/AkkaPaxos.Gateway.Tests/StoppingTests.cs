@@ -57,6 +57,35 @@ public sealed class StoppingTests : IDisposable
         Assert.Equal(Stopped, await End(renewals.ResponseStream));
     }
 
+    [Fact]
+    public async Task A_pending_request_is_answered_although_the_port_has_been_quiet()
+    {
+        await using var gateway = await Start();
+        using var http = new HttpClient { BaseAddress = new Uri(gateway.Address) };
+        var leaderIsElected = new TaskCompletionSource();
+        _node.Delay = leaderIsElected.Task;
+        var put = http.PostAsync("/v3/kv/put", new StringContent("""{"key":"YQ=="}"""));
+        await Eventually.Holds(() => _node.Submitted > 0);
+        var drained = gateway.Drain(quiet: TimeSpan.Zero, Long);
+        Assert.NotSame(drained, await Task.WhenAny(drained, Task.Delay(100)));
+        leaderIsElected.SetResult();
+        (await put).EnsureSuccessStatusCode();
+        await drained.WaitAsync(Long);
+    }
+
+    [Fact]
+    public async Task A_client_that_was_idle_before_the_stop_still_gets_the_quiet_period()
+    {
+        var quiet = TimeSpan.FromMilliseconds(200);
+        await using var gateway = await Start();
+        using var http = new HttpClient { BaseAddress = new Uri(gateway.Address) };
+        await http.GetStringAsync("/version");
+        await Task.Delay(2 * quiet);
+        var began = Environment.TickCount64;
+        await gateway.Drain(quiet, Long).WaitAsync(Long);
+        Assert.InRange(Environment.TickCount64 - began, quiet.TotalMilliseconds, double.MaxValue);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -93,7 +122,10 @@ public sealed class StoppingTests : IDisposable
             File.WriteAllText(file, $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
         }
         return HttpGateway.StartAsync(_node,
-            new GatewaySettings(ConfigurationFactory.ParseString($$"""akkapaxos.gateway { port = 0, tls.certificate = "{{file}}" }""")));
+            new GatewaySettings(ConfigurationFactory.ParseString($$"""akkapaxos.gateway { port = 0, tls.certificate = "{{file}}" }"""))
+            {
+                RequestTimeout = Long,
+            });
     }
 
     /// <summary>A connection on which both sides have begun HTTP/2.</summary>

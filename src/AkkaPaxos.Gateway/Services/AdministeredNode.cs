@@ -11,8 +11,13 @@ namespace AkkaPaxos.Gateway;
 /// <param name="requestTimeout">How long a request may take.</param>
 internal abstract class AdministeredNode(TimeSpan requestTimeout)
 {
+    private int _pending;
+
     /// <summary>How long a request may take.</summary>
     public TimeSpan RequestTimeout { get; } = requestTimeout;
+
+    /// <summary>Whether a request is waiting for the cluster. Open watches and lock waiters do not count.</summary>
+    public bool HasPendingRequests => Volatile.Read(ref _pending) > 0;
 
     /// <summary>The node's ID.</summary>
     public abstract int Id { get; }
@@ -52,23 +57,35 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     public async Task<T> Within<T>(Func<CancellationToken, Task<T>> work, string? open, CancellationToken aborted,
         TimeSpan minTimeout = default)
     {
-        using var timeout = StartTimeout(aborted, minTimeout);
+        using var request = Begin(aborted, minTimeout);
         try
         {
-            return await work(timeout.Token);
+            return await work(request.Token);
         }
         catch (Exception e) when (IsRefusal(e, aborted))
         {
-            throw await Explain(e, open, timeout.IsCancellationRequested);
+            throw await Explain(e, open, request.Token.IsCancellationRequested);
         }
     }
 
-    /// <summary>Starts a request's timeout, whose token is also cancelled when the client leaves.</summary>
-    protected CancellationTokenSource StartTimeout(CancellationToken aborted, TimeSpan minTimeout = default)
+    /// <summary>Counts a request as pending and starts its timeout. Its token is also cancelled when the client leaves.</summary>
+    protected PendingRequest Begin(CancellationToken aborted, TimeSpan minTimeout = default)
     {
         var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         timeout.CancelAfter(minTimeout > RequestTimeout ? minTimeout : RequestTimeout);
-        return timeout;
+        Interlocked.Increment(ref _pending);
+        return new(this, timeout);
+    }
+
+    protected readonly struct PendingRequest(AdministeredNode node, CancellationTokenSource timeout) : IDisposable
+    {
+        public CancellationToken Token => timeout.Token;
+
+        public void Dispose()
+        {
+            timeout.Dispose();
+            Interlocked.Decrement(ref node._pending);
+        }
     }
 
     /// <summary>Whether <see cref="Explain"/> has an error for the client.</summary>

@@ -129,19 +129,19 @@ internal sealed class ServedNode : AdministeredNode
         if (KvEpochs.Check(op) is { } invalid) throw Refusal.Of(invalid);
         var (bytes, epoch, isSerializable) = (KvOperations.Encode(op), KvEpochs.Of(op), op.Range?.Serializable ?? false);
         var isWrite = epoch > 0 || KvRules.Writes(op);
-        using var timeout = StartTimeout(aborted);
+        using var request = Begin(aborted);
         try
         {
             if (isWrite)
                 return Answer<T>(
-                    await (epoch > 0 ? Backend.Submit(bytes, epoch, timeout.Token) : Backend.Submit(bytes, timeout.Token)), written: op);
-            if (op.Range?.WithEpoch != true) return Answer<T>(await Backend.Query(bytes, isSerializable, timeout.Token));
-            var read = await Backend.QueryWithEpoch(bytes, isSerializable, timeout.Token);
+                    await (epoch > 0 ? Backend.Submit(bytes, epoch, request.Token) : Backend.Submit(bytes, request.Token)), written: op);
+            if (op.Range?.WithEpoch != true) return Answer<T>(await Backend.Query(bytes, isSerializable, request.Token));
+            var read = await Backend.QueryWithEpoch(bytes, isSerializable, request.Token);
             return KvEpochs.Told(Answer<T>(read.Result), read.Epoch);
         }
         catch (Exception e) when (IsRefusal(e, aborted))
         {
-            throw await Explain(e, isWrite ? "the write may still be applied" : null, timeout.IsCancellationRequested);
+            throw await Explain(e, isWrite ? "the write may still be applied" : null, request.Token.IsCancellationRequested);
         }
     }
 
