@@ -19,11 +19,11 @@ internal sealed class ContactDiagnosis(ActorSystem system, IReadOnlyList<Address
     private readonly ClientLinks _links = ClientLinks.Get(system);
     private readonly Address _own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
-    /// <summary>Why no contact point replies, over Akka.Remote or a direct link; null if one does.</summary>
-    public Task<string?> OfAnyTransport() => OfAll(acceptsLink: true);
+    /// <summary>Why no contact point replies, over Akka.Remote or a direct link.</summary>
+    public Task<Diagnosis> OfAnyTransport() => OfAll(acceptsLink: true);
 
-    /// <summary>Why no contact point replies over Akka.Remote; null if one does.</summary>
-    public Task<string?> OfRemoting() => OfAll(acceptsLink: false);
+    /// <summary>Why no contact point replies over Akka.Remote.</summary>
+    public Task<Diagnosis> OfRemoting() => OfAll(acceptsLink: false);
 
     /// <summary>
     /// Looks an actor up; null after the timeout. An identity without a subject does not prove that the node replied: Akka also returns
@@ -41,18 +41,30 @@ internal sealed class ContactDiagnosis(ActorSystem system, IReadOnlyList<Address
         }
     }
 
-    private async Task<string?> OfAll(bool acceptsLink)
+    private async Task<Diagnosis> OfAll(bool acceptsLink)
     {
-        var causes = await Task.WhenAll(contactPoints.Select(node => Of(node, acceptsLink))).ConfigureAwait(false);
-        return causes.Contains(null) ? null : string.Join("; ", contactPoints.Zip(causes, (node, cause) => $"{node} {cause}"));
+        var all = await Task.WhenAll(contactPoints.Select(node => Of(node, acceptsLink))).ConfigureAwait(false);
+        return all.Any(one => one.Cause is null) ? new(HasReply: all.Any(one => one.HasReply))
+            : new(Cause: string.Join("; ", contactPoints.Zip(all, (node, one) => $"{node} {one.Cause}")));
     }
 
-    private async Task<string?> Of(Address node, bool acceptsLink)
+    // A lookup also times out on a busy machine. That must not count as a reply, or calls to a wrong group would wait forever.
+    private async Task<Diagnosis> Of(Address node, bool acceptsLink)
     {
-        if (_own.Host is null && node != _own) return "cannot be reached without Akka.Remote: set akka.actor.provider = remote";
-        if (await Identify(system, $"{node}/user", StepTimeout).ConfigureAwait(false) is { Subject: not null })
-            return await Identify(system, RoleContext.PathOf($"{node}", group, "").TrimEnd('/'), StepTimeout).ConfigureAwait(false)
-                is { Subject: null } ? $"has no group \"{group}\": pass the nodes' akkapaxos.group" : null;
+        if (_own.Host is null && node != _own) return new(Cause: "cannot be reached without Akka.Remote: set akka.actor.provider = remote");
+        if (await Identify(system, $"{node}/user", StepTimeout).ConfigureAwait(false) is not { Subject: not null })
+            return new(Cause: await WhySilent(node, acceptsLink).ConfigureAwait(false));
+        return await Identify(system, RoleContext.PathOf($"{node}", group, "").TrimEnd('/'), StepTimeout).ConfigureAwait(false) switch
+        {
+            null => new(),
+            { Subject: null } => new(Cause: $"has no group \"{group}\": pass the nodes' akkapaxos.group"),
+            _ => new(HasReply: true),
+        };
+    }
+
+    // Null if a direct link will do. It does not show whether the node has the group.
+    private async Task<string?> WhySilent(Address node, bool acceptsLink)
+    {
         var cannotConnectBack = $"cannot connect back to this client at {_own}";
         const string fix = "set akka.remote.dot-netty.tcp.hostname and port to an address that the nodes can reach, or use the package "
             + "AkkaPaxos.Client.Grpc, which works behind NAT";

@@ -8,13 +8,18 @@ namespace AkkaPaxos.Node;
 /// <param name="message">The cause for each contact point.</param>
 public sealed class ClusterUnreachableException(string message) : PaxosException(message);
 
+/// <summary>What a client has found out about its contact points. It is inconclusive if there is neither a reply nor a cause.</summary>
+/// <param name="HasReply">Whether a node that has the client's group has replied.</param>
+/// <param name="Cause">Why none replies.</param>
+internal readonly record struct Diagnosis(bool HasReply = false, string? Cause = null);
+
 /// <summary>
 /// Limits the calls of a client that has never had a reply, because its configuration or network may be wrong. After the first reply, an
 /// outage is assumed to be temporary, and calls wait until they are cancelled.
 /// </summary>
 /// <param name="timeout">How long a call waits for the first reply.</param>
-/// <param name="diagnose">Finds why no contact point replies; null if one does.</param>
-internal sealed class FirstContact(TimeSpan timeout, Func<Task<string?>> diagnose)
+/// <param name="diagnose">Finds why no contact point replies. While it is inconclusive, calls wait and it is repeated.</param>
+internal sealed class FirstContact(TimeSpan timeout, Func<Task<Diagnosis>> diagnose)
 {
     private static readonly TimeSpan DiagnosisInterval = TimeSpan.FromSeconds(1);
 
@@ -37,10 +42,12 @@ internal sealed class FirstContact(TimeSpan timeout, Func<Task<string?>> diagnos
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var started = Stopwatch.GetTimestamp();
         var answer = call(stop.Token);
+        string? causes = null;
         while (!IsMade && !answer.IsCompleted && !stop.IsCancellationRequested)
         {
             await Task.WhenAny(answer, NextDiagnosis()).ConfigureAwait(false);
-            if (!IsMade && timeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(started) >= timeout) stop.Cancel();
+            var isOverdue = timeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(started) >= timeout;
+            if (!IsMade && isOverdue && (causes = _causes) is not null) stop.Cancel();
         }
         try
         {
@@ -56,7 +63,7 @@ internal sealed class FirstContact(TimeSpan timeout, Func<Task<string?>> diagnos
         {
             throw IsMade
                 ? new OutcomeUnknownException("the first reply arrived as the call timed out: it may or may not have been executed")
-                : new ClusterUnreachableException($"no contact point replied within {timeout.TotalSeconds:0.#} s: {_causes}");
+                : new ClusterUnreachableException($"no contact point replied within {timeout.TotalSeconds:0.#} s: {causes}");
         }
     }
 
@@ -70,7 +77,8 @@ internal sealed class FirstContact(TimeSpan timeout, Func<Task<string?>> diagnos
     {
         await Task.Delay(DiagnosisInterval).ConfigureAwait(false);
         if (IsMade) return;
-        if (await diagnose().ConfigureAwait(false) is { } causes) _causes = causes;
-        else RecordReply();
+        var diagnosis = await diagnose().ConfigureAwait(false);
+        _causes = diagnosis.Cause;
+        if (diagnosis.HasReply) RecordReply();
     }
 }
