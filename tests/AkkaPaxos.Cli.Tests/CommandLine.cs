@@ -32,12 +32,16 @@ internal static class CommandLine
     }
 }
 
-/// <summary>Keeps lines that one thread writes while another reads.</summary>
-internal sealed class LineWriter : TextWriter
+/// <summary>Keeps lines that one thread writes while another reads, and also in a file of <see cref="TestLogs"/> if it has one.</summary>
+internal sealed class LineWriter(string? file = null) : TextWriter
 {
     public ConcurrentQueue<string> Lines { get; } = new();
 
     public override Encoding Encoding => Encoding.UTF8;
 
-    public override void WriteLine(string? value) => Lines.Enqueue(value ?? "");
+    public override void WriteLine(string? value)
+    {
+        Lines.Enqueue(value ?? "");
+        if (file is not null) TestLogs.Append(file, value ?? "");
+    }
 }

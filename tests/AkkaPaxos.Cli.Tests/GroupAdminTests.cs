@@ -45,8 +45,8 @@ public sealed class GroupAdminTests : IAsyncLifetime
         var id = _nodes.Count + 1;
         var members = Enumerable.Range(1, id).Select(n => $$"""{ id = {{n}}, address = "{{Address(n)}}" }""");
         var config = ConfigurationFactory.ParseString($$"""
+            {{TestLogs.Hocon($"node-{id}")}}
             akka {
-              loglevel = OFF
               actor.provider = remote
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[id - 1]}} }
               persistence.journal.plugin = "akka.persistence.journal.inmem"

@@ -11,7 +11,7 @@ public sealed class HealthCheckTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => TestLogs.KeepAndDelete(_folder);
 
     private static FakeNode WithAccessControl()
     {

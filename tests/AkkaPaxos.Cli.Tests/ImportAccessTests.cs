@@ -71,7 +71,7 @@ public sealed class ImportAccessTests : NodeTestBase
         {
             using var enter = new AnonymousPipeServerStream();
             using var input = new AnonymousPipeClientStream(PipeDirection.In, enter.ClientSafePipeHandle);
-            var (output, error) = (new LineWriter(), new StringWriter());
+            var (output, error) = (new LineWriter(TestLogs.FileOf("node")), new StringWriter());
             var import = Program.Run(["import", "--from", etcd.Address, "--from-user", "root:secret", "--endpoints", Endpoint,
                 "--user", "root:secret", .. Timeouts], new Terminal(input, Stream.Null, output, error));
             await Eventually.Holds(() => import.IsCompleted || output.Lines.Any(line => line.StartsWith("following")), error.ToString);

@@ -34,7 +34,7 @@ public sealed class ImportTests : NodeTestBase
     /// <summary>Starts an import, and returns once it follows etcd's changes.</summary>
     private async Task<(Task<int> Import, StringWriter Error)> Follows(RealEtcd etcd, CancellationToken cancel)
     {
-        var (said, error) = (new LineWriter(), new StringWriter());
+        var (said, error) = (new LineWriter(TestLogs.FileOf("node")), new StringWriter());
         var import = Program.Run(["import", "--from", etcd.Address, "--endpoints", Endpoint],
             new Terminal(Stream.Null, Stream.Null, said, error), cancel);
         await Eventually.Holds(() => import.IsCompleted || said.Lines.Any(line => line.StartsWith("following", StringComparison.Ordinal)));

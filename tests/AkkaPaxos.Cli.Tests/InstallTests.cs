@@ -13,7 +13,7 @@ public sealed class InstallTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("a user ").FullName;
 
     /// <inheritdoc/>
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => TestLogs.KeepAndDelete(_folder);
 
     [Fact]
     public async Task What_the_readmes_say_works()
@@ -132,7 +132,7 @@ public sealed class InstallTests : IDisposable
         string[] urls = [.. Ports.Free(3).Select(port => $"http://127.0.0.1:{port}")];
         var members = string.Join(' ', Ports.Free(3).Select((port, i) => $"--AkkaPaxos:Members:{i + 1}=127.0.0.1:{port}"));
         var services = Enumerable.Range(1, 3).Select(number => Process.Start(new ProcessStartInfo("/bin/sh",
-            ["-c", $"exec dotnet {program} {members} --AkkaPaxos:NodeId={number} --urls={urls[number - 1]} > {number}.log"])
+            ["-c", $"exec dotnet {program} {members} --AkkaPaxos:NodeId={number} --urls={urls[number - 1]} > {number}.log 2>&1"])
         { WorkingDirectory = _folder })!).ToList();
         try
         {

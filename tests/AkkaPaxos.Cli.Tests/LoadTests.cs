@@ -48,7 +48,7 @@ public sealed class LoadTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-load-").FullName;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => TestLogs.KeepAndDelete(_folder);
 
     private string Write(string file, string text)
     {

@@ -10,7 +10,7 @@ public sealed class LocalClusterProcessTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => TestLogs.KeepAndDelete(_folder);
 
     private string[] Line(params string[] arguments) =>
         [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), .. arguments, "--directory", _folder, "--timeout", "3m"];

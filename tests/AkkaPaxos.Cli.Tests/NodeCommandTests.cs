@@ -69,7 +69,7 @@ public sealed class NodeCommandTests : NodeTestBase
     private async Task<string> Played()
     {
         using var stop = new CancellationTokenSource();
-        var output = new LineWriter();
+        var output = new LineWriter(TestLogs.FileOf("node"));
         var play = Program.Run(["play", "--live", "--endpoints", Endpoint, "--port", "0"],
             new Terminal(Stream.Null, Stream.Null, output, TextWriter.Null), stop.Token);
         await Eventually.Holds(() => !output.Lines.IsEmpty || play.IsCompleted);

@@ -17,7 +17,7 @@ public sealed class NodeStartupTests : NodeTestBase
     public async Task A_node_waits_for_an_address_that_is_not_up_and_can_be_stopped_meanwhile(string key)
     {
         using var stop = new CancellationTokenSource();
-        var output = new LineWriter();
+        var output = new LineWriter(TestLogs.FileOf("node"));
         var node = Program.Run(["node", "--config", Config(), "--set", $"{key}={Absent}"],
             new Terminal(Stream.Null, Stream.Null, output, output), stop.Token);
         await Eventually.Holds(() => !output.Lines.IsEmpty);

@@ -14,7 +14,7 @@ public abstract class NodeTestBase : IDisposable
 
     public void Dispose()
     {
-        Directory.Delete(Folder, recursive: true);
+        TestLogs.KeepAndDelete(Folder);
         GC.SuppressFinalize(this);
     }
 
@@ -64,7 +64,7 @@ public abstract class NodeTestBase : IDisposable
     private protected async Task WhileNodeRuns(string config, Func<Task> act, params string[] arguments)
     {
         using var stop = new CancellationTokenSource();
-        var (output, error) = (new LineWriter(), new StringWriter());
+        var (output, error) = (new LineWriter(TestLogs.FileOf("node")), new StringWriter());
         var node = Program.Run(["node", "--config", config, .. arguments], new Terminal(Stream.Null, Stream.Null, output, error),
             stop.Token);
         using var http = new HttpClient();

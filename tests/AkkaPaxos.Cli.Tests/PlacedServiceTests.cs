@@ -168,7 +168,8 @@ public sealed class PlacedServiceTests : IAsyncLifetime
     private Task Start(int[] nodes, params string[] settings) => Task.WhenAll(nodes.Select(node => Task.Run(() =>
     {
         var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = "Production" });
-        builder.Logging.ClearProviders().AddProvider(new Logger(node, _log)).AddFilter("Microsoft", LogLevel.Warning);
+        builder.Logging.ClearProviders().AddProvider(new TestLogProvider($"node-{node}", _log))
+            .AddFilter("Microsoft", LogLevel.Warning);
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Configuration.AddCommandLine(
         [
@@ -223,21 +224,5 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         var outcome = await Cli(node, command);
         Assert.True(outcome.Code == 1, outcome.Output + outcome.Error);
         return outcome.Error.TrimEnd();
-    }
-
-    private sealed class Logger(int node, ConcurrentQueue<string> log) : ILoggerProvider, ILogger
-    {
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel level) => true;
-
-        public void Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> format) =>
-            log.Enqueue($"{DateTime.UtcNow:mm:ss.fff} [{node}] {level}: {format(state, exception)} {exception}");
-
-        public void Dispose()
-        {
-        }
     }
 }

@@ -119,10 +119,9 @@ public sealed class RestoreTests : NodeTestBase
         Assert.StartsWith($"{Backup}: group default", await Cli(["snapshot", "status", "backup"]));
     }
 
-    [Fact]
+    [FactAsRoot]
     public async Task Root_gives_the_files_of_a_node_to_the_owner_of_their_directory()
     {
-        if (!Environment.IsPrivilegedProcess) return;
         await Save();
         var volume = Directory.CreateDirectory(Path.Combine(Folder, "volume")).FullName;
         await Programs.Run(Folder, ["chown", "2379:2379", volume]);

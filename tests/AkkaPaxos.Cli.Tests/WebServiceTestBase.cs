@@ -72,8 +72,8 @@ public abstract class WebServiceTestBase : IAsyncLifetime
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         var list = string.Join(", ", Enumerable.Range(1, members).Select(n => $$"""{ id = {{n}}, address = "{{Address(n)}}" }"""));
         builder.Services.AddAkka("shop", akka => akka.AddHocon($$"""
+            {{TestLogs.Hocon($"node-{node}")}}
             akka {
-              loglevel = OFF
               persistence.journal.plugin = "akka.persistence.journal.inmem"
               persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
             }

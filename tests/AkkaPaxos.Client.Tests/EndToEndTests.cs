@@ -187,8 +187,8 @@ public sealed class EndToEndTests
         var address = $"akka.tcp://akkapaxos@127.0.0.1:{port}";
         var config = ConfigurationFactory.ParseString($$"""
             {{settings}}
+            {{TestLogs.Hocon("node")}}
             akka {
-              loglevel = WARNING
               actor.provider = remote
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
               persistence.journal.plugin = "akka.persistence.journal.inmem"

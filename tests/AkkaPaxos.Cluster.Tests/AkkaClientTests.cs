@@ -12,6 +12,7 @@ public sealed class AkkaClientTests : RealProcesses
 {
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
     public async Task Locks_leases_elections_and_questions_to_nodes_go_on_through_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);

@@ -22,6 +22,7 @@ public sealed class BadInputTests : RealProcesses
     [InlineData("akkapaxos { node-id = ${nowhere} }", "nowhere")]
     [InlineData("akkapaxos { node-id = 7 }", "akkapaxos.members")]
     [InlineData("include required(file(\"missing.conf\"))", "missing.conf")]
+    [Trait("Repeat", "native")]
     public async Task Configuration_that_makes_no_sense_is_one_line_and_exit_2(string hocon, string names)
     {
         var (code, error) = await Node(hocon);
@@ -51,6 +52,7 @@ public sealed class BadInputTests : RealProcesses
     [Theory]
     [InlineData("AKKA")]
     [InlineData("HTTP")]
+    [Trait("Repeat", "native")]
     public async Task A_port_in_use_is_one_line_and_exit_2(string which)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
@@ -95,6 +97,7 @@ public sealed class BadInputTests : RealProcesses
 
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task Garbage_on_the_remoting_port_affects_nothing_else()
     {
         using var cluster = Cluster(3);
@@ -109,6 +112,7 @@ public sealed class BadInputTests : RealProcesses
 
     [Trait("Circle", "outer")]
     [FactWhereMountIsPermitted]
+    [Trait("Repeat", "sql")]
     public async Task An_acceptor_whose_disk_is_full_acknowledges_nothing_and_says_why()
     {
         var disk = Directory.CreateDirectory(Path.Combine(Folder, "disk")).FullName;

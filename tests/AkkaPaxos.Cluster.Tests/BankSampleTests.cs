@@ -5,8 +5,6 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>Runs <c>samples/Bank/run</c>, whose six processes take the whole machine.</summary>
 [Collection(Alone.Name)]
 [Trait("Circle", "outer")]
-[Trait("Pair", "neither")]
-[Trait("Build", "jit")]
 public sealed class BankSampleTests
 {
     [Fact]

@@ -8,8 +8,6 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>
 /// scripts/bench and scripts/soak: what they make of their options and figures, and that nothing that they start outlives them.
 /// </summary>
-[Trait("Pair", "neither")]
-[Trait("Build", "jit")]
 public class BenchTests : RealProcesses
 {
     [Fact]

@@ -16,8 +16,6 @@ public sealed class FactWithDebootstrapAttribute : FactAttribute
 
 /// <summary>Checks what is in deploy/; <see cref="KubernetesTests"/> has the manifests.</summary>
 [Trait("Circle", "outer")]
-[Trait("Pair", "neither")]
-[Trait("Build", "jit")]
 public sealed class DeploymentTests : RealProcesses
 {
     [FactWithDebootstrap]

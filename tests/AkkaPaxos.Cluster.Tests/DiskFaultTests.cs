@@ -14,8 +14,6 @@ namespace AkkaPaxos.Cluster.Tests;
 /// </summary>
 public sealed class DiskFaultTests(ITestOutputHelper output) : RealProcesses
 {
-    protected override bool IsOnLog => true;
-
     // For what must not happen: longer than two nodes take to elect a leader.
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(2);
 
@@ -34,6 +32,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : RealProcesses
 
     [Fact]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "sql")]
     public async Task A_disk_that_has_forgotten_costs_nothing_that_was_acknowledged()
     {
         using var cluster = Cluster(

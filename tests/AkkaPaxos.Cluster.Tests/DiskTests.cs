@@ -70,6 +70,7 @@ public sealed class DiskTests : RealProcesses
     [Theory]
     [InlineData("automatic")]
     [InlineData("manual")]
+    [Trait("Repeat", "sql")]
     public async Task A_folder_that_was_put_back_as_it_was_earlier_is_found_out_and_the_node_serves_again_with_a_new_disk_or_the_right_one(
         string recover)
     {
@@ -124,6 +125,7 @@ public sealed class DiskTests : RealProcesses
     [Theory]
     [InlineData(false, "but the snapshots that it refers to are missing")]
     [InlineData(true, "but their journal is missing")]
+    [Trait("Repeat", "sql")]
     public async Task Half_a_disk_is_put_aside_and_its_node_joins_anew(bool isJournal, string why)
     {
         using var cluster = await Founded();
@@ -139,6 +141,7 @@ public sealed class DiskTests : RealProcesses
     /// Each takes the other for a member until that one has read its disk: both would have given up what a majority still had.
     /// </summary>
     [Fact]
+    [Trait("Repeat", "native")]
     public async Task Where_two_of_three_cannot_read_their_snapshots_nobody_puts_a_disk_aside()
     {
         using var cluster = await Founded("akkapaxos.snapshot.slots=5");
@@ -162,6 +165,9 @@ public sealed class DiskTests : RealProcesses
         cluster.StartAll();
         foreach (var node in (LocalNode[])[one, two]) await Says(node, "is corrupt: checksum mismatch");
         await Until("node 3 does not serve", async () => await Read(three, "k", serializable: false) == HttpStatusCode.OK);
+        foreach (var (node, other) in ((LocalNode, LocalNode)[])[(one, two), (two, one)])
+            await Until($"node {node.Id} does not know of the fault of node {other.Id}", async () =>
+                $"{JsonNode.Parse(await node.Http.GetStringAsync("/status"))!["peers"]![other.Id - 1]!["problem"]}".Contains("is corrupt"));
         await Task.Delay(AWhile);
         Assert.Equal(last, await Kv.Get(three.Http, "k"));
         foreach (var node in cluster.Nodes) Assert.Empty(Directory.GetDirectories(Data(node), "set-aside-*"));
@@ -169,6 +175,7 @@ public sealed class DiskTests : RealProcesses
 
     /// <summary>Also one whose whole journal does not read: others have to be asked whether they can do without.</summary>
     [Fact]
+    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
     public async Task A_journal_that_is_not_what_was_written_is_put_aside_and_its_node_joins_anew()
     {
         using var cluster = await Founded();
@@ -184,6 +191,7 @@ public sealed class DiskTests : RealProcesses
     }
 
     [Fact]
+    [Trait("Repeat", "sql")]
     public async Task Where_an_operator_is_to_decide_half_a_disk_does_not_serve_and_the_others_do()
     {
         using var cluster = await Founded("akkapaxos.recover=manual");
@@ -241,7 +249,6 @@ public sealed class DiskTests : RealProcesses
 
     /// <summary>As a release left them that knew no disks: what the roles have promised, and no word of whose disk it is.</summary>
     [Fact]
-    [Trait("Build", "jit")]
     public async Task Folders_of_an_earlier_release_are_taken_over_and_known_from_then_on()
     {
         using var cluster = await Founded("akkapaxos.journal=sql");
@@ -292,7 +299,7 @@ public sealed class DiskTests : RealProcesses
         return cluster;
     }
 
-    private string JournalFile => IsLinked ? "log" : "journal.db";
+    private static string JournalFile => IsLinked ? "log" : "journal.db";
 
     private static string Data(LocalNode node) => Path.Combine(node.Folder, "data");
 

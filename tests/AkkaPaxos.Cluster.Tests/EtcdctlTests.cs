@@ -9,10 +9,9 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>etcd's own command line against three nodes, one of which is killed while it leads.</summary>
 public sealed class EtcdctlTests : RealProcesses
 {
-    protected override bool IsOnLog => true;
-
     [FactWithEtcdctl]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "native")]
     public async Task It_shows_and_moves_what_it_is_told_to_and_goes_on_through_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);

@@ -72,6 +72,7 @@ public sealed class FullDiskTests(ITestOutputHelper output) : RealProcesses
 
     [FactWhereMountingIsPermitted]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
     public async Task While_all_disks_are_full_reads_go_on_and_afterwards_every_acceptor_votes()
     {
         using var disks = new SmallDisks();

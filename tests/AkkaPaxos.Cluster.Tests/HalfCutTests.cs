@@ -12,8 +12,6 @@ namespace AkkaPaxos.Cluster.Tests;
 [Collection(Alone.Name)]
 public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(output)
 {
-    protected override bool IsOnLog => true;
-
     private static readonly TimeSpan Cut =
         TimeSpan.FromSeconds(int.TryParse(Environment.GetEnvironmentVariable("AKKAPAXOS_CUT_SECONDS"), out var seconds) ? seconds : 10);
 
@@ -25,6 +23,7 @@ public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(outp
 
     [Trait("Circle", "outer")]
     [FactWhereNamespacesArePermitted]
+    [Trait("Repeat", "remoting")]
     public async Task The_leader_stays_while_one_link_of_it_is_cut_and_clients_of_every_node_are_served()
     {
         using var network = new NetworkNamespaces(3);

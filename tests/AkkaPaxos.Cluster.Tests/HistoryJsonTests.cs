@@ -2,7 +2,6 @@ using AkkaPaxos.TestKit.Linearizability;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-[Trait("Pair", "neither")]
 public sealed class HistoryJsonTests
 {
     [Theory]

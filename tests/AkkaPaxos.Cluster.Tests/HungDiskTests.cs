@@ -7,10 +7,9 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>The disk of the leader's node hangs: no call fails, and none comes back.</summary>
 public sealed class HungDiskTests(ITestOutputHelper output) : RealProcesses
 {
-    protected override bool IsOnLog => true;
-
     [FactWhereDisksCanHang]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "sql")]
     public async Task Another_node_leads_soon_and_the_disk_is_used_again_when_it_goes_on()
     {
         using var cluster = Cluster(3, "akkapaxos.journal-log.segment-bytes=2 MiB");

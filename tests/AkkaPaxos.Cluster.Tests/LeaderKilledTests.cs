@@ -37,6 +37,7 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
 
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "sql")]
     public async Task Nothing_acknowledged_is_lost_when_every_node_is_killed_at_once()
     {
         // Snapshots within the run: recovery takes them, and the slots behind them.
@@ -59,6 +60,7 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
 
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "sql")]
     public async Task A_node_goes_on_from_its_own_disk_though_the_others_have_forgotten_what_is_behind_its_snapshot()
     {
         using var cluster = Cluster(3, "akkapaxos.snapshot.slots=300", "akkapaxos.snapshot.keep-slots=10");
@@ -77,7 +79,7 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
         var agreed = await cluster.WaitForAgreement(Patience);
 
         LocalCluster.Kill(node);
-        File.Delete(node.LogFile);
+        File.Move(node.LogFile, Path.Combine(node.Folder, "before-the-kill.log"));
         cluster.Start(node);
         await cluster.WaitForLeader(Patience);
 
@@ -91,6 +93,7 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
 
     [Fact]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
     public async Task One_of_three_acknowledges_nothing_and_one_that_was_away_for_long_catches_up_by_snapshot()
     {
         using var cluster = Cluster(3, "akkapaxos.snapshot.slots=50", "akkapaxos.snapshot.keep-slots=10",

@@ -52,6 +52,7 @@ public sealed class LeasesAndUsersTests : RealProcesses
 
     [Trait("Circle", "outer")]
     [FactWithEtcdctl]
+    [Trait("Repeat", "native")]
     public async Task Who_may_do_what_is_the_same_on_all_nodes_and_after_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);

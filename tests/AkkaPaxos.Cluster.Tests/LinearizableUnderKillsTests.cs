@@ -7,11 +7,10 @@ namespace AkkaPaxos.Cluster.Tests;
 
 public sealed class LinearizableUnderKillsTests(ITestOutputHelper output) : LinearizableRun(output)
 {
-    protected override bool IsOnLog => true;
-
     private static readonly int Kills = Circles.AreAll ? 8 : 2;
 
     [Fact]
+    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
     public async Task When_the_leader_others_and_in_the_end_all_at_once_are_killed()
     {
         // Segments of a log are full, and snapshots are saved, again and again within the run: recovery takes both.

@@ -11,9 +11,8 @@ public sealed class LinearizableUnderPartitionsTests(ITestOutputHelper output) :
 {
     private readonly ITestOutputHelper _output = output;
 
-    protected override bool IsOnLog => true;
-
     [FactWhereNamespacesArePermitted]
+    [Trait("Repeat", "remoting")]
     public async Task Whatever_is_cut_clients_of_a_majority_are_served_and_see_one_history()
     {
         using var network = new NetworkNamespaces(3);

@@ -14,6 +14,7 @@ public sealed class LinearizableUnderPausesTests(ITestOutputHelper output) : Lin
     [OuterData("off")]
     [InlineData("250ms")]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "remoting")]
     public async Task A_leader_that_wakes_gives_no_old_answer(string readLease)
     {
         using var cluster = Cluster(3, RequestTimeout, $"akkapaxos.leader.read-lease={readLease}");

@@ -9,7 +9,6 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Another process holds a lock on a node's journal, a backup for example: the node acknowledges nothing meanwhile, and is in service
 /// within seconds after. A cluster of one node, so that nobody else can acknowledge in its place.
 /// </summary>
-[Trait("Build", "jit")]
 public sealed class LockedJournalTests(ITestOutputHelper output) : RealProcesses
 {
     private static readonly TimeSpan Locked = TimeSpan.FromSeconds(45);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using AkkaPaxos.Cli;
 using Xunit.Abstractions;
 
@@ -15,9 +16,8 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
     // The full suite replaces all three, grows to five and shrinks again. The fast suite only replaces one.
     private static readonly int Replaced = Circles.AreAll ? 3 : 1;
 
-    protected override bool IsOnLog => true;
-
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task Nodes_are_replaced_and_the_cluster_grows_and_shrinks_under_load()
     {
         using var cluster = Cluster(6, "akkapaxos.gateway.request-timeout=2s");
@@ -75,6 +75,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
     /// <summary>Of those that its disk or its file knows none is there any more.</summary>
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task A_node_that_was_away_while_all_others_were_replaced_takes_part_again_with_its_disk_and_with_an_empty_one()
     {
         using var cluster = Cluster(5, "akkapaxos.gateway.request-timeout=2s");
@@ -92,7 +93,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
             await Change(@new, "promote", new JsonObject { ["ID"] = $"{@new.Id}", ["replaces"] = $"{old.Id}" });
             await Ends(old);
         }
-        await Task.Delay(TimeSpan.FromSeconds(10)); // so that the group is quiescent
+        foreach (var node in nodes.Skip(3)) await Until($"node {node.Id} is not quiescent", () => IsQuiescent(node));
         cluster.Start(three);
         await IsHealthy(three);
 
@@ -136,6 +137,9 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
                 || said.Contains("is already a member", StringComparison.Ordinal);
         });
     }
+
+    private static async Task<bool> IsQuiescent(LocalNode node) =>
+        Regex.IsMatch(await node.Http.GetStringAsync("/metrics"), @"(?m)^akkapaxos_quiescent\S* 1$");
 
     private static async Task Ends(LocalNode node)
     {

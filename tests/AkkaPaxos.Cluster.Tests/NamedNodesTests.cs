@@ -19,9 +19,8 @@ public sealed class NamedNodesTests : RealProcesses
 {
     private readonly string _network = $"127.200.{Environment.ProcessId % 250}";
 
-    protected override bool IsOnLog => true;
-
     [FactWithHosts]
+    [Trait("Repeat", "remoting")]
     public async Task A_node_comes_back_at_another_address_and_the_others_serve_while_its_name_has_none()
     {
         Name(1, 2, 3);

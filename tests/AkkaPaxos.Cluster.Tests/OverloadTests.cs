@@ -18,8 +18,6 @@ namespace AkkaPaxos.Cluster.Tests;
 [Collection(Alone.Name)]
 public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
 {
-    protected override bool IsOnLog => true;
-
     private const long MiB = 1 << 20;
     private const int Keys = 16; // few, so that what is stored is little beside what is on its way
     private static readonly TimeSpan PerCell = TimeSpan.FromSeconds(2);
@@ -33,6 +31,7 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
 
     [Fact]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "remoting")]
     public async Task Large_values_from_many_callers_slow_the_cluster_down_and_do_no_more()
     {
         using var cluster = Cluster(3);
@@ -59,6 +58,7 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
     [Theory]
     [InlineData(true)] // what is sent to it piles up on the way
     [InlineData(false)] // nobody is there
+    [Trait("Repeat", "remoting")]
     public async Task A_member_that_stands_still_or_is_away_under_bulk_costs_the_others_no_memory_that_grows(bool standsStill)
     {
         using var cluster = Cluster(3);
@@ -75,7 +75,9 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
             await Task.Delay(TimeSpan.FromSeconds(10));
             var others = cluster.Nodes.Where(n => n != stopped).ToList();
             foreach (var node in others) ForgetPeak(node);
+            var before = client.Bytes;
             await Task.Delay(TimeSpan.FromSeconds(10));
+            Assert.True(before > 0 && client.Bytes > before, "nothing was written while the member was away");
             foreach (var node in others)
             {
                 output.WriteLine($"node {node.Id}: {Peak(node) / MiB} MiB at most, {client.Bytes / MiB} MiB written");

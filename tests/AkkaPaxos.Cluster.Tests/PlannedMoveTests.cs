@@ -10,6 +10,7 @@ namespace AkkaPaxos.Cluster.Tests;
 public sealed class PlannedMoveTests(ITestOutputHelper output) : RealProcesses
 {
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task The_lead_moves_when_it_is_asked_to_and_when_its_node_stops_and_nothing_is_lost()
     {
         using var cluster = Cluster(3);

@@ -15,7 +15,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Three nodes as Kubernetes would run them: each with a network, a name and a volume of its own, and with the very arguments and
 /// variables of deploy/Dockerfile and deploy/kubernetes.yaml.
 /// </summary>
-[Trait("Circle", "outer"), Trait("Pair", "neither")]
+[Trait("Circle", "outer")]
 public sealed partial class PodsTests : RealProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
@@ -58,7 +58,7 @@ public sealed partial class PodsTests : RealProcesses
         }
         await rolled.CancelAsync();
         await load;
-        Assert.Empty(_failedWrites);
+        Assert.True(_failedWrites.IsEmpty, string.Join('\n', _failedWrites));
         for (var pod = 1; pod <= 3; pod++)
         {
             using var all = await Http.PostAsJsonAsync(Url(pod, "/v3/kv/range"), new { key = "AA==", range_end = "AA==" });
@@ -77,18 +77,21 @@ public sealed partial class PodsTests : RealProcesses
         for (var i = 0; !until.IsCancellationRequested; i++)
         {
             var key = Convert.ToBase64String(BitConverter.GetBytes(i));
-            var pod = 1 + i % 3;
+            var (pod, sentAt) = (1 + i % 3, DateTime.UtcNow);
             try
             {
                 using var response = await Http.PostAsJsonAsync(Url(pod, "/v3/kv/put"), new { key }, CancellationToken.None);
                 if (response.IsSuccessStatusCode) acknowledged.Enqueue(key);
-                else _failedWrites.Enqueue($"pod {pod}: {await response.Content.ReadAsStringAsync(CancellationToken.None)}");
+                else Fail(await response.Content.ReadAsStringAsync(CancellationToken.None));
             }
             catch (HttpRequestException e)
             {
                 // After a refused connection nothing was sent, and every client tries the next endpoint.
-                if (e.HttpRequestError != HttpRequestError.ConnectionError) _failedWrites.Enqueue($"pod {pod}: {e.GetBaseException()}");
+                if (e.HttpRequestError != HttpRequestError.ConnectionError) Fail(e.GetBaseException().Message);
             }
+
+            void Fail(string why) =>
+                _failedWrites.Enqueue($"write {i} to pod {pod}, from {sentAt:HH:mm:ss.fff} to {DateTime.UtcNow:HH:mm:ss.fff}: {why}");
         }
     }
 

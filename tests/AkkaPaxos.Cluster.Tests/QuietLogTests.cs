@@ -12,6 +12,7 @@ public sealed partial class QuietLogTests : RealProcesses
 {
     [Fact]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "remoting")]
     public async Task Peers_and_clients_that_are_killed_and_garbage_on_the_port_leave_a_line_a_minute_for_each_member()
     {
         using var cluster = Cluster(3);

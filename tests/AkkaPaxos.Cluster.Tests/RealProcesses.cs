@@ -18,17 +18,14 @@ public sealed class Alone
 }
 
 /// <summary>
-/// A base for tests with node processes: a folder that goes with the test, an address of the cluster's own, and generous patience. Nodes
-/// run on one of two pairs: Akka's remoting and SQL, or direct links and the log. The inner circle has each test on one of them; with
-/// AKKAPAXOS_PAIR=other all are on the one that they are not on there. A class that takes neither is <c>[Trait("Pair", "neither")]</c>,
-/// and does not run twice. The full suite runs the tests once more on the native program, always with direct links and the log; a test that
-/// needs the JIT is <c>[Trait("Build", "jit")]</c>.
+/// A base for tests with node processes: a temporary directory, a loopback address for each cluster, and generous timeouts. Nodes run the
+/// JIT build on direct links and the log journal. A test that the difference can affect has <c>[Trait("Repeat", PART)]</c>: the parts
+/// <c>sql</c> and <c>remoting</c> repeat it on the SQL journal and Akka remoting, and <c>native</c> on the native program.
 /// </summary>
 public abstract class RealProcesses : IDisposable
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private static readonly bool IsOther = Environment.GetEnvironmentVariable("AKKAPAXOS_PAIR") == "other";
     private static int _addresses;
 
     /// <summary>The executable that nodes run, if it is the native program; otherwise null.</summary>
@@ -37,17 +34,14 @@ public abstract class RealProcesses : IDisposable
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
-    /// <summary>Whether the inner circle has this class on direct links and the log.</summary>
-    protected virtual bool IsOnLog => false;
-
-    /// <summary>Whether nodes take direct links to each other.</summary>
-    protected bool IsLinked => NativeProgram is not null || IsOnLog != IsOther;
+    /// <summary>Whether nodes use direct links and the log journal. AKKAPAXOS_STACK=sql selects Akka remoting and SQLite.</summary>
+    protected static bool IsLinked { get; } = Environment.GetEnvironmentVariable("AKKAPAXOS_STACK") != "sql";
 
     /// <summary>What the nodes keep their journal in.</summary>
-    protected string Journal => IsLinked ? "log" : "sql";
+    protected static string Journal => IsLinked ? "log" : "sql";
 
     /// <summary>The settings of the pair. A node writes its log's files in full before it uses them, so they are small here.</summary>
-    protected IReadOnlyList<string> Pair =>
+    protected static IReadOnlyList<string> Pair =>
         IsLinked ? [.. LocalCluster.Fast, "akkapaxos.journal-log.segment-bytes=4 MiB"] : LocalCluster.Sql;
 
     protected LocalCluster Cluster(int size, params string[] settings) => Cluster([.. Enumerable.Repeat(OwnAddress(), size)], settings);
@@ -158,7 +152,7 @@ public abstract class RealProcesses : IDisposable
 
     public void Dispose()
     {
-        Directory.Delete(Folder, recursive: true);
+        TestLogs.KeepAndDelete(Folder);
         GC.SuppressFinalize(this);
     }
 }

@@ -47,6 +47,7 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
 
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task A_node_that_is_killed_and_started_again_alone_comes_back_into_the_cluster_of_the_others()
     {
         using var cluster = Cluster(3, SaysSoon);
@@ -115,6 +116,7 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
 
     [Trait("Circle", "outer")]
     [FactWhereNamespacesArePermitted]
+    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
     public async Task A_node_that_is_left_in_a_cluster_of_its_own_joins_the_others_anew()
     {
         using var network = new NetworkNamespaces(3);

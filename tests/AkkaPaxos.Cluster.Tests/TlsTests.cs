@@ -14,8 +14,6 @@ namespace AkkaPaxos.Cluster.Tests;
 /// </summary>
 public sealed partial class TlsTests : RealProcesses
 {
-    protected override bool IsOnLog => true;
-
     private const string Question = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
 
     private static DateTimeOffset Tomorrow => DateTimeOffset.UtcNow.AddDays(1);
@@ -114,6 +112,7 @@ public sealed partial class TlsTests : RealProcesses
     }
 
     [Fact]
+    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
     public async Task Each_door_lets_in_whom_it_is_for()
     {
         var links = Ports.Free();
@@ -234,6 +233,7 @@ public sealed partial class TlsTests : RealProcesses
 
     [Trait("Circle", "outer")]
     [Fact]
+    [Trait("Repeat", "remoting")]
     public async Task A_node_with_a_wrong_certificate_takes_no_part_until_it_has_a_good_one()
     {
         using var cluster = Secure();
@@ -295,6 +295,7 @@ public sealed partial class TlsTests : RealProcesses
 
     [Trait("Circle", "outer")]
     [FactWithEtcdctl]
+    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
     public async Task A_renewed_certificate_is_in_use_at_once_and_open_connections_stay()
     {
         using var cluster = Secure();

@@ -6,12 +6,11 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>What watches tell while leaders fail: every acknowledged change once, in one order, whichever node tells it.</summary>
 public sealed class WatchHistoryTests(ITestOutputHelper output) : PartitionedRun(output)
 {
-    protected override bool IsOnLog => true;
-
     private readonly ITestOutputHelper _output = output;
 
     [Fact]
     [Trait("Circle", "outer")]
+    [Trait("Repeat", "native")]
     public async Task Every_watcher_sees_every_change_once_and_in_the_same_order_while_leaders_are_killed()
     {
         using var cluster = Cluster(3);

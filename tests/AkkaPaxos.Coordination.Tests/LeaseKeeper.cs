@@ -21,8 +21,8 @@ public abstract class LeaseKeeper : IAsyncLifetime
         var port = Ports.Free();
         Address = $"akka.tcp://akkapaxos@127.0.0.1:{port}";
         var config = ConfigurationFactory.ParseString($$"""
+            {{TestLogs.Hocon("node")}}
             akka {
-              loglevel = WARNING
               actor.provider = remote
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
             }
@@ -45,8 +45,8 @@ public abstract class LeaseKeeper : IAsyncLifetime
     protected ActorSystem Program(string more = "")
     {
         var config = ConfigurationFactory.ParseString(more).WithFallback(ConfigurationFactory.ParseString($$"""
+            {{TestLogs.Hocon("program")}}
             akka {
-              loglevel = WARNING
               actor.provider = remote
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
               coordination.lease {

@@ -24,7 +24,7 @@ public sealed class SlotlessNodeTests : IAsyncLifetime
     private Paxos Start(Type machine)
     {
         _system = ActorSystem.Create("slotless", ConfigurationFactory.ParseString($$"""
-            akka { loglevel = OFF, stdout-loglevel = OFF }
+            {{TestLogs.Hocon("node")}}
             akkapaxos {
               node-id = 1, durability = memory, state-machine = "{{machine.FullName}}, {{machine.Assembly.GetName().Name}}"
               members = [{ id = 1, address = "akka://slotless" }]

@@ -11,8 +11,6 @@ public sealed class VariantNodeTests : RealProcesses
 
     private readonly Dictionary<LocalNode, string> _configs = [];
 
-    protected override bool IsOnLog => true;
-
     [Theory]
     [InlineData("matchmaker", 4, Standard, "the protocol variant matchmaker")]
     [InlineData("mencius", 3, Standard, "the protocol variant mencius")]

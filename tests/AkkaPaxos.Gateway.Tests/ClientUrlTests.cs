@@ -63,8 +63,8 @@ public sealed class ClientUrlTests : IAsyncLifetime
         var members = string.Join(", ", _addresses.Select((address, i) => $$"""{ id = {{i + 1}}, address = "{{address}}" }"""));
         foreach (var id in ids)
             Paxos.Get(_running[id] = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString($$"""
+                {{TestLogs.Hocon($"node-{id}")}}
                 akka {
-                  loglevel = OFF
                   actor.provider = remote
                   remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{new Uri(_addresses[id - 1]).Port}} }
                 }

@@ -11,8 +11,8 @@ public sealed class IdleStoreTests : IDisposable
 {
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(90));
 
-    private readonly ActorSystem _system = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString("""
-        akka.loglevel = WARNING
+    private readonly ActorSystem _system = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString($$"""
+        {{TestLogs.Hocon("node")}}
         akkapaxos {
           node-id = 1
           members = [{ id = 1, address = "akka://akkapaxos" }]

@@ -13,7 +13,8 @@ public sealed class LivenessTests
     {
         var port = Ports.Free();
         var config = ConfigurationFactory.ParseString($$"""
-            akka { loglevel = OFF, actor.provider = remote, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} } }
+            {{TestLogs.Hocon("node")}}
+            akka { actor.provider = remote, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} } }
             akkapaxos {
               node-id = 1
               members = [{ id = 1, address = "akka.tcp://akkapaxos@127.0.0.1:{{port}}" }]

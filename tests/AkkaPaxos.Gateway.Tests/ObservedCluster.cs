@@ -29,8 +29,8 @@ public sealed class ObservedCluster : IAsyncLifetime
         foreach (var (i, port) in ports.Index())
         {
             var config = ConfigurationFactory.ParseString($$"""
+                {{TestLogs.Hocon($"node-{First + i}")}}
                 akka {
-                  loglevel = WARNING
                   actor.provider = remote
                   remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
                 }

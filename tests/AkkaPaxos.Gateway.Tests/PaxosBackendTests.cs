@@ -19,8 +19,8 @@ public sealed class PaxosBackendTests
         var port = Ports.Free();
         var address = $"akka.tcp://akkapaxos@127.0.0.1:{port}";
         var config = ConfigurationFactory.ParseString($$"""
+            {{TestLogs.Hocon("node")}}
             akka {
-              loglevel = WARNING
               actor.provider = remote
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
               persistence.journal.plugin = "akka.persistence.journal.inmem"

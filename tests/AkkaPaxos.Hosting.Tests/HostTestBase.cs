@@ -13,6 +13,7 @@ public abstract class HostTestBase : IAsyncLifetime, ILoggerProvider
     protected static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);
     private readonly List<IHost> _hosts = [];
     private readonly ConcurrentQueue<string> _log = [];
+    private int _started;
 
     /// <summary>What hosts logged that is critical or of AkkaPaxos, with its level.</summary>
     protected IReadOnlyCollection<string> Log => _log;
@@ -20,7 +21,8 @@ public abstract class HostTestBase : IAsyncLifetime, ILoggerProvider
     /// <summary>Starts a host; it is stopped at the test's end.</summary>
     protected async Task<IHost> Start(HostApplicationBuilder builder)
     {
-        builder.Logging.ClearProviders().AddProvider(this);
+        builder.Logging.ClearProviders().AddProvider(this)
+            .AddProvider(new TestLogProvider($"host-{Interlocked.Increment(ref _started)}"));
         var host = builder.Build();
         await host.StartAsync();
         _hosts.Add(host);

@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Cli.Tests;
@@ -10,7 +8,7 @@ namespace AkkaPaxos.Released.Tests;
 /// <summary>
 /// What a released program left on a disk opens, and is asked what that program was asked then: the answers are the same. The folders and
 /// answers are in stores/; <c>record</c> makes those of another commit, and <c>record-service</c> those of an embedded service.
-/// 350cb5b.tar.gz came with that release: a lone node's folder, its configuration, and the keys that it served.
+/// 350cb5b.tar.gz and 6e401e89.tar.gz came with those releases: a lone node's folder, its configuration, and the keys that it served.
 /// </summary>
 public sealed class ReleasedDataTests : NodeTestBase
 {
@@ -51,10 +49,12 @@ public sealed class ReleasedDataTests : NodeTestBase
         }
     }
 
-    [Fact]
-    public async Task The_store_of_350cb5b_opens_with_every_key_and_revision()
+    [Theory]
+    [InlineData("350cb5b")]
+    [InlineData("6e401e89")]
+    public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
-        await Unpack("350cb5b");
+        await Unpack(release);
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "expected.json")))!;
         using var http = new HttpClient { BaseAddress = new Uri($"http://{Endpoint}") };
         await WhileNodeRuns(async () =>
@@ -109,12 +109,7 @@ public sealed class ReleasedDataTests : NodeTestBase
             await Refusal());
     }
 
-    private async Task Unpack(string store)
-    {
-        using var file = File.OpenRead(Path.Combine(AppContext.BaseDirectory, "stores", $"{store}.tar.gz"));
-        using var unzipped = new GZipStream(file, CompressionMode.Decompress);
-        await TarFile.ExtractToDirectoryAsync(unzipped, Folder, overwriteFiles: false);
-    }
+    private Task Unpack(string store) => Releases.Unpack(store, Folder);
 
     // Of an answer's header what is the store's: the rest is the node's.
     private static string Essence(JsonNode answer)

@@ -16,7 +16,7 @@ public abstract class MutantTests(ITestOutputHelper output)
     private static readonly RecordedSeeds Seeds = new("tests", "AkkaPaxos.TestKit.Tests", "mutants.seeds");
 
     /// <summary>
-    /// The full suite has every mutant on both journals. The fast suite has those of S1 on both, and the first of each other rule on one.
+    /// The full suite has every mutant, and the fast suite those of S1 and the first of each other rule. Only S1 depends on the journal.
     /// </summary>
     protected static TheoryData<string, JournalModel> Rows(Func<Mutant, bool> which)
     {
@@ -24,7 +24,7 @@ public abstract class MutantTests(ITestOutputHelper output)
         foreach (var mutant in Mutant.All.Where(which).DistinctBy(m => m.Rule == "S1" || Circles.AreAll ? m.Name : m.Rule))
         {
             if (!mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Sql);
-            if (mutant.Rule == "S1" || Circles.AreAll) rows.Add(mutant.Name, JournalModel.Log);
+            if (mutant.Rule == "S1" || mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Log);
         }
         return rows;
     }

@@ -22,8 +22,10 @@ public sealed class SimulatedClusterTests
             Assert.True(cluster.Checks.GetValueOrDefault(invariant) > 0, $"{invariant} was never checked");
     }
 
+    // scripts/test runs many more seeds with `akkapaxos simulate`.
     [Theory]
-    [MemberData(nameof(Seeds))]
+    [InlineData(1)]
+    [InlineData(2)]
     public void No_invariant_is_violated_whatever_goes_wrong(int seed)
     {
         foreach (var journal in Enum.GetValues<JournalModel>())
@@ -33,14 +35,12 @@ public sealed class SimulatedClusterTests
         }
     }
 
-    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, Circles.AreAll ? 200 : 2)];
-
     [Theory]
-    [OuterData(JournalModel.Sql)]
-    [InlineData(JournalModel.Log)]
-    public void Every_invariant_of_the_design_is_checked_and_every_fault_happens(JournalModel journal)
+    [InlineData(JournalModel.Log, 1)]
+    [OuterData(JournalModel.Sql, 101)]
+    public void Every_invariant_of_the_design_is_checked_and_every_fault_happens(JournalModel journal, int firstSeed)
     {
-        var cases = Enumerable.Range(1, Circles.AreAll ? 200 : 10)
+        var cases = Enumerable.Range(firstSeed, Circles.AreAll ? 100 : 10)
             .Select(seed => new SimulationCase(seed) { Profile = SimulationProfile.Liveness, Journal = journal });
         var campaign = Campaign.Run(cases, Environment.ProcessorCount);
         Assert.Null(campaign.Failed);
@@ -202,23 +202,22 @@ public sealed class SimulatedClusterTests
     }
 
     [Theory]
-    [InlineData(JournalModel.Log, 4)]
-    [OuterData(JournalModel.Sql, 100)]
-    [OuterData(JournalModel.Log, 100)]
+    [InlineData(JournalModel.Sql, 1000)]
+    [InlineData(JournalModel.Log, 1050)]
     [Trait("Circle", "outer")]
-    public async Task Seeds_replay_to_the_bit_in_separate_processes(JournalModel journal, int count)
+    public async Task Seeds_replay_to_the_bit_in_separate_processes(JournalModel journal, int firstSeed)
     {
-        const int From = 1000;
+        const int Count = 50;
         var lines = await Task.WhenAll(Run(), Run());
-        Assert.Equal(count, lines[0].Count);
+        Assert.Equal(Count, lines[0].Count);
         Assert.Equal(lines[0], lines[1]);
-        Assert.Equal(count, lines[0].Select(line => line.Split(' ')[1]).Distinct().Count());
-        var here = new SimulationCase(From) { Journal = journal }.Run(keepEvents: 100); // drawing it changes nothing
-        Assert.StartsWith($"{From} {here.TraceHash:x16} ", lines[0][0]);
+        Assert.Equal(Count, lines[0].Select(line => line.Split(' ')[1]).Distinct().Count());
+        var here = new SimulationCase(firstSeed) { Journal = journal }.Run(keepEvents: 100); // drawing it changes nothing
+        Assert.StartsWith($"{firstSeed} {here.TraceHash:x16} ", lines[0][0]);
 
         async Task<List<string>> Run()
         {
-            var start = new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, $"{From}", $"{count}", $"{journal}"])
+            var start = new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, $"{firstSeed}", $"{Count}", $"{journal}"])
             {
                 RedirectStandardOutput = true
             };

@@ -123,7 +123,7 @@ public sealed class ClusterJoinTests : IAsyncLifetime
             akka.remote.retry-gate-closed-for = 100ms
             akka.cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             akka.log-dead-letters = off
-            akka.loglevel = ERROR
+            {{TestLogs.Hocon($"node-{node}")}}
             akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
             akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
             akkapaxos { node-id = {{node}}, members = [{{list}}], join-cluster = on }

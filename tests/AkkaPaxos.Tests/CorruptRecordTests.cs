@@ -18,6 +18,7 @@ public sealed class CorruptRecordTests : IDisposable
 {
     private static readonly TimeSpan InTime = TimeSpan.FromSeconds(30);
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("akkapaxos-corrupt-");
+    private ActorSystem _node = null!;
 
     private string File => Path.Combine(_folder.FullName, "journal.db");
 
@@ -184,9 +185,19 @@ public sealed class CorruptRecordTests : IDisposable
         }
     }
 
+    // The scheduler fires timers in order, so a restart that was scheduled when the role stopped has happened when this returns.
+    private async Task PassTimeOfRestart(ConcurrentQueue<Error> errors)
+    {
+        await Eventually.Holds(() => errors.Any(error => $"{error.Message}".Contains(" of node 1 stopped ")));
+        var fired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _node.Scheduler.Advanced.ScheduleOnce(2 * NodeRole.MinBackoff, fired.SetResult);
+        await fired.Task.WaitAsync(InTime);
+        await _node.RunChecks();
+    }
+
     private async Task InNode(Func<Paxos, ConcurrentQueue<Error>, Task> life, string journal = "sql")
     {
-        var system = ActorSystem.Create("one",
+        var system = _node = ActorSystem.Create("one",
             ConfigurationFactory.ParseString(Hocon(journal)).WithFallback(ConfigurationFactory.ParseString("""
             akka.stdout-loglevel = OFF
             akkapaxos { node-id = 1, members = [{ id = 1, address = "akka://one" }] }
@@ -223,7 +234,7 @@ public sealed class CorruptRecordTests : IDisposable
             Assert.StartsWith($"{role}: {named}", status.Problem);
             // A leader goes with its replica: it would lead, and nothing would be decided.
             await paxos.Until(s => s.Roles.Where(r => r.Name != role).All(r => r.IsRunning != (role == "replica" && r.Name == "leader")));
-            await Task.Delay(500); // more than twice the time after which a role that failed is started again
+            await PassTimeOfRestart(errors);
             Assert.All(errors, e => Assert.Null(e.Cause)); // it would bring a stack trace
             Assert.Collection(
                 errors.Select(e => $"{e.Message}"),
@@ -252,7 +263,7 @@ public sealed class CorruptRecordTests : IDisposable
         {
             var status = await paxos.Until(s => s.Problem?.StartsWith("disk: a record of ", StringComparison.Ordinal) == true);
             Assert.Contains("is corrupt: checksum mismatch", status.Problem);
-            await Task.Delay(500); // more than twice the time after which a role that failed is started again
+            await PassTimeOfRestart(errors);
             Assert.All((await paxos.Status()).Roles, r => Assert.False(r.IsRunning));
             Assert.All(errors, e => Assert.Null(e.Cause));
             Assert.Collection(
@@ -286,7 +297,7 @@ public sealed class CorruptRecordTests : IDisposable
                 // Of whom the changed record is nobody can tell: it may be the disk's own.
                 var status = await paxos.Until(s => s.Problem?.StartsWith("disk: ", StringComparison.Ordinal) == true);
                 Assert.Contains("0000000000000001.log is corrupt at offset ", status.Problem);
-                await Task.Delay(500); // more than twice the time after which a role that failed is started again
+                await PassTimeOfRestart(errors);
                 Assert.All((await paxos.Status()).Roles, r => Assert.False(r.IsRunning));
                 Assert.All(errors, e => Assert.Null(e.Cause));
                 Assert.Single(errors, e => $"{e.Message}".StartsWith("role disk of node 1 stopped permanently", StringComparison.Ordinal));

@@ -59,7 +59,8 @@ public sealed class DiskRecoveryTests : GroupsTestBase
         await _systems[2].Terminate();
         var third = StartNode(3);
         await third[0].Until(s => s.Peers[0].IsReachable && s.Problem?.Contains("keep its data until a majority") == true);
-        await Task.Delay(TimeSpan.FromSeconds(2)); // two of the node's checks
+        await Paxos.Get(_systems[1], third[0].Settings.Group).Until(s => s.Peers[2].IsReachable);
+        await _systems[3].RunChecks();
         Assert.Empty(SetAside);
 
         var pending = Add(third[0], "b");
@@ -107,6 +108,9 @@ public sealed class DiskRecoveryTests : GroupsTestBase
     public async Task A_group_that_has_removed_the_node_does_not_block_its_recovery()
     {
         await StartAllAndWrite($"bills {{ {Machine} }}\n{Orders<Forgetful.ListMachine>()}");
+        // The first writes need only nodes 1 and 3, but a removal is refused unless a majority of the remaining voters is reachable.
+        foreach (var node in _systems[1..])
+            await Paxos.Get(node, "bills").Until(s => s.NotReady is null && s.Peers.All(p => p.IsReachable));
         await Paxos.Get(_systems[1], "bills").Reconfigure([new(MemberChangeKind.Remove, new NodeId(3))], cancellation: Soon);
         Assert.True((await Paxos.Get(_systems[3], "bills").Failed.WaitAsync(InTime)).IsRemoved);
         await Add(Paxos.Get(_systems[1], "orders"), "glitch");

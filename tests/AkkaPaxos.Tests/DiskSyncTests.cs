@@ -22,10 +22,9 @@ public sealed partial class DiskSyncTests : IDisposable
         where Path.GetFileName(file) != "DiskSync.cs" && OwnSync().IsMatch(File.ReadAllText(file))
         select $"{file} must use DiskSync, because .NET's flush ignores errors");
 
-    [Fact]
+    [FactOnLinux]
     public void A_failed_sync_is_reported_with_its_path()
     {
-        if (!OperatingSystem.IsLinux()) return;
         // A pipe cannot be synced.
         using var pipe = new System.IO.Pipes.AnonymousPipeServerStream();
         using var handle = new Microsoft.Win32.SafeHandles.SafeFileHandle(pipe.SafePipeHandle.DangerousGetHandle(), ownsHandle: false);

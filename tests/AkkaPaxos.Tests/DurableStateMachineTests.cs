@@ -35,7 +35,7 @@ public abstract class DurableStateMachineTestBase : IDisposable
         return ActorSystem.Create("my-app", ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[node - 1]}}, maximum-frame-size = 4 MiB }
-            akka.loglevel = WARNING
+            {{TestLogs.Hocon($"node-{node}")}}
             akkapaxos {
               node-id = {{node}}
               members = [{{string.Join(", ", members)}}]

@@ -49,7 +49,7 @@ public sealed class EntityTests : IDisposable
         return ActorSystem.Create("my-app", ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_port}} }
-            akka.loglevel = WARNING
+            {{TestLogs.Hocon("node")}}
             akkapaxos {
               node-id = 1
               members = [{ id = 1, address = "akka.tcp://my-app@127.0.0.1:{{_port}}" }]

@@ -20,7 +20,6 @@ public abstract class FaultTestBase : DurableStateMachineTestBase, IAsyncLifetim
         await Stop(node);
         _systems[node] = System(node, of, $$"""
             akka.remote.retry-gate-closed-for = 100ms
-            akka.loglevel = OFF
             akkapaxos { state-machine = {{NameOf<T>()}}, journal-log.segment-bytes = 4 MiB }
             {{more}}
             """);

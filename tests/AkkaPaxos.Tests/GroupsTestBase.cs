@@ -37,7 +37,7 @@ public abstract class GroupsTestBase : IAsyncLifetime
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[node - 1]}} }
             akka.remote.retry-gate-closed-for = 100ms
-            akka.loglevel = WARNING
+            {{TestLogs.Hocon($"node-{node}")}}
             akkapaxos { node-id = {{node}}, members = [{{string.Join(", ", members)}}], {{more}}
               groups { {{groups}} } }
             """).WithFallback(PaxosSettings.DefaultConfig()));

@@ -33,9 +33,8 @@ public sealed class NodeSupervisionTests : IAsyncLifetime
 
     private Paxos Start(string hocon = "")
     {
-        _system = ActorSystem.Create("one", ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString("""
-            akka.loglevel = OFF
-            akka.stdout-loglevel = OFF
+        _system = ActorSystem.Create("one", ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString($$"""
+            {{TestLogs.Hocon("node")}}
             akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
             akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
             akkapaxos { node-id = 1, members = [{ id = 1, address = "akka://one" }] }

@@ -36,7 +36,7 @@ public sealed class NodeTests : IAsyncLifetime
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[portOf - 1]}} }
                 akka.remote.retry-gate-closed-for = 100ms
                 akka.log-dead-letters = off
-                akka.loglevel = WARNING
+                {{TestLogs.Hocon($"node-{portOf}")}}
                 akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
                 akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
                 akkapaxos.state-machine = "AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests"

@@ -1,3 +1,5 @@
+using Akka.Actor;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Tests;
@@ -18,5 +20,22 @@ internal static class PaxosWaits
             Assert.True(DateTime.UtcNow < end, $"not in time; the last status: {status}; {string.Join(", ", status.Roles)}");
             await Task.Delay(50);
         }
+    }
+
+    /// <summary>
+    /// Makes each group of a node run more periodic checks than a decision needs, and waits until the node has acted on them. A test calls
+    /// it before it asserts that a disk was not replaced, or that a role was not restarted.
+    /// </summary>
+    public static async Task RunChecks(this ActorSystem node)
+    {
+        for (var check = 0; check <= GroupSupervisor.ChecksUntilConfirmed; check++)
+            foreach (var group in Paxos.GetAll(node))
+            {
+                var supervisor = await node.ActorSelection($"/user/paxos/{group.Settings.Group}").ResolveOne(InTime);
+                supervisor.Tell(Tick.Instance);
+                await supervisor.Ask<RolesStatus>(new GetRoles(), InTime);
+            }
+        // The node's supervisor takes no message while it replaces the disk.
+        await node.ActorSelection("/user/paxos").ResolveOne(InTime);
     }
 }

@@ -28,7 +28,7 @@ public sealed class ReconfigureTests : IAsyncLifetime
         _system = ActorSystem.Create("akkapaxos", ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_port}} }
-            akka.loglevel = WARNING
+            {{TestLogs.Hocon("node")}}
             akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
             akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
             akkapaxos {

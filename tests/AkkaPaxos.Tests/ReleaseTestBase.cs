@@ -36,7 +36,7 @@ public abstract class ReleaseTestBase : IAsyncLifetime
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[node - 1]}}, maximum-frame-size = 4 MiB }
             akka.remote.retry-gate-closed-for = 100ms
-            akka.loglevel = OFF
+            {{TestLogs.Hocon($"node-{node}")}}
             akkapaxos {
               node-id = {{node}}
               members = [{{string.Join(", ", members)}}]

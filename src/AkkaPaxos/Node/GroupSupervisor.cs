@@ -61,7 +61,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     // A replica that has failed must run this long before its node may lead again.
     private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5);
     // The same fault may have hit the other nodes, and their reports of it take up to two checks to arrive.
-    private const int ChecksUntilConfirmed = 3;
+    internal const int ChecksUntilConfirmed = 3;
 
     private enum GroupState
     {

@@ -35,7 +35,7 @@ internal enum AfterEnd
 /// </summary>
 internal sealed class NodeRole(string name)
 {
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(200);
+    internal static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(200);
     // A journal that works again is used within this time, and a start in vain costs no more than the attempt.
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(3);
     // A role that has run for this long is well again.

@@ -9,7 +9,6 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 /// A block that starts with a using directive is a complete file, and gets only the implicit usings of a web project. Any other block is
 /// a fragment: statements, or members if it starts with <c>public</c>. It also gets <see cref="FragmentUsings"/>.
 /// </remarks>
-[Trait("Circle", "outer")]
 public sealed class CodeBlockTests
 {
     private const string Tutorial = "docs/tutorial.md";

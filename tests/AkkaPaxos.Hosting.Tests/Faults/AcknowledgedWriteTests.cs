@@ -36,16 +36,15 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
     {
         if (!_hasPassed)
             foreach (var node in _nodes)
-                _output.WriteLine($"status of node {node.Id}: {(await node.CallAsync(Verb.Status)).Text}\n"
-                    + $"log of node {node.Id}:\n{string.Join('\n', node.Log.TakeLast(300))}");
+                _output.WriteLine($"status of node {node.Id}: {(await node.CallAsync(Verb.Status)).Text}");
         await OnAll(node => node.KillAsync());
+        foreach (var node in _nodes) TestLogs.Append(TestLogs.FileOf($"node-{node.Id}"), string.Join('\n', node.Log));
         _disks.Dispose();
         Directory.Delete(_folder, recursive: true);
         await _workload.PauseAsync();
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
     public Task Acknowledged_writes_survive_a_flipped_bit_and_a_crash_with_a_changed_setting() =>
         RunAsync(FlipBit, KillAllAndChangeSetting);
 

@@ -13,13 +13,11 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private readonly List<Machine> _everyMachine = [];
     private volatile Machine[] _cluster = [];
-    private bool _hasPassed;
 
     public void Dispose()
     {
         _everyMachine.ForEach(machine => machine.Kill());
-        foreach (var machine in _hasPassed ? [] : _everyMachine)
-            output.WriteLine($"log of node {machine.Id} at {machine.Address}:\n{string.Join('\n', machine.Log.TakeLast(80))}");
+        foreach (var machine in _everyMachine) TestLogs.Append(TestLogs.FileOf($"node-{machine.Id}"), string.Join('\n', machine.Log));
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -51,7 +49,6 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
 
         await ReplaceDeadMachine(load);
         await Verify(load, "the replacement", version: 2);
-        _hasPassed = true;
     }
 
     // One of them is the leader of each group.

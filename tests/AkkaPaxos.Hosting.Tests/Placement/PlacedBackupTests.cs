@@ -27,7 +27,7 @@ public sealed class PlacedBackupTests
         await using var old = new PlacedCluster { Settings = ["AkkaPaxos:Placement:Role=host", "AkkaPaxos:CallTimeout=60s", HostRole] };
         await old.StartAll(1, 2, 3);
         var builder = WebApplication.CreateSlimBuilder([.. old.SettingsOf(4).Except([HostRole]), "urls=http://127.0.0.1:0"]);
-        builder.Logging.ClearProviders();
+        builder.Logging.ClearProviders().AddProvider(new TestLogProvider("router"));
         builder.AddPaxos().AddEntities<Account>(options => (options.Name, options.Groups) = ("accounts", old.Groups));
         await using var router = builder.Build();
         router.MapPaxos();

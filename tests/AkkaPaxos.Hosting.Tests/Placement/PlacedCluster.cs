@@ -70,7 +70,7 @@ internal class PlacedCluster : IAsyncDisposable
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddCommandLine([.. SettingsOf(node), .. settings]);
-        builder.Logging.AddProvider(new Logger(node, _log));
+        builder.Logging.AddProvider(new TestLogProvider($"node-{node}", _log));
         var paxos = builder.AddPaxos();
         if (Declare is null) paxos.AddEntities<Account>(options => (options.Name, options.Groups) = ("accounts", Groups));
         else Declare(paxos);
@@ -121,23 +121,5 @@ internal class PlacedCluster : IAsyncDisposable
     {
         await Stop([.. Running]);
         Directory.Delete(_folder, recursive: true);
-    }
-
-    private sealed class Logger(int node, ConcurrentQueue<string> log) : ILoggerProvider, ILogger
-    {
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel level) => level >= LogLevel.Information;
-
-        public void Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> format)
-        {
-            if (IsEnabled(level)) log.Enqueue($"{DateTime.UtcNow:mm:ss.fff} [{node}] {level}: {format(state, exception)} {exception}");
-        }
-
-        public void Dispose()
-        {
-        }
     }
 }

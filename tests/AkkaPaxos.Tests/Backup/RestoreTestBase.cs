@@ -37,7 +37,7 @@ public abstract class RestoreTestBase : IAsyncLifetime
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
             akka.remote.retry-gate-closed-for = 100ms
-            akka.loglevel = WARNING
+            {{TestLogs.Hocon($"{name}-{index + 1}")}}
             akkapaxos {
               node-id = {{index + 1}}, members = [{{string.Join(", ", members)}}], call-timeout = 90s
               data-directory = {{HoconText.Quote(Data($"{name}-{index + 1}"))}}

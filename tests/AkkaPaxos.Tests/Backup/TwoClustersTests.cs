@@ -18,7 +18,7 @@ public sealed class TwoClustersTests : RestoreTestBase
     private async Task AssertKeepsItsData(ActorSystem node, string folder)
     {
         await Until(node, status => status.Problem?.Contains("either keep its history") == true);
-        await Task.Delay(TimeSpan.FromSeconds(4)); // the node checks once a second whether to replace its disk
+        await node.RunChecks();
         Assert.Empty(Directory.GetDirectories(Data(folder), "set-aside-*"));
         Assert.DoesNotContain((await Until(node, _ => true)).Roles, role => role.IsRunning);
     }
@@ -66,8 +66,8 @@ public sealed class TwoClustersTests : RestoreTestBase
         old = [.. oldConfigs[..2].Select(Start)];
         await Add(old[0], "a", "old");
         recovered = Start(configs[2]);
+        await Task.WhenAll(Reports(old[0], 3), Reports(recovered, 1), Reports(recovered, 2));
         await AssertKeepsItsData(recovered, "new-3");
-        await Task.WhenAll(Reports(old[0], 3), Reports(recovered, 1));
         Assert.Equal("apple,old", await Words(old[1], "a"));
         Assert.InRange((await Until(old[0], status => status.Leader != NodeId.None)).Ballot.Round, 1, 1_000);
 

@@ -1,0 +1,126 @@
+# Part of scripts/test: runs parts of the full suite, and records their results.
+#
+# The directory $records/PART-HASH has the output of a part's latest run on those inputs (see part_hash). Its file "result" is written
+# last, so a run that was interrupted has none. The file PART-HASH.lock is locked while the part runs.
+
+records=$PWD/.run/parts
+copy=$PWD/.build/full-suite
+
+require_git() {
+  git rev-parse --verify --quiet HEAD >/dev/null 2>&1 || fail "the full suite records its results by git content: run it in a git clone"
+}
+
+# record_of TREE PART
+record_of() { echo "$records/$2-$(part_hash "$1" "$2")"; }
+
+is_locked() { [[ -e $1 ]] && ! flock --shared --nonblock "$1" true; }
+
+has_passed() { grep -qs '^passed ' "$1/result"; }
+
+# run_part TREE PART
+run_part() {
+  local tree=$1 part=$2 began=$SECONDS record verdict=passed
+  record=$(record_of "$tree" "$part")
+  exec 7>"$record.lock"
+  flock --wait 2 7 || fail "part $part is already running on the same sources: see scripts/test --status"
+  echo "== $part"
+  # A failure may not happen again, so its evidence outlives a second attempt.
+  if grep -qs '^failed ' "$record/result"; then mv "$record" "$record.failed-$(date -r "$record/result" +%Y%m%d-%H%M%S)"; fi
+  start_results "$record"
+  run_part_tests "$tree" "$part"
+  print_totals || verdict=failed
+  if [[ -n $(ls -A "$record/seeds" 2>/dev/null) ]]; then
+    echo "scripts/test: commit the failing seeds in $record/seeds with their fix, in tests/AkkaPaxos.Cli.Tests/seeds"
+  fi
+  if [[ $(record_of "$(working_tree)" "$part") == "$record" ]]; then
+    echo "$verdict $(count_results) $(( SECONDS - began ))" >"$record/result"
+  else
+    echo "scripts/test: the result of $part is not recorded, because files changed while it ran; --all tests a copy instead" >&2
+  fi
+  exec 7>&-
+  [[ $verdict == passed ]]
+}
+
+# run_parts PART...
+run_parts() {
+  require_git
+  local tree names part code=0
+  tree=$(working_tree)
+  names=$(part_names "$tree")
+  for part in "${@:-}"; do
+    grep -qxF -e "$part" <<<"$names" || fail "${part:+there is no part $part: }--part takes one or more of: $(paste -sd ' ' <<<"$names")"
+  done
+  mkdir -p "$records"
+  find "$records" -mindepth 1 -maxdepth 1 -name '*-*' -mtime +30 -exec rm -rf {} +
+  prepare full
+  for part in "$@"; do run_part "$tree" "$part" || code=1; done
+  return $code
+}
+
+# run_pending_parts RECORDS: runs in the copy.
+run_pending_parts() {
+  records=$1
+  # The version would change with every commit, and everything would be compiled again. The native program would be compiled twice.
+  export MinVerVersionOverride=1.1.0-test
+  local part pending=()
+  for part in $(part_names HEAD); do has_passed "$(record_of HEAD "$part")" || pending+=("$part"); done
+  echo "testing $(git log -1 --format='%h (%s)' HEAD): ${pending[*]:-every part has passed already}"
+  if [[ ${#pending[@]} -gt 0 ]]; then run_parts "${pending[@]}"; fi
+  exec 8>&-
+  print_status HEAD
+}
+
+# The copy keeps its ignored files, so that builds and downloads are reused.
+copy_last_commit() {
+  git init --quiet "$copy" && git -C "$copy" fetch --quiet --force --tags --update-shallow "$PWD" HEAD \
+    && git -C "$copy" checkout --quiet --force --detach "$(git rev-parse HEAD)" && git -C "$copy" clean --quiet --force -d
+}
+
+# test_last_commit foreground|background
+test_last_commit() {
+  require_git
+  mkdir -p "$records" .build
+  exec 8>>"$copy.lock"
+  flock --wait 2 8 || fail "the full suite is already running, as process $(cut -d ' ' -f 1 "$records/run"): see scripts/test --status"
+  copy_last_commit 8>&- || fail "cannot check out the last commit in $copy: delete that directory and retry"
+  if [[ -n $(git status --porcelain) ]]; then echo "scripts/test: uncommitted changes are not tested; --part tests the working tree" >&2; fi
+  if [[ $1 == foreground ]]; then
+    echo "$$ $(git rev-parse --short HEAD)" >"$records/run"
+    exec "$copy/scripts/test" --pending "$records"
+  fi
+  set -m
+  nohup "$copy/scripts/test" --pending "$records" </dev/null >"$records/output" 2>&1 &
+  echo "$! $(git rev-parse --short HEAD)" >"$records/run"
+  echo "testing in the background, with output in $records/output; scripts/test --status shows the progress, and kill $! stops it"
+  disown
+}
+
+# print_status COMMIT: fails unless every part has passed.
+print_status() {
+  require_git
+  local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds total=0 missing=0 process tested
+  git cat-file -e "$commit:tests/parts" 2>/dev/null || fail "$commit is not a commit with the file tests/parts"
+  git log -1 --format='commit %h (%s)' "$commit"
+  # shellcheck disable=SC2059 # $row is the format
+  {
+    printf "$row" part result passed failed skipped minutes ''
+    for part in $(part_names "$commit"); do
+      record=$(record_of "$commit" "$part")
+      if is_locked "$record.lock"; then printf "$row" "$part" running
+      elif [[ -f $record/result ]]; then
+        read -r verdict passed failed skipped seconds <"$record/result"
+        total=$(( total + seconds ))
+        printf "$row" "$part" "$verdict" "$passed" "$failed" "$skipped" "$(minutes "$seconds")" "$(has_passed "$record" || echo "$record")"
+      elif [[ -d $record ]]; then printf "$row" "$part" unfinished
+      else printf "$row" "$part" 'not run'
+      fi
+      has_passed "$record" || missing=$(( missing + 1 ))
+    done
+  } > >(sed 's/ *$//')
+  wait $!
+  if is_locked "$copy.lock" && read -r process tested <"$records/run"; then
+    echo "process $process is testing commit $tested: scripts/test --status $tested"
+  fi
+  if [[ $missing -eq 0 ]]; then echo "every part has passed, in $(minutes $total) min"; else echo "parts that have not passed: $missing"; fi
+  [[ $missing -eq 0 ]]
+}

@@ -1,0 +1,35 @@
+# Part of scripts/test: runs each step in a process group of its own, so that an interruption also ends the nodes that the step started.
+
+fail() {
+  echo "scripts/test: $*" >&2
+  exit 2
+}
+
+# Descriptors 7 and 8 hold locks. Build servers outlive a step, so they must not inherit them.
+spawn() {
+  set -m
+  "$@" </dev/null 7>&- 8>&- &
+  set +m
+}
+
+await() {
+  spawn "$@"
+  wait $!
+}
+
+# Starts a step as soon as fewer than three are running.
+spawn_in_turn() {
+  while [[ $(jobs -rp | wc -l) -ge 3 ]]; do wait -n; done
+  spawn "$@"
+}
+
+stop_jobs() {
+  trap '' INT TERM HUP
+  local job
+  # A node that a test has paused takes the signal only once it continues.
+  for job in $(jobs -p); do kill -TERM -- "-$job" && kill -CONT -- "-$job"; done 2>/dev/null
+  wait 2>/dev/null
+  echo "scripts/test: interrupted" >&2
+  exit 130
+}
+trap stop_jobs INT TERM HUP

@@ -1,0 +1,105 @@
+# Part of scripts/test: runs test projects and batches of seeds, and reports the outcome. Each run leaves NAME.log, NAME.line (its line
+# of the report) and, for a project, NAME.trx in the directory $results.
+
+test_projects() { grep -l '<IsTestProject>true' tests/*/*.csproj | cut -d / -f 2; }
+
+# start_results DIRECTORY
+start_results() {
+  rm -rf "$1"
+  mkdir -p "$1"
+  results=$(cd "$1" && pwd)
+}
+
+minutes() { printf '%d:%02d' $(( $1 / 60 )) $(( $1 % 60 )); }
+
+# report NAME PASSED FAILED SKIPPED SECONDS
+report() { printf '%-32s %5d passed, %d failed, %d skipped in %s min\n' "${@:1:4}" "$(minutes "$5")" | tee "$results/$1.line"; }
+
+# run_project PROJECT [ARGUMENT...]: the logs of the nodes are kept only if a test fails. A test that hangs ends the run, and is named.
+run_project() {
+  local project=$1 began=$SECONDS total passed failed code
+  local log=$results/$project.log trx=$results/$project.trx
+  shift
+  export AKKAPAXOS_TEST_LOGS=$results/logs/$project
+  # Processes of tests are short-lived: profiling hot code costs a quarter more CPU time than it saves, and a precompiled node is best left
+  # as it is. A larger first generation saves a tenth.
+  export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+  if [[ $project == AkkaPaxos.Cluster.Tests ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
+  if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
+  dotnet test "tests/$project" -c Release --no-build --nologo -v quiet --results-directory "$results" \
+    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" --blame-hang-timeout 10m --blame-hang-dump-type none \
+    "$@" >"$log" 2>&1
+  code=$?
+  if grep -q 'No test matches' "$log"; then
+    if [[ -n ${may_match_nothing:-} ]]; then return; fi
+    code=1
+  fi
+  read -r total passed failed < <(sed -n 's/.*<Counters total="\([0-9]*\)" executed="[0-9]*" passed="\([0-9]*\)" failed="\([0-9]*\)".*/\1 \2 \3/p' \
+    "$trx" 2>/dev/null)
+  : "${total:=0}" "${passed:=0}" "${failed:=0}"
+  if [[ $code -eq 0 ]]; then
+    rm -rf "$AKKAPAXOS_TEST_LOGS"
+  else
+    cat "$log"
+    if [[ $failed -eq 0 ]]; then # the test host died, and took the failure with it
+      echo "scripts/test: $project ended without a result, see above"
+      failed=1 total=$(( total + 1 ))
+    fi
+    if [[ -d $AKKAPAXOS_TEST_LOGS ]]; then echo "scripts/test: the logs of the nodes are in $AKKAPAXOS_TEST_LOGS, by test"; fi
+  fi
+  grep -s -A 20 'outcome="NotExecuted"' "$trx" | sed -n 's/.*<Message>\(.*\)<\/Message>.*/  skipped: \1/p' | sort | uniq -c
+  report "$project" "$passed" "$failed" $(( total - passed - failed )) $(( SECONDS - began ))
+}
+
+# run_seeds JOURNAL --runs COUNT [ARGUMENT...]: the arguments go to akkapaxos simulate.
+run_seeds() {
+  local name=simulate-$1 runs=$3 began=$SECONDS
+  if DOTNET_GCgen0size=0x10000000 scripts/akkapaxos simulate --journal "$@" >"$results/$name.log" 2>&1; then
+    report "$name" "$runs" 0 0 $(( SECONDS - began ))
+  else
+    cat "$results/$name.log"
+    report "$name" 0 1 0 $(( SECONDS - began ))
+  fi
+}
+
+# run_part_tests TREE PART: leaves the outcome in $results.
+run_part_tests() {
+  local part=$2 project selection
+  local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK=
+  if [[ $part == sql || $part == remoting ]]; then AKKAPAXOS_STACK=sql; fi
+  if [[ $part == native ]]; then
+    if ! await scripts/build --native >/dev/null; then
+      report native-build 0 1 0 0
+      return
+    fi
+    AKKAPAXOS_PROGRAM=$(scripts/build --native)
+  fi
+  while read -r project selection; do
+    case $project in
+      simulate) wait; await run_seeds "$selection" --runs 500 --keep "$results/seeds" ;;
+      AkkaPaxos.Cluster.Tests) wait; await run_project "$project" --filter "$selection" ;; # its three clusters take the whole machine
+      *) spawn_in_turn run_project "$project" --filter "$selection" ;;
+    esac
+  done <<<"$(part_runs "$1" "$part")"
+  wait
+}
+
+print_slowest() {
+  echo "the slowest tests:"
+  sed -n 's/.*<UnitTestResult .*testName="\([^"]*\)".* duration="\([0-9]*\):\([0-9]*\):\([0-9.]*\)".*/\2 \3 \4 \1/p' "$results"/*.trx \
+    | awk '{ seconds = $1 * 3600 + $2 * 60 + $3; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "%7.1f s  %s\n", seconds, $0 }' \
+    | sort -rn | head -n 20
+}
+
+# Prints "PASSED FAILED SKIPPED" for all runs in $results.
+count_results() {
+  cat "$results"/*.line 2>/dev/null | awk '{ passed += $2; failed += $4; skipped += $6 } END { print passed + 0, failed + 0, skipped + 0 }'
+}
+
+# Fails if a test failed, or if none passed.
+print_totals() {
+  local passed failed skipped
+  read -r passed failed skipped < <(count_results)
+  echo "$passed passed, $failed failed$(if [[ $skipped -gt 0 ]]; then echo ", $skipped skipped"; fi)"
+  [[ $passed -gt 0 && $failed -eq 0 ]]
+}

@@ -1,0 +1,74 @@
+# Part of scripts/test: builds the tests, and provides the programs that they need.
+
+# need PROGRAM PACKAGE TESTS: installs Debian's PACKAGE unless PROGRAM, a command or a path, exists.
+need() {
+  if [[ $EUID -ne 0 || -e $1 ]] || command -v "$1" >/dev/null || ! command -v apt-get >/dev/null; then return; fi
+  if [[ -z ${has_package_lists:-} ]]; then apt-get update -qq >/dev/null 2>&1; has_package_lists=yes; fi
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$2" >/dev/null 2>&1 || cannot_install "$2" "$3"
+}
+
+cannot_install() { echo "scripts/test: $1 could not be installed: $2 will be skipped"; }
+
+# install_tools SUITE
+install_tools() {
+  need ip iproute2 "the tests with partitions"
+  need etcd etcd-server "the comparison with etcd"
+  need etcdctl etcd-client "the tests with etcd's command line"
+  need pg_ctlcluster postgresql "the tests on PostgreSQL"
+  if [[ $1 == fast ]]; then return; fi
+  need chromium chromium "the tests with a browser"
+  if [[ $1 != full ]]; then return; fi
+  need h2load nghttp2-client "the test of the benchmark against etcd"
+  need /usr/sbin/debootstrap debootstrap "the test of the Dockerfile"
+  need /usr/share/gocode/src/go.etcd.io/etcd/clientv3 golang-etcd-server-dev "the test with etcd's client for Go"
+  need go golang-go "the test with etcd's client for Go"
+  scripts/unpack etcd
+  scripts/unpack prometheus
+  if command -v npm >/dev/null && [[ ! -d .build/npm/node_modules/etcd3 ]]; then
+    npm install --prefix .build/npm --no-audit --no-fund etcd3@1.1.2 >/dev/null 2>&1 || cannot_install "npm's etcd3" "the test with it"
+  fi
+  if command -v micromamba >/dev/null && [[ ! -x .build/kubernetes/bin/kube-apiserver ]]; then
+    micromamba create -y -q -p "$PWD/.build/kubernetes" -c conda-forge kubernetes-server=1.34.3 >/dev/null 2>&1 \
+      || cannot_install "Kubernetes' API server" "the tests with it"
+  fi
+}
+
+# Starts a PostgreSQL server in a temporary directory, unless AKKAPAXOS_POSTGRES names one.
+start_postgres() {
+  postgres=$(find /usr/lib/postgresql/*/bin -name pg_ctl -printf '%h\n' 2>/dev/null | sort -V | tail -n 1)
+  if [[ -n ${AKKAPAXOS_POSTGRES:-} || $EUID -ne 0 || -z $postgres ]]; then return; fi
+  database=$(mktemp -d)
+  chown postgres "$database"
+  trap 'su postgres -c "$postgres/pg_ctl -D $database/db -m immediate stop" >/dev/null 2>&1; rm -rf "$database"' EXIT
+  local start="$postgres/pg_ctl -D $database/db -w -o '-p 5432 -k $database -c listen_addresses=' -l $database/log start"
+  if await su postgres -c "$postgres/initdb -D $database/db -A trust && $start" >/dev/null 2>&1; then
+    export AKKAPAXOS_POSTGRES="Host=$database;Port=5432;Username=postgres;Database=postgres"
+  else
+    echo "scripts/test: PostgreSQL did not start: its tests will be skipped"
+  fi
+}
+
+# prepare SUITE [PROJECT...]: SUITE is fast, full or selected. With projects it builds only those, and their nodes then run a program
+# that is not precompiled.
+prepare() {
+  local suite=$1 began=$SECONDS project
+  shift
+  if [[ $suite == full ]]; then export AKKAPAXOS_TESTS=all; fi
+  spawn install_tools "$suite"
+  for project in "$@"; do await scripts/build "tests/$project/$project.csproj" || build_failed; done
+  if [[ $# -eq 0 ]]; then
+    await scripts/build || build_failed
+    await scripts/build --program >/dev/null || build_failed
+    AKKAPAXOS_PROGRAM=$(scripts/build --program)
+    export AKKAPAXOS_PROGRAM
+  fi
+  wait
+  echo "built in $(( SECONDS - began )) s"
+  if [[ $# -eq 0 ]] || grep -rqs --include='*.cs' AKKAPAXOS_POSTGRES "${@/#/tests/}"; then start_postgres; fi
+}
+
+# scripts/build has printed the reason. An installation must not be cut short.
+build_failed() {
+  wait
+  exit 1
+}
