@@ -21,3 +21,11 @@ jobs:
           dotnet-version: 10.0.x
       # As root, the script installs etcd and PostgreSQL, and can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+      - if: failure()
+        run: sudo chown -R "$USER" .run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: .run/tests
+          include-hidden-files: true
