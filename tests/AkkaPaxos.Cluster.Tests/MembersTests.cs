@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using AkkaPaxos.Cli;
 using Xunit.Abstractions;
 
@@ -139,7 +138,7 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
     }
 
     private static async Task<bool> IsQuiescent(LocalNode node) =>
-        Regex.IsMatch(await node.Http.GetStringAsync("/metrics"), @"(?m)^akkapaxos_quiescent\S* 1$");
+        (bool?)JsonNode.Parse(await node.Http.GetStringAsync("/status"))!["isQuiescent"] == true;
 
     private static async Task Ends(LocalNode node)
     {

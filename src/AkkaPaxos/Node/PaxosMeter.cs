@@ -33,7 +33,6 @@ internal sealed class PaxosMeter : IDisposable
         Gauge("akkapaxos.leader", null, "the id of the leader as seen by this node; 0 if there is none", s => s.Leader.Value);
         Gauge("akkapaxos.ballot.round", null, "the round of the highest known ballot; increases with each leader change",
             s => s.Ballot.Round);
-        Gauge("akkapaxos.quiescent", null, "1 if the group is idle and has suspended its heartbeats", _ => paxos.Ticks.IsQuiescent ? 1 : 0);
         Gauge("akkapaxos.members", "{node}", "members, including learners", s => s.Peers.Count);
         Gauge("akkapaxos.members.reachable", "{node}", "members that responded in the last two seconds, including this node",
             s => s.Peers.Count(p => p.IsReachable));
