@@ -22,7 +22,11 @@ run_part() {
   local tree=$1 part=$2 began=$SECONDS record verdict=passed
   record=$(record_of "$tree" "$part")
   exec 7>"$record.lock"
-  flock --wait 2 7 || fail "part $part is already running on the same sources: see scripts/test --status"
+  if ! flock --wait 2 7; then
+    echo "scripts/test: part $part is already running on the same sources: see scripts/test --status" >&2
+    return 2
+  fi
+  if [[ -n ${skips_passed:-} ]] && has_passed "$record"; then return; fi # another run has finished it meanwhile
   echo "== $part"
   # A failure may not happen again, so its evidence outlives a second attempt.
   if grep -qs '^failed ' "$record/result"; then mv "$record" "$record.failed-$(date -r "$record/result" +%Y%m%d-%H%M%S)"; fi
@@ -37,7 +41,6 @@ run_part() {
   else
     echo "scripts/test: the result of $part is not recorded, because files changed while it ran; --all tests a copy instead" >&2
   fi
-  exec 7>&-
   [[ $verdict == passed ]]
 }
 
@@ -53,7 +56,8 @@ run_parts() {
   mkdir -p "$records"
   find "$records" -mindepth 1 -maxdepth 1 -name '*-*' -mtime +30 -exec rm -rf {} +
   prepare full
-  for part in "$@"; do run_part "$tree" "$part" || code=1; done
+  for part in "$@"; do run_part "$tree" "$part" || code=$?; done
+  exec 7>&-
   return $code
 }
 
@@ -65,7 +69,7 @@ run_pending_parts() {
   local part pending=()
   for part in $(part_names HEAD); do has_passed "$(record_of HEAD "$part")" || pending+=("$part"); done
   echo "testing $(git log -1 --format='%h (%s)' HEAD): ${pending[*]:-every part has passed already}"
-  if [[ ${#pending[@]} -gt 0 ]]; then run_parts "${pending[@]}"; fi
+  if [[ ${#pending[@]} -gt 0 ]]; then skips_passed=yes run_parts "${pending[@]}"; fi
   exec 8>&-
   print_status HEAD
 }
@@ -85,6 +89,7 @@ test_last_commit() {
   copy_last_commit 8>&- || fail "cannot check out the last commit in $copy: delete that directory and retry"
   if [[ -n $(git status --porcelain) ]]; then echo "scripts/test: uncommitted changes are not tested; --part tests the working tree" >&2; fi
   if [[ $1 == foreground ]]; then
+    rm -f "$records/output"
     echo "$$ $(git rev-parse --short HEAD)" >"$records/run"
     exec "$copy/scripts/test" --pending "$records"
   fi
@@ -99,7 +104,7 @@ test_last_commit() {
 print_status() {
   require_git
   local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds total=0 missing=0 process tested
-  git cat-file -e "$commit:tests/parts" 2>/dev/null || fail "$commit is not a commit with the file tests/parts"
+  [[ -n $(part_names "$commit" 2>/dev/null) ]] || fail "$commit is not a commit with parts in tests/parts"
   git log -1 --format='commit %h (%s)' "$commit"
   # shellcheck disable=SC2059 # $row is the format
   {
@@ -120,6 +125,8 @@ print_status() {
   wait $!
   if is_locked "$copy.lock" && read -r process tested <"$records/run"; then
     echo "process $process is testing commit $tested: scripts/test --status $tested"
+  elif [[ $missing -gt 0 && -f $records/output ]]; then
+    echo "the last run in the background has ended; its output is in $records/output"
   fi
   if [[ $missing -eq 0 ]]; then echo "every part has passed, in $(minutes $total) min"; else echo "parts that have not passed: $missing"; fi
   [[ $missing -eq 0 ]]

@@ -8,8 +8,19 @@ fail() {
 # Descriptors 7 and 8 hold locks. Build servers outlive a step, so they must not inherit them.
 spawn() {
   set -m
-  "$@" </dev/null 7>&- 8>&- &
+  guarded "$@" </dev/null 7>&- 8>&- &
   set +m
+}
+
+# Runs a step, and ends its process group if this script dies without running its trap.
+guarded() {
+  { while kill -0 $$; do sleep 1; done; kill -TERM 0; } >/dev/null 2>&1 &
+  local guard=$! code
+  disown
+  "$@"
+  code=$?
+  kill $guard
+  return $code
 }
 
 await() {

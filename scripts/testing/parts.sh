@@ -47,7 +47,13 @@ projects_used_by() {
   done
 }
 
-# part_hash TREE PART: identifies what the part's result depends on. That is every file, except for the code of test projects that the
+# classes_of_other_parts TREE PART: the files of the test classes that the table gives to other parts, unless this part repeats them.
+classes_of_other_parts() {
+  part_rows "$1" | awk -v part="$2" '$1 != part { for (i = 3; i <= NF; i++) if ($i ~ /Tests$/) print "tests/AkkaPaxos." $2 "/" $i ".cs" }' \
+    | grep -vxF "$(git grep -lF "\"Repeat\", \"$2\"" "$1" -- tests | cut -d : -f 2)"
+}
+
+# part_hash TREE PART: identifies what the part's result depends on. That is every file, except for the test projects and classes that the
 # part does not use, the rows of other parts, the scripts that only schedule and record runs, and the documentation. Only `install`
 # executes pages of the manual; the fast suite has all other tests that read them.
 part_hash() {
@@ -57,7 +63,7 @@ part_hash() {
   # shellcheck disable=SC2046
   used=$(projects_used_by "$tree" $(cut -d ' ' -f 1 <<<"$runs"))
   unused=$(git grep -l '<IsTestProject>true' "$tree" -- 'tests/*.csproj' | cut -d / -f 2 | grep -vxF "$used" | paste -sd '|')
-  ignored+="|tests/($unused)/.*\.cs"
+  ignored+="|tests/($unused)/.*\.cs|$(classes_of_other_parts "$tree" "$part" | paste -sd '|')"
   if [[ $part != install ]]; then ignored+='|.*\.md'; fi
   { echo "$runs"; git ls-tree -r "$tree" | grep -vP "\t($ignored)$"; } | git hash-object --stdin | cut -c 1-12
 }

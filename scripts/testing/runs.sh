@@ -30,14 +30,14 @@ run_project() {
     --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" --blame-hang-timeout 10m --blame-hang-dump-type none \
     "$@" >"$log" 2>&1
   code=$?
-  if grep -q 'No test matches' "$log"; then
-    if [[ -n ${may_match_nothing:-} ]]; then return; fi
-    code=1
-  fi
   read -r total passed failed < <(sed -n 's/.*<Counters total="\([0-9]*\)" executed="[0-9]*" passed="\([0-9]*\)" failed="\([0-9]*\)".*/\1 \2 \3/p' \
     "$trx" 2>/dev/null)
   : "${total:=0}" "${passed:=0}" "${failed:=0}"
-  if [[ $code -eq 0 ]]; then
+  if [[ $total -eq 0 && $code -eq 0 ]]; then
+    if [[ -n ${may_match_nothing:-} ]]; then return; fi
+    echo "scripts/test: no test of $project matches $*: check tests/parts"
+    failed=1 total=1
+  elif [[ $code -eq 0 ]]; then
     rm -rf "$AKKAPAXOS_TEST_LOGS"
   else
     cat "$log"
@@ -65,7 +65,7 @@ run_seeds() {
 # run_part_tests TREE PART: leaves the outcome in $results.
 run_part_tests() {
   local part=$2 project selection
-  local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK=
+  local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
   if [[ $part == sql || $part == remoting ]]; then AKKAPAXOS_STACK=sql; fi
   if [[ $part == native ]]; then
     if ! await scripts/build --native >/dev/null; then
@@ -73,6 +73,7 @@ run_part_tests() {
       return
     fi
     AKKAPAXOS_PROGRAM=$(scripts/build --native)
+    AKKAPAXOS_TESTS=fast # heavier loads run the same code
   fi
   while read -r project selection; do
     case $project in
@@ -100,6 +101,7 @@ count_results() {
 print_totals() {
   local passed failed skipped
   read -r passed failed skipped < <(count_results)
+  if [[ $passed -eq 0 && $failed -eq 0 ]]; then echo "scripts/test: no test has run, so this does not count as a pass"; fi
   echo "$passed passed, $failed failed$(if [[ $skipped -gt 0 ]]; then echo ", $skipped skipped"; fi)"
   [[ $passed -gt 0 && $failed -eq 0 ]]
 }

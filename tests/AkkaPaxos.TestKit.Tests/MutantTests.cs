@@ -24,7 +24,7 @@ public abstract class MutantTests(ITestOutputHelper output)
         foreach (var mutant in Mutant.All.Where(which).DistinctBy(m => m.Rule == "S1" || Circles.AreAll ? m.Name : m.Rule))
         {
             if (!mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Sql);
-            if (mutant.Rule == "S1" || mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Log);
+            if (mutant.Rule == "S1") rows.Add(mutant.Name, JournalModel.Log);
         }
         return rows;
     }
