@@ -137,8 +137,9 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
         });
     }
 
+    // /status would wake the group.
     private static async Task<bool> IsQuiescent(LocalNode node) =>
-        (bool?)JsonNode.Parse(await node.Http.GetStringAsync("/status"))!["isQuiescent"] == true;
+        (int)JsonNode.Parse(await node.Http.GetStringAsync("/resources"))!["quiescentGroups"]! == 1;
 
     private static async Task Ends(LocalNode node)
     {

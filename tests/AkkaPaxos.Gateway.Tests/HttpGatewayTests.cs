@@ -324,7 +324,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
     {
         Assert.Equal(
             """{"node":1,"cpuSeconds":2.5,"allocatedBytes":3000000000,"contextSwitches":4,"linkMessages":5,"linkBytes":6"""
-                + ""","journalCommits":7,"collections":[8,9,10],"pausedSeconds":0.5}""",
+                + ""","journalCommits":7,"collections":[8,9,10],"pausedSeconds":0.5,"quiescentGroups":0}""",
             await _http.GetStringAsync("/resources"));
         var before = ResourceReport.OfThisProcess(1, 0, 0, 3);
         var kept = new byte[10_000_000];

@@ -59,10 +59,6 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 
-    /// <summary>Whether the group is idle and has suspended its heartbeats.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsQuiescent { get; init; }
-
     /// <summary>The group's version of the state machine; 0 if the replica does not answer, or not reported.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Version { get; init; }
@@ -119,7 +115,6 @@ public sealed record NodeReport(
         status.NotReady)
     {
         IsStarting = status.IsStarting,
-        IsQuiescent = status.IsQuiescent,
         Warning = status.Warning,
         Version = status.Version,
         SupportedVersion = status.SupportedVersion,

@@ -119,7 +119,10 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     /// <inheritdoc/>
     public ResourceReport Resources() =>
-        ResourceReport.OfThisProcess(Node, _paxos.Traffic?.Messages ?? 0, _paxos.Traffic?.Bytes ?? 0, _paxos.JournalCommits.Count);
+        ResourceReport.OfThisProcess(Node, _paxos.Traffic?.Messages ?? 0, _paxos.Traffic?.Bytes ?? 0, _paxos.JournalCommits.Count) with
+        {
+            QuiescentGroups = Groups.Count(group => group.Ticks.IsQuiescent),
+        };
 
     /// <inheritdoc/>
     public async Task<NodeReport> Status(CancellationToken cancel) => NodeReport.Of(await _paxos.Status(cancel), _paxos.Settings);

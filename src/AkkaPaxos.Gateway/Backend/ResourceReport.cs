@@ -20,6 +20,9 @@ public sealed record ResourceReport(
     long? JournalCommits, IReadOnlyList<long> Collections,
     double PausedSeconds)
 {
+    /// <summary>The number of groups that are idle and have suspended their heartbeats right now.</summary>
+    public int QuiescentGroups { get; init; }
+
     /// <summary>This process's resource usage.</summary>
     /// <param name="node">The node that the process runs; 0: none.</param>
     /// <param name="linkMessages">Messages by direct links.</param>

@@ -47,9 +47,6 @@ public sealed record NodeStatus(
     /// </summary>
     internal bool IsStarting { get; init; }
 
-    /// <summary>Whether the group is idle and has suspended its heartbeats.</summary>
-    internal bool IsQuiescent { get; init; }
-
     /// <summary>
     /// What needs attention although the node is serving, such as a snapshot that does not restore, an upgrade that was rolled back or a
     /// certificate that is about to expire; or null.

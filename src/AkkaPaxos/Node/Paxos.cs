@@ -538,7 +538,6 @@ public sealed class Paxos : IExtension
             SupportedVersion = Release.Version,
             FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
-            IsQuiescent = Ticks.IsQuiescent,
             // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }
                 || (replica is null && roles?.Roles.Any(r => r is { Name: "replica", IsRunning: true }) == true),
