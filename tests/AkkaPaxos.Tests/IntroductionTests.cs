@@ -15,6 +15,7 @@ public sealed class IntroductionTests : RoleTestBase
     private readonly IActorRef _introduction;
     private readonly TickSource _ticks = new();
     private readonly PeerFence _fence = new();
+    private readonly LivePeers _live = new(_ => { });
 
     public IntroductionTests()
         : base(virtualTime: true)
@@ -29,7 +30,8 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence));
+                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence,
+                livePeers: _live));
         ExpectMsg<GetDisk>(InTime);
     }
 
@@ -85,6 +87,28 @@ public sealed class IntroductionTests : RoleTestBase
     private void NobodyRuns()
     {
         Assert.DoesNotContain(Told(), message => message is Admissibility { MayRun: true });
+    }
+
+    [Fact]
+    public void A_running_member_that_has_sent_no_hello_keeps_the_group_from_quiescing()
+    {
+        _introduction.Tell(Founded);
+        _introduction.Tell(new OwnProblem(null, IsDiskSound: true));
+        bool MayQuiesceAfterHellosFrom(params int[] nodes)
+        {
+            for (var round = 0; round < 12; round++)
+            {
+                foreach (var node in nodes) Hello(node, Claim(node, DiskStage.Member, Known(1, node)));
+                Told();
+            }
+            return _ticks.MayQuiesce;
+        }
+
+        foreach (var node in (int[])[2, 3, 4]) _live.Add(new NodeId(node), incarnation: 1);
+        Assert.True(MayQuiesceAfterHellosFrom(2, 3, 4)); // node 5 is absent
+        _live.Add(new NodeId(5), incarnation: 1);
+        Assert.False(MayQuiesceAfterHellosFrom(2, 3, 4));
+        Assert.True(MayQuiesceAfterHellosFrom(2, 3, 4, 5));
     }
 
     [Fact]

@@ -256,10 +256,12 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     }
 
     // Whatever involves a problem or a change of the members keeps the normal pace. A member that is absent does not.
+    // One that is running but has sent no hello may still be reading its disk, and may know of this node only from its hellos.
     private bool IsSettled => _livePeers is not null && _tick >= TicksForOthers && !_isTurnedAway && _refusedBy.Count == 0
         && _verdict is { MayRun: true, Problem: null } && _own is { Text: null, IsDiskSound: true } && !_screening.Foreign.Any()
         && Lately().Append(_settings.NodeId).All(node => _settings.Membership.Latest.Find(node) is not null)
-        && Lately().All(node => _serving.Contains(node) && _livePeers.Contains(node));
+        && Lately().All(node => _serving.Contains(node) && _livePeers.Contains(node))
+        && Others.All(member => !_livePeers.Contains(member.Id) || Lately().Contains(member.Id));
 
     // The monitor has already waited for them, while no ticks were counted here.
     private void BackdateSilentPeers()
