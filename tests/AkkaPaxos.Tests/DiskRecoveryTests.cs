@@ -108,9 +108,9 @@ public sealed class DiskRecoveryTests : GroupsTestBase
     public async Task A_group_that_has_removed_the_node_does_not_block_its_recovery()
     {
         await StartAllAndWrite($"bills {{ {Machine} }}\n{Orders<Forgetful.ListMachine>()}");
-        // The first writes need only nodes 1 and 3, but a removal is refused unless a majority of the remaining voters is reachable.
+        // The first writes need only nodes 1 and 3, but a removal is refused until the remaining voters have reported their progress.
         foreach (var node in _systems[1..])
-            await Paxos.Get(node, "bills").Until(s => s.NotReady is null && s.Peers.All(p => p.IsReachable));
+            await Paxos.Get(node, "bills").Until(s => s.NotReady is null && s.Peers.All(p => p.SlotOut > 1));
         await Paxos.Get(_systems[1], "bills").Reconfigure([new(MemberChangeKind.Remove, new NodeId(3))], cancellation: Soon);
         Assert.True((await Paxos.Get(_systems[3], "bills").Failed.WaitAsync(InTime)).IsRemoved);
         await Add(Paxos.Get(_systems[1], "orders"), "glitch");
