@@ -68,6 +68,20 @@ public sealed class TicklessSchedulerTests : IDisposable
     }
 
     [Fact]
+    public void Stopping_fires_each_pending_timer_once()
+    {
+        var hour = TimeSpan.FromHours(1);
+        Timers.ScheduleOnce(hour, () => Timers.ScheduleOnce(hour, () => _fired.Add("successor")));
+        Timers.ScheduleOnce(hour, () => throw new InvalidOperationException());
+        Timers.ScheduleOnceCancelable(hour, () => _fired.Add("cancelled")).Cancel();
+        Timers.ScheduleOnce(3 * hour, () => _fired.Add("timeout"));
+        Timers.ScheduleRepeatedly(2 * hour, hour, () => _fired.Add("tick"));
+        _scheduler.Dispose();
+        _scheduler.Dispose();
+        Assert.Equal(["tick", "timeout"], _fired);
+    }
+
+    [Fact]
     public void A_stopped_scheduler_refuses_timers_as_Akka_expects()
     {
         _scheduler.Dispose();

@@ -49,15 +49,32 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
 
-    /// <summary>Drops all timers, and ends the thread.</summary>
+    /// <summary>Ends the thread, and fires each pending timer once, as Akka's scheduler does. Otherwise its waiter would hang.</summary>
     public void Dispose()
     {
+        List<Entry> pending;
         lock (_entries)
         {
             _isStopped = true;
+            pending = [.. _entries.UnorderedItems.Concat(_repeating.UnorderedItems).OrderBy(at => at.Priority).Select(at => at.Element)];
             _entries.Clear();
             _repeating.Clear();
             Monitor.Pulse(_entries);
+        }
+        foreach (var entry in pending.Where(entry => !entry.IsCancelled))
+        {
+            try
+            {
+                entry.Run();
+            }
+            catch (SchedulerException)
+            {
+                // The action tried to schedule its successor.
+            }
+            catch (Exception e)
+            {
+                Log.Error(e, "a scheduled action failed");
+            }
         }
     }
 
