@@ -23,6 +23,8 @@ internal static class DiskSync
     private const int Interrupted = 4, AccessDenied = 13, Invalid = 22; // EINTR, EACCES, EINVAL
     private const int MacWrongDevice = 25, MacNotSupported = 45; // ENOTTY, ENOTSUP
     private const int MacFullSync = 51; // F_FULLFSYNC
+    private const int WindowsInvalidFunction = 1, WindowsAccessDenied = 5, WindowsNotSupported = 50, WindowsInvalidParameter = 87;
+    private const int GenericWrite = 0x40000000, BackupSemantics = 0x02000000; // the latter lets CreateFile open a directory
 
     /// <summary>Writes out a stream's buffer and syncs its file.</summary>
     public static void SyncFile(FileStream file)
@@ -54,10 +56,29 @@ internal static class DiskSync
         SyncFile(file, path);
     }
 
-    /// <summary>Syncs the names in a directory, after a file was created, renamed or deleted there. Windows needs no such sync.</summary>
+    /// <summary>Syncs the names in a directory, after a file was created, renamed or deleted there.</summary>
     public static void SyncDirectory(string path)
     {
-        if (OperatingSystem.IsWindows()) return;
+        if (OperatingSystem.IsWindows()) SyncWindowsDirectory(path);
+        else SyncUnixDirectory(path);
+    }
+
+    // File.Move is not write-through, and Windows caches all metadata. Flushing a directory persists its entries: see "Server Requests
+    // Flushing Cached Data" in Microsoft's [MS-FSA].
+    private static void SyncWindowsDirectory(string path)
+    {
+        // The prefix lifts the limit of 260 characters.
+        var full = Path.GetFullPath(path);
+        var name = full is ['\\', '\\', '?' or '.', ..] ? full : full is ['\\', '\\', .. var share] ? $@"\\?\UNC\{share}" : $@"\\?\{full}";
+        using var directory = CreateFileW(name, GenericWrite, FileShare.ReadWrite | FileShare.Delete, 0, FileMode.Open, BackupSemantics, 0);
+        var error = !directory.IsInvalid && FlushFileBuffers(directory) ? 0 : Marshal.GetLastPInvokeError();
+        // As on Unix: the directory may belong to another user, or be on a file system without this operation.
+        if (error is not (0 or WindowsAccessDenied or WindowsInvalidFunction or WindowsNotSupported or WindowsInvalidParameter))
+            throw Failure(path, error);
+    }
+
+    private static void SyncUnixDirectory(string path)
+    {
         int descriptor, error;
         do error = (descriptor = open(path, 0)) < 0 ? Marshal.GetLastPInvokeError() : 0;
         while (error == Interrupted);
@@ -122,4 +143,11 @@ internal static class DiskSync
 
     [DllImport("libc", ExactSpelling = true, SetLastError = true)]
     private static extern int fcntl(SafeFileHandle descriptor, int command);
+
+    [DllImport("kernel32", ExactSpelling = true, SetLastError = true, CharSet = CharSet.Unicode)]
+    private static extern SafeFileHandle CreateFileW(
+        string path, int access, FileShare share, nint security, FileMode disposition, int flags, nint template);
+
+    [DllImport("kernel32", ExactSpelling = true, SetLastError = true)]
+    private static extern bool FlushFileBuffers(SafeFileHandle file);
 }
