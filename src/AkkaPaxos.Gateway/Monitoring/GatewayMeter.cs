@@ -14,6 +14,7 @@ namespace AkkaPaxos.Gateway.Monitoring;
 internal sealed class GatewayMeter : IDisposable
 {
     private readonly int _node;
+    private readonly KeyValuePair<string, object?> _nodeTag;
     private readonly Meter _meter;
     private readonly Histogram<double> _requests;
 
@@ -22,10 +23,11 @@ internal sealed class GatewayMeter : IDisposable
     public GatewayMeter(ServedNode node, Func<int> watchers)
     {
         _node = node.Backend.Node;
-        _meter = new Meter(PaxosMeter.Name, null, [new("node", _node)]);
+        _nodeTag = PaxosMeter.NodeTag(_node);
+        _meter = new Meter(PaxosMeter.Name, null, [_nodeTag]);
         _requests = _meter.CreateHistogram<double>("akkapaxos.requests.duration", "s",
             "duration of unary gRPC and JSON requests, by method and gRPC status code", advice: PaxosMeter.SecondsAdvice);
-        _meter.CreateObservableGauge("akkapaxos.watchers", watchers, "{watch}", "active watches");
+        _meter.CreateObservableGauge("akkapaxos.watchers", () => new Measurement<int>(watchers(), _nodeTag), "{watch}", "active watches");
 
         var size = new CachedReading<SizeResponse>(cancel => node.AskHere<SizeResponse>(new Operation { Size = new() }, cancel));
         Store("akkapaxos.store.revision", null, "current store revision on this node", s => s.Header.Revision);
@@ -37,7 +39,7 @@ internal sealed class GatewayMeter : IDisposable
             s => s.HasNoSpace ? 1 : 0);
 
         void Store(string name, string? unit, string description, Func<SizeResponse, long?> read) =>
-            _meter.CreateObservableGauge(name, () => size.Measure(read), unit, description);
+            _meter.CreateObservableGauge(name, () => size.Measure(_node, read), unit, description);
     }
 
     /// <summary>Begins the span of a request, behind the client's where a header names that.</summary>
@@ -61,8 +63,7 @@ internal sealed class GatewayMeter : IDisposable
     /// <param name="code">The code of the answer.</param>
     public void End(string method, long begun, StatusCode code)
     {
-        if (begun != 0) _requests.Record(Stopwatch.GetElapsedTime(begun).TotalSeconds, new("method", method),
-            new KeyValuePair<string, object?>("code", code));
+        if (begun != 0) _requests.Record(Stopwatch.GetElapsedTime(begun).TotalSeconds, new("method", method), new("code", code), _nodeTag);
     }
 
     public void Dispose() => _meter.Dispose();

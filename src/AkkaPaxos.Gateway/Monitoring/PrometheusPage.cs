@@ -9,7 +9,7 @@ namespace AkkaPaxos.Gateway.Monitoring;
 
 /// <summary>
 /// The page <c>/metrics</c>: the metrics of AkkaPaxos and of .NET's runtime in the format of Prometheus. The first <c>GET</c> makes it, and
-/// it counts from then on. prometheus-net's own adapter does not serve: its first page is empty, and it leaves out the meters' tags.
+/// it counts from then on. prometheus-net's own adapter does not serve: its first page is empty.
 /// </summary>
 internal sealed class PrometheusPage : IDisposable
 {
@@ -33,7 +33,7 @@ internal sealed class PrometheusPage : IDisposable
         _listener.InstrumentPublished = (instrument, listener) =>
         {
             if (instrument.Meter.Name == Runtime
-                || (instrument.Meter.Name == PaxosMeter.Name && instrument.Meter.Tags?.Contains(new("node", node)) == true))
+                || (instrument.Meter.Name == PaxosMeter.Name && instrument.Meter.Tags?.Contains(PaxosMeter.NodeTag(node)) == true))
                 listener.EnableMeasurementEvents(instrument);
         };
         Take<int>();
@@ -71,7 +71,7 @@ internal sealed class PrometheusPage : IDisposable
             Series(instrument, tags)(double.CreateChecked(value));
             return;
         }
-        // This path runs while requests are served, so each series is looked up once. No instrument has more than two tags.
+        // This path runs while requests are served, so each series is looked up once. Only the first two tags vary.
         var key = (instrument, tags.Length > 0 ? tags[0].Value : null, tags.Length > 1 ? tags[1].Value : null);
         if (!_known.TryGetValue(key, out var add)) add = _known[key] = Series(instrument, tags);
         add(double.CreateChecked(value));
@@ -79,7 +79,8 @@ internal sealed class PrometheusPage : IDisposable
 
     private Action<double> Series(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        KeyValuePair<string, object?>[] all = [.. instrument.Meter.Tags ?? [], .. tags];
+        // Scripts that search the text rely on this order.
+        var all = tags.ToArray().OrderBy(tag => (tag.Key != "group", tag.Key != "node")).ToList();
         string[] labels = [.. all.Select(tag => tag.Key.Replace('.', '_'))];
         string[] values = [.. all.Select(tag => Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? "")];
         var metrics = Metrics.WithCustomRegistry(instrument.IsObservable ? _read : _counted);

@@ -13,15 +13,15 @@ internal sealed class CertificateMeter : IDisposable
     /// <param name="inUse">Returns the certificates that are in use now.</param>
     public CertificateMeter(int node, string port, Func<IReadOnlyList<CertificateExpiry>> inUse)
     {
-        _meter = new Meter(PaxosMeter.Name, null, [new("node", node)]);
+        _meter = new Meter(PaxosMeter.Name, null, [PaxosMeter.NodeTag(node)]);
         Gauge("akkapaxos.certificate.remaining", "s", "the time until the first certificate of a kind expires; negative afterwards",
             kind => (long)(kind.Min(c => c.NotAfter) - DateTime.UtcNow).TotalSeconds);
         Gauge("akkapaxos.certificate.expiring", null, "1 if a certificate of a kind has expired or is overdue for renewal",
             kind => kind.Any(c => c.IsDue(DateTime.UtcNow)) ? 1 : 0);
 
         void Gauge(string name, string? unit, string description, Func<IEnumerable<CertificateExpiry>, long> read) =>
-            _meter.CreateObservableGauge(name, () => inUse().GroupBy(c => c.Kind).Select(kind =>
-                new Measurement<long>(read(kind), new("port", port), new("kind", $"{kind.Key}".ToLowerInvariant()))), unit, description);
+            _meter.CreateObservableGauge(name, () => inUse().GroupBy(c => c.Kind).Select(kind => new Measurement<long>(read(kind),
+                PaxosMeter.NodeTag(node), new("port", port), new("kind", $"{kind.Key}".ToLowerInvariant()))), unit, description);
     }
 
     public void Dispose() => _meter.Dispose();

@@ -98,7 +98,6 @@ public sealed class Paxos : IExtension
         }
         _session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
         _snapshots = new PaxosSnapshots(Settings, Peers, ThrowIfStopped);
-        system.RegisterOnTermination(new PaxosMeter(this).Dispose);
         var machine = Settings.NewStateMachine();
         Release = Release.Of(machine);
         if (machine is IWithUpkeep kept)

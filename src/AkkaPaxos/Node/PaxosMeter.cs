@@ -4,9 +4,13 @@ using System.Text.Json;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// A node's instruments for monitoring systems: those of a <see cref="Meter"/> by the name <see cref="Name"/>, with the tags <c>node</c>
-/// and <c>group</c>. They cost nothing while nobody listens, and at most one <see cref="Paxos.Status"/> a second while somebody does.
+/// The instruments of a node's groups. They cost nothing without a listener, and at most one <see cref="Paxos.Status"/> per group and
+/// second with one.
 /// </summary>
+/// <remarks>
+/// All groups share the instruments, because OpenTelemetry exports at most 1,000 per process, the application's included. Each measurement
+/// has the tags <c>node</c> and <c>group</c>, because a meter's own tags do not become attributes of its data points.
+/// </remarks>
 internal sealed class PaxosMeter : IDisposable
 {
     /// <summary>What OpenTelemetry's <c>AddMeter</c> takes.</summary>
@@ -21,12 +25,16 @@ internal sealed class PaxosMeter : IDisposable
         HistogramBucketBoundaries = [.. Enumerable.Range(0, 16).Select(doublings => 0.000_125 * (1 << doublings))],
     };
 
+    private readonly KeyValuePair<string, object?> _node;
     private readonly Meter _meter;
+    private readonly CachedReading<(Paxos Group, NodeStatus? Status)[]> _statuses;
 
-    public PaxosMeter(Paxos paxos)
+    public PaxosMeter(PaxosNode node)
     {
-        _meter = new Meter(Name, null, [new("node", paxos.Settings.NodeId.Value), new("group", paxos.Settings.Group)]);
-        var status = new CachedReading<NodeStatus>(paxos.Status, isAvailable: () => paxos.IsHeld);
+        _node = NodeTag(node.Settings.NodeId.Value);
+        _meter = new Meter(Name, null, [_node]);
+        _statuses = new(cancel => Task.WhenAll(node.Groups.Select(async group =>
+            (group, await CachedReading<NodeStatus>.OrNull(group.Status, cancel).ConfigureAwait(false)))));
         Gauge("akkapaxos.problem", null,
             "1 if the node cannot serve: a role is not running, no leader is known, or too few members are reachable",
             s => s.Problem is null ? 0 : 1);
@@ -38,86 +46,57 @@ internal sealed class PaxosMeter : IDisposable
             s => s.Peers.Count(p => p.IsReachable));
         Gauge("akkapaxos.slots.pending", "{slot}", "slots proposed but not yet executed", s => Math.Max(0, s.SlotIn - s.SlotOut));
         Gauge("akkapaxos.slots.behind", "{slot}", "slots that another node has executed but this node has not",
-            s => Math.Max(0, s.Peers.Max(p => p.SlotOut) - s.SlotOut));
+            s => Math.Max(0, s.Peers.Select(p => p.SlotOut).DefaultIfEmpty().Max() - s.SlotOut));
         Gauge("akkapaxos.slots.unsaved", "{slot}", "slots executed but not yet in a snapshot on disk",
             s => Math.Max(0, s.SlotOut - s.SnapshotSlot));
-        Counter("akkapaxos.slots.executed", "{slot}", "log slots executed", s => Math.Max(0, s.SlotOut - 1));
+        Counter("akkapaxos.slots.executed", "{slot}", "log slots executed", (_, s) => Math.Max(0, s.SlotOut - 1));
         Counter("akkapaxos.journal.commits", "{commit}",
-            "journal syncs; reported only with akkapaxos.journal = log", _ => paxos.JournalCommits.Count);
-        var syncs = _meter.CreateHistogram<double>("akkapaxos.journal.sync.duration", "s",
-            "duration of journal syncs; reported only with akkapaxos.journal = log", advice: SecondsAdvice);
-        paxos.JournalCommits.Timed ??= took => syncs.Record(took.TotalSeconds);
-        Counter("akkapaxos.links.messages", "{message}", "messages sent to other nodes over direct links", _ => paxos.Traffic?.Messages);
-        Counter("akkapaxos.links.sent", "By", "bytes sent to other nodes over direct links", _ => paxos.Traffic?.Bytes);
+            "journal syncs; reported only with akkapaxos.journal = log", (group, _) => group.JournalCommits.Count);
+        Counter("akkapaxos.links.messages", "{message}", "messages sent to other nodes over direct links",
+            (group, _) => group.Traffic?.Messages);
+        Counter("akkapaxos.links.sent", "By", "bytes sent to other nodes over direct links", (group, _) => group.Traffic?.Bytes);
         Counter("akkapaxos.links.dropped", "{message}", "messages dropped because the send queue for a node was full",
-            _ => paxos.Traffic?.DroppedMessages);
-        _meter.CreateObservableGauge("akkapaxos.links.waiting", () => status.MeasureEach("to",
-                s => paxos.Traffic is null ? [] : s.Peers.Where(p => p.NodeId != s.NodeId).Select(p => ($"{p.NodeId}", paxos.Waiting(p)))),
+            (group, _) => group.Traffic?.DroppedMessages);
+        _meter.CreateObservableGauge("akkapaxos.links.waiting", () => MeasureEach("to", (group, s) => group.Traffic is null ? []
+                : s.Peers.Where(p => p.NodeId != s.NodeId).Select(p => ($"{p.NodeId}", group.Waiting(p)))),
             "By", "bytes queued for another node on a direct link");
-        _meter.CreateObservableGauge("akkapaxos.queue.length", () => status.MeasureEach("queue", s => s.Queues),
+        _meter.CreateObservableGauge("akkapaxos.queue.length", () => MeasureEach("queue", (_, s) => s.Queues),
             null, "items queued on this node: waiting commands, undecided proposals, pending journal writes");
-        _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => status.MeasureEach("reason",
-                s => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
+        _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => MeasureEach("reason",
+                (_, s) => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
             "{vote}", "votes that were requested but not cast, or not counted");
 
-        void Gauge(string name, string? unit, string description, Func<NodeStatus, long?> read) =>
-            _meter.CreateObservableGauge(name, () => status.Measure(read), unit, description);
+        // All groups share the journal, so the first one reports its syncs.
+        var syncs = _meter.CreateHistogram<double>("akkapaxos.journal.sync.duration", "s",
+            "duration of journal syncs; reported only with akkapaxos.journal = log", advice: SecondsAdvice);
+        var first = GroupTag(node.AllGroups[0]);
+        node.AllGroups[0].JournalCommits.Timed = took => syncs.Record(took.TotalSeconds, _node, first);
 
-        void Counter(string name, string unit, string description, Func<NodeStatus, long?> read) =>
-            _meter.CreateObservableCounter(name, () => status.Measure(read), unit, description);
+        void Gauge(string name, string? unit, string description, Func<NodeStatus, long> read) =>
+            _meter.CreateObservableGauge(name, () => Measure((_, status) => read(status)), unit, description);
+
+        void Counter(string name, string unit, string description, Func<Paxos, NodeStatus, long?> read) =>
+            _meter.CreateObservableCounter(name, () => Measure(read), unit, description);
     }
+
+    /// <summary>The tag of all our measurements. It is also the tag of their meters, so that a listener can select one node.</summary>
+    public static KeyValuePair<string, object?> NodeTag(int node) => new("node", node);
+
+    private static KeyValuePair<string, object?> GroupTag(Paxos group) => new("group", group.Settings.Group);
+
+    private IEnumerable<(Paxos Group, NodeStatus Status)> Statuses() =>
+        from read in _statuses.Latest() ?? [] where read.Status is not null && read.Group.IsHeld select (read.Group, read.Status);
+
+    private IEnumerable<Measurement<long>> Measure(Func<Paxos, NodeStatus, long?> read) =>
+        from each in Statuses()
+        let value = read(each.Group, each.Status)
+        where value is not null
+        select new Measurement<long>(value.Value, _node, GroupTag(each.Group));
+
+    private IEnumerable<Measurement<long>> MeasureEach(string tag, Func<Paxos, NodeStatus, IEnumerable<(string Of, long Value)>> read) =>
+        from each in Statuses()
+        from part in read(each.Group, each.Status)
+        select new Measurement<long>(part.Value, _node, GroupTag(each.Group), new(tag, part.Of));
 
     public void Dispose() => _meter.Dispose();
-}
-
-/// <summary>
-/// An answer that several observable instruments share. An instrument must have its value at once, so the answer is kept for a second, and
-/// all instruments that are read together speak of the same moment.
-/// </summary>
-/// <param name="ask">
-/// Asks for the answer. It has three seconds, as a node's status takes two at most; whoever reads the instruments waits for it.
-/// </param>
-/// <param name="isAvailable">Whether there is anything to measure now; null if there always is.</param>
-internal sealed class CachedReading<T>(Func<CancellationToken, Task<T>> ask, Func<bool>? isAvailable = null) where T : class
-{
-    private const long KeptMilliseconds = 1_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
-
-    private readonly Lock _lock = new();
-    private T? _answer;
-    private long? _answeredAt;
-
-    /// <summary>An instrument's measurement; none where there is no answer, or nothing in it.</summary>
-    public IEnumerable<Measurement<long>> Measure(Func<T, long?> read) =>
-        Latest() is { } answer && read(answer) is { } value ? [new Measurement<long>(value)] : [];
-
-    /// <summary>An instrument's measurements, one for each value of a tag; none where there is no answer.</summary>
-    public IEnumerable<Measurement<long>> MeasureEach(string tag, Func<T, IEnumerable<(string Of, long Value)>> read) =>
-        Latest() is { } answer
-            ? read(answer).Select(m => new Measurement<long>(m.Value, new KeyValuePair<string, object?>(tag, m.Of))) : [];
-
-    private T? Latest()
-    {
-        if (isAvailable?.Invoke() == false) return null;
-        lock (_lock)
-        {
-            if (Environment.TickCount64 - _answeredAt < KeptMilliseconds) return _answer;
-            _answer = Task.Run(Ask).GetAwaiter().GetResult();
-            _answeredAt = Environment.TickCount64;
-            return _answer;
-        }
-    }
-
-    private async Task<T?> Ask()
-    {
-        using var limit = new CancellationTokenSource(Patience);
-        try
-        {
-            return await ask(limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception)
-        {
-            return null; // The node cannot answer now, and akkapaxos.problem says so.
-        }
-    }
 }

@@ -74,6 +74,7 @@ internal sealed class PaxosNode : IExtension
         };
         LivePeers = new LivePeers(WakeGroupsOf,
             node => AllGroups.Any(group => group.IsHeld && group.Settings.Membership.Latest.Find(node) is not null));
+        system.RegisterOnTermination(new PaxosMeter(this).Dispose);
         _supervisor = system.ActorOf(Props.Create(typeof(NodeSupervisor), this), "paxos");
         system.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Settings.NodeId, Random.Shared.Next()),
             (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers).WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);

@@ -12,7 +12,8 @@ internal sealed class PlacementMeter : IDisposable
 
     public PlacementMeter(PaxosPlacement placement)
     {
-        _meter = new Meter(PaxosMeter.Name, null, [new("node", placement.Node.Settings.NodeId.Value)]);
+        var id = placement.Node.Settings.NodeId.Value;
+        _meter = new Meter(PaxosMeter.Name, null, [PaxosMeter.NodeTag(id)]);
         var status = new CachedReading<PlacementStatus>(async cancel => await placement.GetStatusAsync(cancel).ConfigureAwait(false));
         Gauge("akkapaxos.placement.groups.held", "placed groups of which this node is a member",
             s => s.Nodes.FirstOrDefault(node => node.Id == s.Node)?.Groups ?? 0);
@@ -24,7 +25,7 @@ internal sealed class PlacementMeter : IDisposable
             s => s.Groups.Count(group => group.State == PlacedGroupState.NoMajority));
 
         void Gauge(string name, string description, Func<PlacementStatus, long?> read) =>
-            _meter.CreateObservableGauge(name, () => status.Measure(read), "{group}", description);
+            _meter.CreateObservableGauge(name, () => status.Measure(id, read), "{group}", description);
     }
 
     public void Dispose() => _meter.Dispose();
