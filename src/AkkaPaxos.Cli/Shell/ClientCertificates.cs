@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using AkkaPaxos.Tls;
@@ -25,23 +24,12 @@ internal sealed record ClientCertificates(string? Authority = null, string? Cert
         if (Authority is not null)
         {
             authorities = Use("--cacert", Authority, () => new Authorities(Certificates.All(File.ReadAllText(Authority))));
-            options.CertificateChainPolicy = Authorities.OfflinePolicy();
-            // Returning false would lose the reason.
-            options.RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
-                Problem(authorities, shown as X509Certificate2, chain, errors) is { } why ? throw new AuthenticationException(why) : true;
+            options.Trust(authorities);
         }
         if (Certificate is not null)
             options.ClientCertificateContext = Use("--cert", Certificate,
                 () => Certificates.Parse(File.ReadAllText(Certificate), File.ReadAllText(Key ?? Certificate), authorities).Own);
         return options;
-    }
-
-    private static string? Problem(Authorities authorities, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
-    {
-        if (shown is null) return "the server sent no certificate";
-        var why = authorities.Distrust(shown, chain, Certificates.ServerUse)
-            ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? "it does not match the endpoint's host name" : null);
-        return why is null ? null : $"the server's certificate, {Certificates.SubjectOf(shown)}, is not trusted: {why}";
     }
 
     private static T Use<T>(string option, string file, Func<T> read)

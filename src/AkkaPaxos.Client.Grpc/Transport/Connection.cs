@@ -29,7 +29,7 @@ internal sealed class Connection
             EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = PingInterval,
             KeepAlivePingTimeout = PingInterval,
-            SslOptions = settings.CreateTlsOptions(),
+            ConnectCallback = settings.Tls is { } tls ? tls.ConnectAsync : null,
         };
         // With an HttpClient, the channel adds no connection management or backoff of its own.
         _channel = GrpcChannel.ForAddress(Endpoint, new GrpcChannelOptions

@@ -79,21 +79,37 @@ public sealed class GrpcClientSetupTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
-    public async Task Tls_verifies_both_sides()
+    public async Task Tls_verifies_both_sides_by_the_rules_of_the_nodes_and_uses_renewed_files()
     {
         var folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
-        var authority = TestCertificate.Authority("authority");
-        var leaf = TestCertificate.NodeLeaf(authority);
-        var (trusted, own) = (Write("ca.pem", authority.Pem), Write("leaf.pem", $"{leaf.Pem}\n{leaf.KeyPem}"));
-        var address = await StartGateway(Node, $"tls {{ certificate = \"{own}\", authority = \"{trusted}\" }}");
-        var client = Connect(new() { Endpoints = [new Uri(address).Authority], AuthorityFile = trusted, CertificateFile = own });
+        var team = TestCertificate.Authority("team", TestCertificate.Authority("root"));
+        var (leaf, stranger) = (TestCertificate.NodeLeaf(team), TestCertificate.NodeLeaf(TestCertificate.Authority("other")));
+        var (trusted, node) = (Write("ca.pem", team.Pem), Write("node.pem", $"{leaf.Pem}\n{team.Pem}\n{leaf.KeyPem}"));
+        var address = await StartGateway(Node, $"tls {{ certificate = \"{node}\", authority = \"{trusted}\" }}");
+        using var proxy = new TcpProxy(new Uri(address).Port);
+        var client = Connect(new()
+        {
+            Endpoints = [$"127.0.0.1:{proxy.Port}"],
+            AuthorityFile = Write("own-ca.pem", stranger.Issuer!.Pem),
+            CertificateFile = Write("own.pem", $"{stranger.Pem}\n{stranger.KeyPem}"),
+        });
+        Write("own-ca.pem", team.Pem);
+        Write("own.pem", File.ReadAllText(node));
         Assert.Equal(2, await client.PutAsync("k", "v"));
 
-        var other = Write("other.pem", TestCertificate.Authority("other").Pem);
-        var distrusting = Connect(new() { Endpoints = [address], AuthorityFile = other, RequestTimeout = TimeSpan.FromSeconds(2) });
-        await Eventually.Holds(async () => (await Assert.ThrowsAsync<StoreException>(() => distrusting.PutAsync("k", "w"))) is
-        { IsOutcomeUnknown: false } e && e.Message.Contains("certificate is invalid"));
+        // The key has not been renewed yet, so the previous pair remains in use.
+        Write("own.pem", $"{stranger.Pem}\n{leaf.KeyPem}");
+        proxy.Cut();
+        Assert.Equal("v", (await client.GetAsync("k"))!.Text);
+
+        foreach (var (endpoint, authority, problem) in new[]
+            { (address, stranger.Issuer, "an unknown authority"), (address.Replace("127.0.0.1", "localhost"), team, "host name") })
+        {
+            var file = Write("other.pem", authority.Pem);
+            var distrusting = Connect(new() { Endpoints = [endpoint], AuthorityFile = file, RequestTimeout = TimeSpan.FromSeconds(1) });
+            await Eventually.Holds(async () => (await Assert.ThrowsAsync<StoreException>(() => distrusting.PutAsync("k", "w"))) is
+            { IsOutcomeUnknown: false } e && e.Message.Contains(problem));
+        }
         Assert.Throws<ArgumentException>(() => Connect(new() { Endpoints = [Address], AuthorityFile = trusted }));
         Directory.Delete(folder, recursive: true);
 
