@@ -31,8 +31,18 @@ public sealed class PlaygroundBrowser : IAsyncLifetime, ICollectionFixture<Playg
         if (_server is not null) await _server.DisposeAsync();
     }
 
-    /// <summary>Opens the page with empty browser storage, on the shared server unless another one is given.</summary>
+    /// <summary>Opens the page, and accepts the scenario of a shared link.</summary>
     internal async Task<PlaygroundPage> Open(string fragment, PlayServer? server = null)
+    {
+        var page = await Visit(fragment, server);
+        if (await page.Count("#shared:not([hidden])") == 0) return page;
+        await page.Click("#accept");
+        await page.WaitFor("main:not([hidden], #shared)");
+        return page;
+    }
+
+    /// <summary>Opens the page with empty browser storage, on the shared server unless another one is given.</summary>
+    internal async Task<PlaygroundPage> Visit(string fragment, PlayServer? server = null)
     {
         var address = (server ?? _server!).Address;
         var context = await _browser!.CreateBrowserContextAsync();

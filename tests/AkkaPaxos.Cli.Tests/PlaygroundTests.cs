@@ -48,6 +48,25 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
     }
 
     [FactWithBrowser]
+    public async Task Shared_link_runs_only_after_it_is_accepted()
+    {
+        const string Runs = "performance.getEntriesByType('resource').filter(request => request.name.endsWith('/run')).length";
+        await using var page = await browser.Visit(BusyCluster);
+        Assert.Contains("crash n3", await page.Text("#shared:not([hidden]) pre"));
+        Assert.Equal(0, await page.Tab.EvaluateExpressionAsync<int>(Runs));
+
+        await page.Click("#accept");
+        await page.WaitFor("#playground:not([hidden])");
+        Assert.NotEqual(0, await page.Tab.EvaluateExpressionAsync<int>(Runs));
+        await page.Tab.ReloadAsync();
+        await page.WaitFor("#playground:not([hidden])");
+
+        // The consent does not cover another link in the same tab.
+        await page.Tab.EvaluateFunctionAsync("link => { location.hash = link; }", PlaygroundPage.LinkTo(Beginnings.MultiPaxos(5)));
+        await page.WaitFor("#shared:not([hidden])");
+    }
+
+    [FactWithBrowser]
     public async Task Corrupt_link_opens_the_first_page_with_an_explanation()
     {
         await using var page = await browser.Open("#run=abc");

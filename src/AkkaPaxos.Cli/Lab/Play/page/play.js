@@ -12,15 +12,15 @@ import { renderRoles } from './roles.js';
 import { enqueue, events, load, run, start } from './run.js';
 import { resetSearch } from './search.js';
 import { request } from './server.js';
-import { claimAddress, updateAddressSoon } from './sharing.js';
+import { claimAddress, isTrusted, trustAddress, updateAddressSoon } from './sharing.js';
 import { drawStage } from './stage.js';
 import { renderSteps } from './steps.js';
 
 const freePlay = 'Send a request and deliver its messages, or press Play. Try to make the nodes disagree.';
-let course = null;
+let course = null, asked = null;
 
 function showView(id) {
-  for (const view of ['home', 'playground']) $(view).hidden = view !== id;
+  for (const view of ['home', 'shared', 'playground']) $(view).hidden = view !== id;
 }
 
 function render({ command, isNew }) {
@@ -46,15 +46,23 @@ function openHome() {
   showView('home');
 }
 
+/** Shows a shared scenario without running it. Any web page can link here, and a scenario can load code. */
+function askToRun(text, address) {
+  asked = address;
+  $('shared-text').textContent = text;
+  showView('shared');
+}
+
 /** Opens a lesson (`#lesson=2`), a free run (`#play=1`), a shared run (`#run=…&at=7`), or what the command line named. */
 async function open() {
-  const link = new URLSearchParams(location.hash.slice(1));
+  const address = location.hash, mayRun = isTrusted(), link = new URLSearchParams(address.slice(1));
   const lesson = course.lessons.find(one => one.number === +link.get('lesson')) ?? null;
   if (course.isRecording) {
     renderDescription('Recording', [course.start.split('\n')[0].slice(2), 'Press Play, or step through the events.']);
     return load(course.start, 0);
   }
   const shared = link.has('run') ? await unpack(link.get('run')) : null;
+  if (shared && !mayRun) return askToRun(shared, address);
   const beginning = course.beginnings[link.get('play') - 1]
     ?? course.beginnings.findLast(one => (shared ?? course.start).startsWith(one.text));
   if (!lesson && !shared && !link.has('play') && (link.has('home') || !course.hasStart)) return openHome();
@@ -85,6 +93,11 @@ function navigate() {
 }
 
 events.addEventListener('moment', event => render(event.detail));
+$('accept').addEventListener('click', () => {
+  if (location.hash !== asked) return; // the address has changed since the text was shown
+  trustAddress();
+  navigate();
+});
 addEventListener('hashchange', navigate);
 addEventListener('resize', () => { if (!$('playground').hidden) drawStage(run.moment, proposedValues(run.lines)); });
 navigate();

@@ -3,7 +3,12 @@ import { $, make, say } from './dom.js';
 import { pack } from './links.js';
 import { run, textUpTo } from './run.js';
 
+const trusted = 'trusted';
 let address = location.hash, timer = null;
+
+/** Whether the run in the location bar is the user's own, or was accepted. A history entry's state survives a reload, but not a link. */
+export const isTrusted = () => history.state === trusted;
+export const trustAddress = () => history.replaceState(trusted, '');
 
 /** Records that the page now shows the address in the location bar. */
 export function claimAddress() {
@@ -15,7 +20,7 @@ async function updateAddress() {
   const before = address, packed = await pack(textUpTo(run.lines.length));
   const link = new URLSearchParams({ ...run.lesson && { lesson: run.lesson.number }, at: run.at, run: packed });
   if (location.hash !== before) return; // the user has navigated elsewhere
-  history.replaceState(null, '', address = `#${link}`);
+  history.replaceState(trusted, '', address = `#${link}`);
 }
 
 /** Writes the run to the location bar after a short delay, because browsers limit how often it may change. */
