@@ -22,6 +22,8 @@ public sealed class InstallTests : IDisposable
         await Run("dotnet", "tool", "install", "--tool-path", "tools", "AkkaPaxos.Cli", "--prerelease");
         Assert.Equal($"AkkaPaxos.Cli.{(await Run("tools/akkapaxos", "--version")).Trim()}.nupkg",
             Path.GetFileName(Assert.Single(Directory.GetFiles(packages, "AkkaPaxos.Cli.*.nupkg"))));
+        Assert.Contains("\"rollForward\": \"Major\"", await File.ReadAllTextAsync(Assert.Single(
+            Directory.GetFiles(Path.Combine(_folder, "tools"), "AkkaPaxos.Cli.runtimeconfig.json", SearchOption.AllDirectories))));
 
         await NewProject("web", "my-app", "AkkaPaxos.Hosting --prerelease");
         await Example("src/AkkaPaxos.Hosting/README.md", "my-app/Program.cs");
@@ -52,6 +54,13 @@ public sealed class InstallTests : IDisposable
         var seats = Path.Combine(_folder, "Shop.Orders/Seats.cs");
         await File.WriteAllTextAsync(seats, (await File.ReadAllTextAsync(seats)).Replace("context.Time", "DateTimeOffset.UtcNow"));
         Assert.Contains("warning PAXOS001", await Run("dotnet", "build", "Shop.Orders", "-o", "built"));
+
+        // So does the refusal of trimming.
+        foreach (var property in (string[])["PublishTrimmed", "PublishAot"])
+        {
+            var (code, output) = await Programs.Run(_folder, ["dotnet", "build", "Shop.Orders", "--no-restore", $"-p:{property}=true"]);
+            Assert.True(code != 0 && output.Contains("error PAXOS900: AkkaPaxos does not support trimming"), output);
+        }
     }
 
     [Fact]
