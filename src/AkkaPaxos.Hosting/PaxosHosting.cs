@@ -63,10 +63,11 @@ public static class PaxosHosting
             UnknownKeys.Refuse(system.Settings.Config, UnknownKeys.Policy.AllowOwnSections); // HOCON may have been added since
             return StateMachineFactory.For(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
         }));
-        // The braces keep the task from the host, whose start would wait for it.
+        // The braces keep the tasks from the host, whose start would wait for them.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>
         {
             _ = FailureWatch.StopHostWithNodeAsync(PaxosNode.Of(system), services.GetService<IServiceProvider>());
+            _ = ContentRootWatcher.ExcludeDataDirectoryAsync(PaxosNode.Of(system), services.GetService<IServiceProvider>());
         });
     }
 

@@ -41,6 +41,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
             new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
         _ = FailureWatch.StopHostWithNodeAsync(node, _services);
+        _ = ContentRootWatcher.ExcludeDataDirectoryAsync(node, _services);
         if (ClusterOfOne.Is(node.Settings.Shared))
             _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
         return Task.CompletedTask;
