@@ -86,22 +86,26 @@ spec:
                 { id = 3, address = "akka.tcp://akkapaxos@akkapaxos-3.akkapaxos:4053" }]
             - name: AKKAPAXOS__KV__QUOTA
               value: 512 MiB
+            # Probes and Prometheus use this port, so the client port can require certificates.
+            - name: AKKAPAXOS__GATEWAY__METRICS_PORT
+              value: "2381"
           ports:
             - { name: clients, containerPort: 2379 }
+            - { name: metrics, containerPort: 2381 }
             - { name: nodes, containerPort: 4053 }
             - { name: links, containerPort: 5053 }
-          # The client port opens once the node can serve, or after up to a minute. Before that, it may wait five minutes for DNS.
+          # Before it opens any port, the node may wait five minutes for DNS.
           startupProbe:
-            httpGet: { path: /livez, port: clients }
+            httpGet: { path: /livez, port: metrics }
             periodSeconds: 2
             failureThreshold: 180
           livenessProbe:
-            httpGet: { path: /livez, port: clients }
+            httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: clients }
+            httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

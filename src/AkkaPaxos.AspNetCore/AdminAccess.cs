@@ -1,34 +1,51 @@
 using System.Net;
-using Microsoft.AspNetCore.Authorization;
+using AkkaPaxos.Gateway;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Hosting;
 
+/// <summary>What a caller of the admin endpoints may do.</summary>
+internal enum AdminRole
+{
+    /// <summary>May read the cluster's health, which contains no application data.</summary>
+    Observer,
+
+    /// <summary>May also read all data and change the cluster.</summary>
+    Operator,
+}
+
 /// <summary>
-/// Protects the admin endpoints beyond ASP.NET authorization, which runs first. Without a policy, a request must come from a program on
-/// this machine that acts for itself: not from a proxy, and not from a browser on behalf of another site.
+/// Decides who may call the admin endpoints. An operator satisfies their own <see cref="AdminPolicy"/> or, if they have none, presents the
+/// <see cref="AdminToken"/>. A request that only looks local is an observer, because a reverse proxy can make any request look local.
 /// </summary>
 internal static class AdminAccess
 {
-    private const string Advice = "call it on the service's machine as http://localhost:PORT, or give MapPaxos an authorizationPolicy";
-
     // ASP.NET's forwarded headers middleware renames the headers that it has applied to X-Original-*.
     private static readonly string[] ProxyHeaders = ["Forwarded", "X-Forwarded-", "X-Original-", "X-Real-IP", "Via"];
 
-    /// <summary>Why a request is refused, and what to do; null if it is allowed.</summary>
-    public static string? WhyForbidden(HttpContext context)
+    /// <summary>Returns the caller's role, which is at least <paramref name="required"/>.</summary>
+    /// <exception cref="RpcException">The caller is refused; the message explains what it needs.</exception>
+    public static async Task<AdminRole> AuthorizeAsync(HttpContext context, AdminRole required, AdminToken token)
     {
-        var (request, hasPolicy) = (context.Request, HasPolicy(context));
-        // A browser attaches cookies and Windows credentials to any site's requests, so a policy does not make such a change safe.
-        if (IsFromOtherSite(request) && (!HttpMethods.IsGet(request.Method) || !(hasPolicy || IsNavigation(request))))
-            return "the Paxos admin endpoints refuse requests from other sites' pages: use the akkapaxos program, or open the dashboard";
-        return !hasPolicy && WhyNotLocal(context) is { } why ? $"this Paxos admin endpoint is local only, but {why}: {Advice}" : null;
+        var (request, hasPolicy) = (context.Request, AdminPolicy.IsGiven(context));
+        // A browser attaches cookies and Windows credentials to any site's requests, and the host's CORS policy may expose the response.
+        if (IsFromOtherSite(request) && !(IsNavigation(request) || (hasPolicy && required == AdminRole.Observer)))
+            throw Denied("the Paxos admin endpoints refuse requests from other sites: use the akkapaxos program, or open the dashboard");
+        if (hasPolicy)
+            return await AdminPolicy.IsSatisfiedAsync(context) ? AdminRole.Operator
+                : throw Denied("the caller does not satisfy the authorization policy of MapPaxos");
+        if (token.IsIn(request)) return AdminRole.Operator;
+
+        const string Advice = "pass --token-file with admin.token from its data directory, or give MapPaxos an authorizationPolicy";
+        if (WhyNotLocal(context) is { } why) throw Denied($"this Paxos admin endpoint needs the service's token, because {why}: {Advice}");
+        if (required == AdminRole.Observer) return AdminRole.Observer;
+        token.Offer(context);
+        throw Denied($"this Paxos admin endpoint needs the service's token: run akkapaxos on its machine as its user or as root, {Advice}");
     }
 
-    // AllowAnonymous, even on an enclosing route group, turns every policy off. ASP.NET itself refuses to run an endpoint with a policy if
-    // the authorization middleware is missing.
-    private static bool HasPolicy(HttpContext context) => context.GetEndpoint()?.Metadata is { } metadata
-        && metadata.GetMetadata<IAuthorizeData>() is not null && metadata.GetMetadata<IAllowAnonymous>() is null;
+    private static RpcException Denied(string why) =>
+        Refusal.Of(StatusCode.PermissionDenied, $"access denied: {why}");
 
     private static string? WhyNotLocal(HttpContext context)
     {
@@ -37,7 +54,6 @@ internal static class AdminAccess
         if (!IsLoopback(connection.RemoteIpAddress) || !IsLoopback(connection.LocalIpAddress))
             return "the request did not come from a loopback address";
         if (request.Headers.Keys.FirstOrDefault(IsProxyHeader) is { } header) return $"the request came through a proxy ({header})";
-        // With default settings nginx adds no header, but it uses HTTP/1.0.
         if (HttpProtocol.IsHttp10(request.Protocol)) return "the request may have come through a proxy (HTTP/1.0)";
         // A site can point its own name at 127.0.0.1 (DNS rebinding), which makes its requests same-origin.
         return IsLocalName(request.Host.Host) ? null : "the request's Host header is not localhost or a loopback address";
@@ -58,5 +74,6 @@ internal static class AdminAccess
         : (string?)request.Headers.Origin is { } origin && !origin.EndsWith($"://{request.Host}", StringComparison.OrdinalIgnoreCase);
 
     // A link may open the dashboard: the linking page cannot read it.
-    private static bool IsNavigation(HttpRequest request) => request.Headers["Sec-Fetch-Dest"] == "document";
+    private static bool IsNavigation(HttpRequest request) =>
+        HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Dest"] == "document";
 }

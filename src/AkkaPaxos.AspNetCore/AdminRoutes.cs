@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Monitoring;
@@ -8,6 +10,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Timeouts;
+using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -20,6 +24,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 {
     private const int MaxBodyBytes = 16 << 10;
 
+    private static readonly string[] GetAndHead = [HttpMethods.Get, HttpMethods.Head];
+
     private readonly HttpAnswers _answers = new();
     private readonly BackupPage _backup = new();
     private readonly Lock _metricsLock = new();
@@ -27,6 +33,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
     // Resolved by the first request, because resolving the actor system starts it.
     private WebServiceNode Node => LazyInitializer.EnsureInitialized(ref field, () => new(services.GetRequiredService<ActorSystem>()));
+
+    public AdminToken Token => AdminToken.Of(services.GetRequiredService<ActorSystem>());
 
     private CommonPages Pages => new(Node, _answers);
 
@@ -36,48 +44,79 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
     public void MapTo(IEndpointRouteBuilder routes)
     {
-        Get("/", CommonPages.Dashboard);
-        Get("/version", context => Pages.Version(context, []));
-        Get("/status", async context =>
-            await _answers.Answer(context, await Node.Status(context.RequestAborted), GatewayJson.Default.NodeReport));
-        Get("/readyz", async context => await Pages.Checks(context, null, await Node.Checks(context.RequestAborted)));
-        Get("/livez", context => Pages.Checks(context, null, [new("process", Node.WhyRestartIsNeeded)]));
-        Get("/metrics", Metrics);
-        Get("/backup", context => _backup.Serve(context, Node));
-        Post("/skip", context => Pages.Skip(context));
-        Get("/placement", context => Placement.Status(context));
-        Post("/placement/drain", context => Placement.Drain(context));
-        Post("/placement/undrain", context => Placement.Undrain(context));
-        Call<MemberListRequest>("/v3/cluster/member/list", async (request, call) => await Cluster.MemberList(request, call));
-        Call<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
-        Call<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));
-        Call<MemberUpdateRequest>("/v3/cluster/member/update", async (request, call) => await Cluster.MemberUpdate(request, call));
-        Call<MemberRemoveRequest>("/v3/cluster/member/remove", async (request, call) => await Cluster.MemberRemove(request, call));
-        Call<MoveLeaderRequest>("/v3/maintenance/transfer-leadership", MoveLeader);
+        // Only the dashboard is for browsers. Programs need status 401 or 403 instead of a cookie login's redirect.
+        routes.MapMethods("/", GetAndHead, Guarded(AdminRole.Observer, (context, _) => CommonPages.Dashboard(context)));
+        var api = routes.MapGroup("").DisableCookieRedirect();
 
-        void Get(string path, RequestDelegate handle) => routes.MapGet(path, Guarded(handle));
+        Monitor("/version", (context, _) => Pages.Version(context, []));
+        Monitor("/status", async (context, role) =>
+            await Report(context, role, await Node.Status(context.RequestAborted), GatewayJson.Default.NodeReport));
+        Monitor("/readyz", async (context, role) => await Checks(context, role, await Node.Checks(context.RequestAborted)));
+        Monitor("/livez", (context, role) => Checks(context, role, [new("process", Node.WhyRestartIsNeeded)]));
+        Monitor("/metrics", (context, _) => Metrics(context));
+        Monitor("/placement", async (context, role) =>
+            await Report(context, role, await Placement.GetStatus(context.RequestAborted), GatewayJson.Default.PlacementStatus));
+        api.MapPost("/v3/cluster/member/list", Guarded(AdminRole.Observer, (context, _) =>
+            Call<MemberListRequest>(context, async (request, call) => await Cluster.MemberList(request, call))));
 
-        void Post(string path, RequestDelegate handle) => routes.MapPost(path, Guarded(handle));
+        api.MapGet("/backup", Guarded(AdminRole.Operator, (context, _) => _backup.Serve(context, Node)));
+        Change("/skip", context => Pages.Skip(context));
+        Change("/placement/drain", context => Placement.Drain(context));
+        Change("/placement/undrain", context => Placement.Undrain(context));
+        Etcd<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
+        Etcd<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));
+        Etcd<MemberUpdateRequest>("/v3/cluster/member/update", async (request, call) => await Cluster.MemberUpdate(request, call));
+        Etcd<MemberRemoveRequest>("/v3/cluster/member/remove", async (request, call) => await Cluster.MemberRemove(request, call));
+        Etcd<MoveLeaderRequest>("/v3/maintenance/transfer-leadership", MoveLeader);
 
-        void Call<T>(string path, Func<T, ServerCallContext, Task<IMessage>> method) where T : class, IMessage, new() =>
-            Post(path, async context => await _answers.Answer(context, await method(await Read<T>(context), new JsonCallContext(context))));
+        void Monitor(string path, Func<HttpContext, AdminRole, Task> handle) =>
+            api.MapMethods(path, GetAndHead, Guarded(AdminRole.Observer, handle));
+
+        void Change(string path, RequestDelegate handle) => api.MapPost(path, Guarded(AdminRole.Operator, (context, _) => handle(context)));
+
+        void Etcd<T>(string path, Func<T, ServerCallContext, Task<IMessage>> method) where T : class, IMessage, new() =>
+            Change(path, context => Call(context, method));
     }
 
-    private RequestDelegate Guarded(RequestDelegate handle) => async context =>
+    private RequestDelegate Guarded(AdminRole required, Func<HttpContext, AdminRole, Task> handle) => async context =>
     {
-        context.Response.Headers.CacheControl = "no-store";
+        OptOutOfMiddleware(context);
+        AdminRole? role = null;
         try
         {
-            if (AdminAccess.WhyForbidden(context) is { } why) throw Refusal.Of(StatusCode.PermissionDenied, why);
-            await handle(context);
+            role = await AdminAccess.AuthorizeAsync(context, required, Token);
+            await handle(context, role.Value);
         }
         catch (Exception e) when (Refusal.Of(e) is { } refusal)
         {
             // The gateway's texts name etcd for the sake of its clients, which a web service does not have.
             var text = Refusal.InFull(refusal).Replace("etcdserver: ", "", StringComparison.Ordinal);
-            await _answers.Refuse(context, Refusal.Of(refusal.StatusCode, text));
+            await _answers.Refuse(context, Refusal.Of(refusal.StatusCode, role == AdminRole.Observer ? FailureCauses.Hide(text) : text));
         }
     };
+
+    // Endpoint metadata would not reach middleware that runs before routing.
+    private static void OptOutOfMiddleware(HttpContext context)
+    {
+        context.Response.Headers.CacheControl = "no-store";
+        // The output cache ignores that header, and would serve one caller's response to the next without asking the guard.
+        context.Features.Get<IOutputCacheFeature>()?.Context.AllowCacheStorage = false;
+        // Every route has its own deadline, and a backup takes as long as its size requires.
+        context.Features.Get<IHttpRequestTimeoutFeature>()?.DisableTimeout();
+    }
+
+    private Task Report<T>(HttpContext context, AdminRole role, T report, JsonTypeInfo<T> type)
+    {
+        var json = JsonSerializer.SerializeToNode(report, type)!;
+        if (role == AdminRole.Observer && FailureCauses.HideIn(json)) Token.Offer(context);
+        return _answers.Answer(context, StatusCodes.Status200OK, json.ToJsonString());
+    }
+
+    private Task Checks(HttpContext context, AdminRole role, IReadOnlyList<Check> checks) => Pages.Checks(context, null, [.. checks.Select(
+        check => role == AdminRole.Observer && check.Failure is { } why ? check with { Failure = FailureCauses.Hide(why) } : check)]);
+
+    private async Task Call<T>(HttpContext context, Func<T, ServerCallContext, Task<IMessage>> method) where T : class, IMessage, new() =>
+        await _answers.Answer(context, await method(await Read<T>(context), new JsonCallContext(context)));
 
     private static async Task<T> Read<T>(HttpContext context) where T : class, IMessage, new()
     {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace AkkaPaxos.Hosting;
 
@@ -14,13 +15,15 @@ public static class PaxosEndpoints
     /// <c>akkapaxos</c> program uses them with <c>--endpoints http://host:port/paxos</c>.
     /// </summary>
     /// <remarks>
-    /// Callers can read all data and change the members. Without an authorization policy, only direct requests to <c>localhost</c> are
-    /// accepted. The application's fallback policy does not count, because it usually admits every user.
+    /// Operators can read all data and change the members. Without an authorization policy they need the token in the file
+    /// <c>admin.token</c> of the data directory, which the <c>akkapaxos</c> program on the same machine finds by itself; other direct
+    /// requests to <c>localhost</c> see only the cluster's health. The application's default and fallback policies and those of enclosing
+    /// route groups still apply, but make no caller an operator.
     /// </remarks>
     /// <param name="endpoints">The application.</param>
     /// <param name="prefix">The path of the dashboard. The other endpoints are below it.</param>
     /// <param name="authorizationPolicy">
-    /// The name of the policy that all callers must satisfy. Alternatively, call <c>RequireAuthorization</c> on the result.
+    /// The name of the policy that all callers must satisfy. Alternatively, pass one to <c>RequireAuthorization</c> on the result.
     /// </param>
     /// <exception cref="InvalidOperationException">The host has no Paxos node.</exception>
     public static IEndpointConventionBuilder MapPaxos(this IEndpointRouteBuilder endpoints,
@@ -30,8 +33,11 @@ public static class PaxosEndpoints
         if (authorizationPolicy is not null) ArgumentException.ThrowIfNullOrWhiteSpace(authorizationPolicy);
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(ActorSystem)) == false)
             throw new InvalidOperationException("MapPaxos needs a Paxos node: call builder.AddPaxos() before builder.Build()");
-        var routes = endpoints.MapGroup(prefix);
-        new AdminRoutes(endpoints.ServiceProvider).MapTo(routes);
-        return authorizationPolicy is null ? routes : routes.RequireAuthorization(authorizationPolicy);
+        var (group, routes) = (endpoints.MapGroup(prefix).WithMetadata(AdminPolicy.Boundary), new AdminRoutes(endpoints.ServiceProvider));
+        routes.MapTo(group);
+        if (authorizationPolicy is not null) return group.RequireAuthorization(authorizationPolicy);
+        // Scripts read the file before their first request.
+        endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => routes.Token.Save());
+        return group;
     }
 }

@@ -22,6 +22,8 @@ public sealed record GatewaySettings
         var gateway = Section.Of(config.WithFallback(DefaultConfig), "akkapaxos.gateway");
         Host = gateway.Text("host");
         Port = gateway.Whole("port", min: 0, max: 65535);
+        MetricsHost = gateway.Text("metrics-host");
+        MetricsPort = HoconText.Boolean(gateway.Text("metrics-port")) is false ? null : gateway.Whole("metrics-port", min: 0, max: 65535);
         ClientUrl = gateway.Text("client-url");
         EtcdVersion = gateway.Text("etcd-version");
         RequestTimeout = gateway.Duration("request-timeout");
@@ -34,6 +36,7 @@ public sealed record GatewaySettings
         Certificates = CertificateFiles.Read(tls, _ => null);
         RequiresClientCertificate = tls.Switch("require-client-certificate");
         if (Host.Length == 0) throw gateway.Wrong("host", "an IP address or host name");
+        if (MetricsPort == Port && Port != 0) throw gateway.Wrong("metrics-port", "another port than the client port, such as 2381");
         if (ClientUrl.Length > 0 && !Uri.TryCreate(ClientUrl, UriKind.Absolute, out _))
             throw gateway.Wrong("client-url", "a URL such as http://10.0.0.1:2379");
         if (!Version.TryParse(EtcdVersion, out var version) || version is not { Major: 3, Build: >= 0, Revision: < 0 }
@@ -59,6 +62,12 @@ public sealed record GatewaySettings
 
     /// <summary>The port to listen on; 0 takes a free one.</summary>
     public int Port { get; init; }
+
+    /// <summary>The address of <see cref="MetricsPort"/>; empty: <see cref="Host"/>.</summary>
+    public string MetricsHost { get; init; }
+
+    /// <summary>A port that serves only probes and metrics, without TLS; 0 takes a free one, and null opens none.</summary>
+    public int? MetricsPort { get; init; }
 
     /// <summary>The URL advertised in the member list; empty: the listen address.</summary>
     public string ClientUrl { get; init; }

@@ -6,6 +6,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Gateway.Access;
 using AkkaPaxos.Gateway.Monitoring;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Links;
@@ -36,6 +37,9 @@ public sealed class HttpGateway : IAsyncDisposable
     /// </summary>
     public const string EtcdVersion = "3.6.8";
 
+    private const string ClientKeys = "akkapaxos.gateway.host and port";
+    private const string MetricsKeys = "akkapaxos.gateway.metrics-host and metrics-port";
+
     private static readonly TimeSpan ServingCheck = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan StartsWithin = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan OtherNodeAnswersIn = TimeSpan.FromSeconds(1);
@@ -54,21 +58,29 @@ public sealed class HttpGateway : IAsyncDisposable
     private readonly GatewayMeter _meter;
     private readonly NodeChecks _checks;
     private readonly OperatorPages _pages;
+    private readonly Lazy<PrometheusPage> _metrics;
+    private readonly MetricsPort? _metricsPort;
+    private readonly ILoggingAdapter _securityLog;
     private readonly HttpAnswers _answers = new();
+    private readonly CancellationTokenSource _stopping = new();
 
     private HttpGateway(IKvBackend backend, GatewaySettings settings, Action<Exception, string> log, ILoggingAdapter tlsLog)
     {
-        (_backend, _settings, _log) = (backend, settings, log);
+        (_backend, _settings, _log, _securityLog) = (backend, settings, log, tlsLog);
+        (_socket, var metricsSocket) = BindPorts(settings);
         _node = new ServedNode(backend, settings);
         _services = new EtcdServices(_node, settings);
-        var address = new IPEndPoint(Resolve(settings.Host), settings.Port);
-        _socket = SocketTransportOptions.CreateDefaultBoundListenSocket(address);
-        var bound = (IPEndPoint)_socket.LocalEndPoint!;
-        var shown = ListeningSocket.IsWildcard(settings.Host) ? new IPEndPoint(IPAddress.Parse(settings.Host), bound.Port) : bound;
-        Address = $"{(settings.Certificates is null ? "http" : "https")}://{shown}";
+        Address = $"{(settings.Certificates is null ? "http" : "https")}://{Shown(settings.Host, _socket)}";
         _meter = new GatewayMeter(_node, () => _services.Watchers);
         _checks = new NodeChecks(_node);
-        _pages = new OperatorPages(_node, _checks, _answers, settings);
+        _metrics = new(() => new PrometheusPage(backend.Node));
+        _pages = new OperatorPages(_node, _checks, _answers, settings, _metrics);
+        if (metricsSocket is not null)
+        {
+            var answers = new HttpAnswers();
+            _metricsPort = new MetricsPort(metricsSocket, new OperatorPages(_node, _checks, answers, settings, _metrics), answers, log);
+            MetricsAddress = $"http://{Shown(MetricsHostOf(settings), metricsSocket)}";
+        }
         var budget = new CallBudget(settings.MaxBytesUnderWay);
         _grpc = new GrpcServices(_services, settings, budget, _meter, log);
         _json = new JsonServices(_services, settings, budget, _meter, _answers);
@@ -100,6 +112,12 @@ public sealed class HttpGateway : IAsyncDisposable
     /// <summary>Where the gateway listens: <c>http://127.0.0.1:2379</c>, or <c>https</c>.</summary>
     public string Address { get; }
 
+    /// <summary>The URL of the port for probes and metrics, such as <c>http://127.0.0.1:2381</c>; null if there is none.</summary>
+    public string? MetricsAddress { get; }
+
+    /// <summary>The paths that the client port serves over HTTP, apart from gRPC's.</summary>
+    internal IEnumerable<string> Paths => _pages.Paths.Concat(JsonServices.Paths.Values.SelectMany(paths => paths));
+
     /// <summary>How many watches follow the store's changes as they happen.</summary>
     internal int Watchers => _services.Watchers;
 
@@ -109,33 +127,52 @@ public sealed class HttpGateway : IAsyncDisposable
     /// <param name="backend">The node.</param>
     /// <param name="settings">Where to listen, and limits.</param>
     /// <param name="log">Receives each internal gateway failure, with the request path.</param>
-    /// <param name="tlsLog">Logs rejected TLS clients and reloaded certificates.</param>
+    /// <param name="tlsLog">Logs rejected TLS clients, reloaded certificates, and a store that is open to all clients.</param>
     /// <exception cref="IOException">The address cannot be listened on; the message names it and the settings.</exception>
     public static HttpGateway Bind(IKvBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
-        ILoggingAdapter? tlsLog = null)
-    {
-        try
-        {
-            return new HttpGateway(backend, settings, log ?? ((_, _) => { }), tlsLog ?? NoLogger.Instance);
-        }
-        catch (SocketException e)
-        {
-            throw CannotServe(settings, e);
-        }
-    }
+        ILoggingAdapter? tlsLog = null) => new(backend, settings, log ?? ((_, _) => { }), tlsLog ?? NoLogger.Instance);
 
     /// <summary>Checks that the address is free, so that a node that cannot serve clients does not start.</summary>
     /// <exception cref="IOException">The address is in use or not local; the message names it and the settings.</exception>
     public static void RequireFree(GatewaySettings settings)
     {
+        var (clients, metrics) = BindPorts(settings);
+        clients.Dispose();
+        metrics?.Dispose();
+    }
+
+    private static (Socket Clients, Socket? Metrics) BindPorts(GatewaySettings settings)
+    {
+        var clients = BindPort(settings.Host, settings.Port, ClientKeys);
         try
         {
-            SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(Resolve(settings.Host), settings.Port)).Dispose();
+            return (clients, settings.MetricsPort is { } port ? BindPort(MetricsHostOf(settings), port, MetricsKeys) : null);
+        }
+        catch (IOException)
+        {
+            clients.Dispose();
+            throw;
+        }
+    }
+
+    private static Socket BindPort(string host, int port, string keys)
+    {
+        try
+        {
+            return SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(Resolve(host), port));
         }
         catch (SocketException e)
         {
-            throw CannotServe(settings, e);
+            throw CannotServe(host, port, keys, e);
         }
+    }
+
+    private static string MetricsHostOf(GatewaySettings settings) => settings.MetricsHost.Length > 0 ? settings.MetricsHost : settings.Host;
+
+    private static IPEndPoint Shown(string host, Socket socket)
+    {
+        var bound = (IPEndPoint)socket.LocalEndPoint!;
+        return ListeningSocket.IsWildcard(host) ? new IPEndPoint(IPAddress.Parse(host), bound.Port) : bound;
     }
 
     /// <summary>Serves <paramref name="backend"/> from now on.</summary>
@@ -144,6 +181,7 @@ public sealed class HttpGateway : IAsyncDisposable
         Action<Exception, string>? log = null, ILoggingAdapter? tlsLog = null)
     {
         var gateway = Bind(backend, settings, log, tlsLog);
+        await gateway.ListenForMetrics();
         await gateway.Listen();
         return gateway;
     }
@@ -151,12 +189,13 @@ public sealed class HttpGateway : IAsyncDisposable
     /// <summary>
     /// Starts listening once the store is readable through the node. Until then connections are refused, so clients and load balancers can
     /// safely fail over. A node that still cannot serve after the request timeout listens anyway, to report why. A node that only needs
-    /// time, for a large state or a slow disk, gets a minute.
+    /// time, for a large state or a slow disk, gets a minute. The metrics port opens at once.
     /// </summary>
     /// <param name="cancel">Cancels the wait; the gateway then does not listen.</param>
     /// <exception cref="IOException">The address is no longer available; the message names it and the settings.</exception>
     public async Task ListenOnceServing(CancellationToken cancel)
     {
+        await ListenForMetrics();
         for (var clock = Stopwatch.StartNew(); !await IsReadInTime(cancel) && clock.Elapsed < StartsWithin;)
             if (!(await _backend.Status(cancel)).IsStarting) break;
         await Listen();
@@ -181,12 +220,26 @@ public sealed class HttpGateway : IAsyncDisposable
     {
         try
         {
+            _checks.WhyClientPortIsClosed = null; // first, so that no request on that port sees the reason
             await _server.StartAsync(new Application(this), CancellationToken.None);
             _backend.ServesAt(ClientUrl);
         }
         catch (Exception e) when (e is IOException or SocketException or InvalidOperationException)
         {
-            throw CannotServe(_settings, e);
+            throw CannotServe(_settings.Host, _settings.Port, ClientKeys, e);
+        }
+        _ = OpenStoreWarning.LogAsync(_node, _settings, Shown(_settings.Host, _socket), _securityLog, _stopping.Token);
+    }
+
+    private async Task ListenForMetrics()
+    {
+        try
+        {
+            if (_metricsPort is not null) await _metricsPort.StartAsync();
+        }
+        catch (Exception e) when (e is IOException or SocketException or InvalidOperationException)
+        {
+            throw CannotServe(MetricsHostOf(_settings), _settings.MetricsPort!.Value, MetricsKeys, e);
         }
     }
 
@@ -219,11 +272,11 @@ public sealed class HttpGateway : IAsyncDisposable
     private static IPAddress Resolve(string host) =>
         ListeningSocket.IsWildcard(host) && Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : ListeningSocket.LocalAddress(host);
 
-    private static IOException CannotServe(GatewaySettings settings, Exception e)
+    private static IOException CannotServe(string host, int port, string keys, Exception e)
     {
         var why = (e as SocketException ?? e.InnerException as SocketException)?.SocketErrorCode == SocketError.AddressAlreadyInUse
             ? "the port is in use" : e.Message;
-        return new IOException($"cannot serve HTTP on {settings.Host}:{settings.Port} (akkapaxos.gateway.host and port): {why}", e);
+        return new IOException($"cannot serve HTTP on {host}:{port} ({keys}): {why}", e);
     }
 
     private static KestrelServerOptions Limits()
@@ -321,6 +374,7 @@ public sealed class HttpGateway : IAsyncDisposable
     {
         _port.Refuse(); // first, or a client that is told to close could reconnect and be reset
         _answers.IsDraining = true;
+        _checks.WhyClientPortIsClosed = "the node is shutting down";
         // A client that was waiting for another node until now also gets the quiet period to send its next request.
         _answers.NoteAnswer();
         await _port.Drain();
@@ -333,6 +387,8 @@ public sealed class HttpGateway : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+        await _stopping.CancelAsync();
+        _metricsPort?.Dispose();
         await _services.DisposeAsync();
         await _server.StopAsync(patience.Token);
         _server.Dispose();
@@ -341,7 +397,7 @@ public sealed class HttpGateway : IAsyncDisposable
         _node.Authenticator.Dispose();
         _node.Leader.Dispose();
         _meter.Dispose();
-        _pages.Dispose();
+        if (_metrics.IsValueCreated) _metrics.Value.Dispose();
         _socket.Dispose(); // Kestrel disposes of it only where it has listened
     }
 

@@ -69,10 +69,10 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         Assert.EndsWith($"node {Id(1)} cannot be drained: without it, carts needs 3 replicas, but only 2 nodes can host it; add a node",
             await Fails(5, $"drain {Name(1)}"));
         Assert.Contains($"{Id(2)} ({Name(2)})", await Fails(5, $"drain {Name(5)}"));
-        Assert.Equal(HttpStatusCode.BadRequest, (await Http.PostAsync($"{Url(5)}/placement/drain", null)).StatusCode);
-        using var proxied = new HttpRequestMessage(HttpMethod.Post, $"{Url(5)}/placement/drain?node={Id(1)}");
-        proxied.Headers.Add("Via", "1.1 proxy");
-        Assert.Equal(HttpStatusCode.Forbidden, (await Http.SendAsync(proxied)).StatusCode);
+        using var withoutNode = new HttpRequestMessage(HttpMethod.Post, $"{Url(5)}/placement/drain");
+        var token = AdminToken.Of(_apps[5].Services.GetRequiredService<Akka.Actor.ActorSystem>());
+        withoutNode.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync(token.Save()!));
+        Assert.Equal(HttpStatusCode.BadRequest, (await Http.SendAsync(withoutNode)).StatusCode);
 
         await Start([4], host);
         await Settled(5, 1, 2, 3, 4);

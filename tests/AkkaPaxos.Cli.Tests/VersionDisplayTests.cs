@@ -1,5 +1,7 @@
+using AkkaPaxos.Hosting;
 using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
+using Microsoft.AspNetCore.Builder;
 using PuppeteerSharp;
 
 namespace AkkaPaxos.Cli.Tests;
@@ -20,7 +22,16 @@ public sealed class VersionDisplayTests : WebServiceTestBase
 
     private async Task StartAtVersion2()
     {
-        await Start();
+        await Start(map: app =>
+        {
+            app.Use((context, next) =>
+            {
+                context.Response.Headers.ContentSecurityPolicy = "default-src 'self'";
+                context.Response.Headers.XContentTypeOptions = "nosniff";
+                return next(context);
+            });
+            app.MapPaxos();
+        });
         await Ready(1);
         await Eventually.Holds(async () => (await Paxos.Get(SystemOf(1), "bills").Status()).Version == 2);
     }
@@ -35,7 +46,7 @@ public sealed class VersionDisplayTests : WebServiceTestBase
 
     [FactWithBrowser]
     [Trait("Circle", "outer")]
-    public async Task The_dashboard_works_below_a_prefix_and_without_a_store()
+    public async Task The_dashboard_works_below_a_prefix_without_a_store_and_under_a_content_security_policy()
     {
         await StartAtVersion2();
         await using var browser = await Puppeteer.LaunchAsync(new() { ExecutablePath = Browsers.Chromium, Args = ["--no-sandbox"] });
@@ -44,6 +55,7 @@ public sealed class VersionDisplayTests : WebServiceTestBase
         var text = "";
         await Eventually.Holds(async () => (text = await page.EvaluateExpressionAsync<string>("document.body.innerText"))
             .StartsWith("Healthy") && text.Contains("peak "), () => text);
+        Assert.Equal("grid", await page.EvaluateExpressionAsync<string>("getComputedStyle(document.querySelector('.figures')).display"));
         Assert.Contains("Slots applied per second", text);
         Assert.Contains("state machine version\n2", text);
         Assert.Matches(@"orders\tavailable\tnode 1\t1\t\d+\t1", text);

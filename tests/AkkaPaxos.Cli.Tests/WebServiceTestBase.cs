@@ -16,6 +16,8 @@ public abstract class WebServiceTestBase : IAsyncLifetime
 {
     protected static readonly string[] AllGroups = ["carts-1", "carts-2", "orders"];
 
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { AllowAutoRedirect = false });
+
     private readonly int[] _ports = Ports.Free(4);
     private readonly Dictionary<int, WebApplication> _apps = [];
 
@@ -29,7 +31,7 @@ public abstract class WebServiceTestBase : IAsyncLifetime
         public ulong Checksum => (ulong)_count;
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => BitConverter.GetBytes(operation.IsEmpty ? ++_count
-            : operation.Span.SequenceEqual(Poison) ? throw new FormatException("poison") : _count = -1);
+            : operation.Span.SequenceEqual(Poison) ? throw new FormatException("a private text") : _count = -1);
 
         public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_count);
 
@@ -60,6 +62,22 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     protected string Url(int node = 1) => _apps[node].Urls.Single();
 
     protected ActorSystem SystemOf(int node) => _apps[node].Services.GetRequiredService<ActorSystem>();
+
+    /// <summary>The file with a node's admin token, and its content.</summary>
+    protected string TokenFile(int node = 1) => AdminToken.Of(SystemOf(node)).Save()!;
+
+    protected string Token(int node = 1) => File.ReadAllText(TokenFile(node));
+
+    /// <summary>Sends "METHOD PATH [BODY]" to node 1, with headers as "Name: value". It follows no redirect.</summary>
+    protected async Task<(int Status, string Body)> Send(string request, params string[] headers)
+    {
+        var parts = request.Split(' ');
+        using var message = new HttpRequestMessage(new HttpMethod(parts[0]), $"{Url()}{parts[1]}");
+        if (parts.Length > 2) message.Content = new StringContent(parts[2]);
+        foreach (var header in headers.Select(h => h.Split(": "))) message.Headers.TryAddWithoutValidation(header[0], header[1]);
+        using var response = await Http.SendAsync(message);
+        return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
 
     protected string Members(string group, int node = 1) => string.Join(", ",
         Paxos.Get(SystemOf(node), group).Settings.Membership.Latest.Members.Select(m => m.Votes ? $"{m.Id}" : $"learner {m.Id}"));

@@ -67,10 +67,11 @@ public sealed partial class PodsTests : RealProcesses
         }
     }
 
-    private string Url(int pod, string path) => $"http://{new IPEndPoint(IPAddress.Parse(_pods[pod].Address), 2379)}{path}";
+    private string Url(int pod, string path, int port = 2379) =>
+        $"http://{new IPEndPoint(IPAddress.Parse(_pods[pod].Address), port)}{path}";
 
     private Task Ready(int pod) => Until(() => $"pod {pod} is not ready: {File.ReadAllText($"{Folder}/{pod}.log")}",
-        () => Succeeds(Http.GetAsync(Url(pod, "/readyz"))));
+        () => Succeeds(Http.GetAsync(Url(pod, "/readyz", port: 2381))));
 
     private async Task Write(ConcurrentQueue<string> acknowledged, CancellationToken until)
     {

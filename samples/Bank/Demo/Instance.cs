@@ -6,11 +6,12 @@ namespace Bank.Demo;
 internal sealed class Instance : IDisposable
 {
     private readonly Process _process;
+    private readonly string _data;
     private volatile bool _isEnding;
 
     public Instance(int number, string directory)
     {
-        (Number, Log) = (number, Path.Combine(directory, $"{number}.log"));
+        (Number, Log, _data) = (number, Path.Combine(directory, $"{number}.log"), Path.Combine(directory, $"{number}"));
         Http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
         {
             BaseAddress = new Uri($"http://127.0.0.1:{6090 + number}"),
@@ -20,7 +21,7 @@ internal sealed class Instance : IDisposable
         _process = Process.Start(new ProcessStartInfo("/bin/sh",
         [
             "-c", "exec \"$@\" >\"$0\" 2>&1", Log, "dotnet", typeof(Instance).Assembly.Location, $"--urls={Http.BaseAddress}",
-            $"--Akka:Remote:DotNetty:Tcp:Port={4090 + number}", $"--AkkaPaxos:DataDirectory={Path.Combine(directory, $"{number}")}",
+            $"--Akka:Remote:DotNetty:Tcp:Port={4090 + number}", $"--AkkaPaxos:DataDirectory={_data}",
         ])
         { WorkingDirectory = AppContext.BaseDirectory })!;
     }
@@ -49,6 +50,14 @@ internal sealed class Instance : IDisposable
         {
             return false; // not listening yet
         }
+    }
+
+    /// <summary>Posts a change of the cluster, which needs the admin token from the data directory.</summary>
+    public async Task<HttpResponseMessage> AdministerAsync(string path, CancellationToken cancellationToken)
+    {
+        var token = await File.ReadAllTextAsync(Path.Combine(_data, "admin.token"), cancellationToken);
+        using var request = new HttpRequestMessage(HttpMethod.Post, path) { Headers = { Authorization = new("Bearer", token) } };
+        return await Http.SendAsync(request, cancellationToken);
     }
 
     /// <summary>Sends SIGTERM, and waits for the process to exit.</summary>

@@ -132,7 +132,7 @@ internal sealed class Scenario(string directory, CancellationToken cancellationT
 
     private async Task DrainAsync(Instance instance)
     {
-        using var response = await _serving[^1].Http.PostAsync($"/paxos/placement/drain?node={instance.Address}", null, cancellationToken);
+        using var response = await _serving[^1].AdministerAsync($"/paxos/placement/drain?node={instance.Address}", cancellationToken);
         if (!response.IsSuccessStatusCode) throw new HttpRequestException(await response.Content.ReadAsStringAsync(cancellationToken));
         await WaitUntilAsync($"instance {instance.Number} is not drained",
             async () => (await GetPlacementAsync()).Find(instance)?.State == "Drained");

@@ -199,6 +199,7 @@ internal static class NodeCommand
             {
                 gateway.ServeIn(system, settings.Group);
                 log.Info("listening at {0} for peers", settings.Address);
+                if (gateway.MetricsAddress is { } metrics) log.Info("listening at {0} for probes and metrics", metrics);
                 using var heap = new IdleHeap(() => paxos.Groups.All(group => group.Ticks.IsQuiescent));
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, log, ended.Token);

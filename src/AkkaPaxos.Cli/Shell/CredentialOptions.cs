@@ -9,8 +9,8 @@ internal sealed class CredentialOptions
 {
     private readonly Option<string?> _token = new("--token-file")
     {
-        Description = "Send the bearer token in this file, for a web service with an authorization policy. Default: the token in the "
-            + "environment variable AKKAPAXOS_TOKEN.",
+        Description = "Send the bearer token in this file: one that a web service's authorization policy accepts, or its admin.token. "
+            + "Default: the token in the environment variable AKKAPAXOS_TOKEN.",
         HelpName = "FILE",
     };
 

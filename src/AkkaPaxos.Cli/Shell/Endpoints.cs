@@ -24,7 +24,7 @@ internal sealed class Endpoints : IDisposable
     private const string NoGateway = "the server is not an AkkaPaxos gateway";
 
     private readonly HttpClient _http;
-    private readonly SocketsHttpHandler _handler;
+    private readonly RedirectHandler _redirects;
     // Longer than a gateway's own request-timeout, as the gateway's error says more than a time-out here.
     private TimeSpan _timeout;
     private readonly TimeSpan _timeoutOfAll;
@@ -33,10 +33,10 @@ internal sealed class Endpoints : IDisposable
 
     private Endpoints(IReadOnlyList<string> all, TimeSpan? timeout, AuthenticateRequest? user, SocketsHttpHandler handler)
     {
-        _handler = handler;
+        _redirects = new RedirectHandler(new AdminTokenHandler(handler));
         (All, _timeout, _timeoutOfAll, _timeoutOfBulk) =
             (all, timeout ?? TimeSpan.FromSeconds(10), timeout ?? TimeSpan.FromSeconds(3), timeout ?? TimeSpan.FromSeconds(60));
-        _http = new HttpClient(new UserHandler(user, [.. all.Select(e => new Uri($"{Url(e)}/"))], handler))
+        _http = new HttpClient(new UserHandler(user, [.. all.Select(e => new Uri($"{Url(e)}/"))], _redirects))
         {
             Timeout = Timeout.InfiniteTimeSpan,
         };
@@ -86,7 +86,7 @@ internal sealed class Endpoints : IDisposable
     {
         foreach (var (name, value) in headers)
         {
-            _handler.AllowAutoRedirect = false; // a redirect would take the credentials to another server
+            _redirects.IsEnabled = false;
             if (!_http.DefaultRequestHeaders.TryAddWithoutValidation(name, value))
                 throw new CliException("a header from --header-file or AKKAPAXOS_HEADER does not have a valid request header name", 2);
         }
@@ -115,6 +115,7 @@ internal sealed class Endpoints : IDisposable
         if (pinned is not null) tls.RemoteCertificateValidationCallback = LocalGateway.Pin(pinned);
         return new Endpoints(all, timeout, credentials, new SocketsHttpHandler
         {
+            AllowAutoRedirect = false,
             ConnectTimeout = dialTimeout ?? DefaultDialTimeout,
             SslOptions = tls,
             Proxy = ProxyRules.Http,
@@ -499,18 +500,26 @@ internal sealed class Endpoints : IDisposable
         : e.Message;
 
     private static bool IsDenied(HttpResponseMessage response) =>
-        response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
+        response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden || RedirectHandler.TargetOf(response) is not null;
 
     /// <summary>Explains a failure without a gateway's error in its body, which comes from a web service or a proxy.</summary>
-    private static string Why(HttpResponseMessage response) =>
-        IsDenied(response)
-            ? $"access denied (HTTP {(int)response.StatusCode}): pass credentials that the service's policy accepts in AKKAPAXOS_TOKEN, "
-                + "--token-file or --header-file"
-        : response.Headers.Location is { } location
-            ? $"redirected to {location.OriginalString.Split('?')[0]}: use that URL, or check the credentials if it is a login page"
-        : response.StatusCode == HttpStatusCode.NotFound && response.RequestMessage?.RequestUri?.Segments.Length == 2
-            ? $"{NoGateway}; for a web service, append the prefix of MapPaxos, such as /paxos"
-        : NoGateway;
+    private static string Why(HttpResponseMessage response)
+    {
+        const string Advice = "pass credentials that the service's policy accepts in AKKAPAXOS_TOKEN, --token-file or --header-file";
+        if (RedirectHandler.TargetOf(response)?.GetLeftPart(UriPartial.Path) is { } target)
+            return RedirectHandler.IsLogin(response) ? $"access denied (redirected to {target}): {Advice}"
+                : $"redirected to {target}: use that server's URL as the endpoint";
+        var status = $"HTTP {(int)response.StatusCode}";
+        return response.StatusCode switch
+        {
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => $"access denied ({status}): {Advice}",
+            HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError =>
+                $"{status} from a proxy or the service's middleware, such as a rate limiter: check their logs",
+            HttpStatusCode.NotFound when response.RequestMessage?.RequestUri?.Segments.Length == 2 =>
+                $"{NoGateway}; for a web service, append the prefix of MapPaxos, such as /paxos",
+            _ => $"{NoGateway} ({status})",
+        };
+    }
 
     /// <summary>The message of a gateway's error; null where the answer is not a gateway's.</summary>
     private static string? ErrorIn(string body)

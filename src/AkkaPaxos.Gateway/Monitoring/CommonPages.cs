@@ -15,10 +15,19 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
     private static readonly TimeSpan SkipTimeout = TimeSpan.FromSeconds(50);
 
     /// <summary>A page for browsers that shows the cluster's health with advice, from <c>/status</c> and <c>/metrics</c>.</summary>
+    /// <remarks>
+    /// A content security policy usually forbids inline scripts and styles. The page names them by a query, which works under any prefix.
+    /// </remarks>
     public static async Task Dashboard(HttpContext context)
     {
-        context.Response.ContentType = "text/html; charset=utf-8";
-        await using var page = typeof(CommonPages).Assembly.GetManifestResourceStream("dashboard.html")!;
+        var (extension, type) = (string?)context.Request.Query["file"] switch
+        {
+            "js" => ("js", "javascript"),
+            "css" => ("css", "css"),
+            _ => ("html", "html"),
+        };
+        context.Response.ContentType = $"text/{type}; charset=utf-8";
+        await using var page = typeof(CommonPages).Assembly.GetManifestResourceStream($"dashboard.{extension}")!;
         await page.CopyToAsync(context.Response.Body, context.RequestAborted);
     }
 

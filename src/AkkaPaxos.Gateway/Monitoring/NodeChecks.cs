@@ -18,6 +18,9 @@ internal sealed class NodeChecks(ServedNode node)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     private const string Corrupt = "CORRUPT";
 
+    /// <summary>Why the client port refuses connections; null while it accepts them. The metrics port is open for longer.</summary>
+    public string? WhyClientPortIsClosed { get; set; } = "the node is starting";
+
     /// <summary>
     /// Fails only if a restart would heal the node. It would not bring back a majority or a membership, and a replica that failed
     /// deterministically would fail again, while its acceptor is needed for votes.

@@ -8,44 +8,63 @@ namespace AkkaPaxos.Gateway.Monitoring;
 /// The paths beside etcd's API that operators and their programs read. <c>/livez</c> says whether to restart the node, <c>/readyz</c>
 /// whether the next node may be stopped, and <c>/health</c> whether clients can use the store; their parameters and texts are etcd's.
 /// </summary>
-internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnswers answers, GatewaySettings settings) : IDisposable
+internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnswers answers, GatewaySettings settings,
+    Lazy<PrometheusPage> metrics)
 {
-    private readonly Lazy<PrometheusPage> _metrics = new(() => new PrometheusPage(node.Backend.Node));
     private readonly CommonPages _common = new(node, answers);
     private readonly PlacementPages _placement = new(node, answers);
     private readonly BackupPage _backup = new();
 
-    /// <summary>Serves a request; null where there is no such page.</summary>
-    public Task? Serve(HttpContext context, string path) => path switch
+    /// <summary>The handlers by path. All accept <c>GET</c> and <c>HEAD</c>, unless they name a method.</summary>
+    private Dictionary<string, (string? Method, Func<HttpContext, Task> Serve)> Pages => field ??= new()
     {
-        // HAProxy by default asks this way whether a server is there.
-        "/" when HttpMethods.IsOptions(context.Request.Method) => Task.CompletedTask,
-        "/" => Get(context, CommonPages.Dashboard),
-        "/health" => Get(context, Health),
-        _ when path == "/livez" || path.StartsWith("/livez/", StringComparison.Ordinal) => Get(context, Livez),
-        _ when path == "/readyz" || path.StartsWith("/readyz/", StringComparison.Ordinal) => Get(context, Readyz),
-        "/status" => Get(context, Status),
-        "/metrics" => Get(context, Metrics),
-        "/snapshot" => Get(context, Snapshot),
-        "/backup" => Get(context, c => _backup.Serve(c, node)),
-        "/skip" => answers.Only(HttpMethods.Post, context, _common.Skip),
-        "/placement" => Get(context, Placement),
-        "/placement/drain" => answers.Only(HttpMethods.Post, context, _placement.Drain),
-        "/placement/undrain" => answers.Only(HttpMethods.Post, context, _placement.Undrain),
-        "/trace" => Get(context, Trace),
-        "/resources" => Get(context, c => answers.Answer(c, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
-        "/version" => Get(context, Version),
-        _ => null,
+        ["/"] = (null, CommonPages.Dashboard),
+        ["/health"] = (null, Health),
+        ["/livez"] = (null, Livez),
+        ["/readyz"] = (null, Readyz),
+        ["/status"] = (null, Status),
+        ["/metrics"] = (null, Metrics),
+        ["/placement"] = (null, Placement),
+        ["/trace"] = (null, Trace),
+        ["/resources"] = (null, context => answers.Answer(context, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
+        ["/version"] = (null, Version),
+        ["/snapshot"] = (HttpMethods.Get, Snapshot),
+        ["/backup"] = (HttpMethods.Get, context => _backup.Serve(context, node)),
+        ["/skip"] = (HttpMethods.Post, _common.Skip),
+        ["/placement/drain"] = (HttpMethods.Post, _placement.Drain),
+        ["/placement/undrain"] = (HttpMethods.Post, _placement.Undrain),
     };
 
-    private Task Get(HttpContext context, Func<HttpContext, Task> page) => answers.Only(HttpMethods.Get, context, page);
+    /// <summary>The paths of all pages.</summary>
+    public IEnumerable<string> Paths => Pages.Keys;
+
+    /// <summary>Serves a request; null if there is no such page.</summary>
+    public Task? Serve(HttpContext context, string path)
+    {
+        // HAProxy's default health check.
+        if (path == "/" && HttpMethods.IsOptions(context.Request.Method)) return Task.CompletedTask;
+        if (!Pages.TryGetValue(PageOf(path), out var page)) return null;
+        return page.Method is null && HttpMethods.IsHead(context.Request.Method)
+            ? page.Serve(context) : answers.Only(page.Method ?? HttpMethods.Get, context, page.Serve);
+    }
+
+    /// <summary>Serves a request for a probe or the metrics; null for any other page.</summary>
+    public Task? ServeMonitoring(HttpContext context, string path) =>
+        PageOf(path) is "/health" or "/livez" or "/readyz" or "/metrics" ? Serve(context, path) : null;
+
+    // A path such as /readyz/vote selects one check.
+    private static string PageOf(string path) => path.StartsWith("/livez/", StringComparison.Ordinal) ? "/livez"
+        : path.StartsWith("/readyz/", StringComparison.Ordinal) ? "/readyz" : path;
 
     // Health -------------------------------------------------------------------------------------------------------------
 
     private Task Livez(HttpContext context) => Checked(context, "/livez", checks.Live());
 
-    private async Task Readyz(HttpContext context) =>
-        await Checked(context, "/readyz", (await checks.Ready(context.RequestAborted)).Checks);
+    private async Task Readyz(HttpContext context)
+    {
+        var all = (await checks.Ready(context.RequestAborted)).Checks;
+        await Checked(context, "/readyz", checks.WhyClientPortIsClosed is { } why ? [.. all, new("client_port", why)] : all);
+    }
 
     private Task Checked(HttpContext context, string path, IReadOnlyList<Check> all) =>
         _common.Checks(context, context.Request.Path.Value == path ? null : context.Request.Path.Value![(path.Length + 1)..], all);
@@ -53,7 +72,9 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     private async Task Health(HttpContext context)
     {
         var query = context.Request.Query;
-        if (await checks.WhyUnhealthy(query["exclude"], query["serializable"] == "true", context.RequestAborted) is not { } reason)
+        var reason = await checks.WhyUnhealthy(query["exclude"], query["serializable"] == "true", context.RequestAborted)
+            ?? checks.WhyClientPortIsClosed;
+        if (reason is null)
         {
             await answers.Answer(context, StatusCodes.Status200OK, """{"health":"true"}""");
             return;
@@ -79,10 +100,10 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         await answers.Answer(context, status, GatewayJson.Default.NodeReport);
     }
 
-    private Task Placement(HttpContext context)
+    private async Task Placement(HttpContext context)
     {
         LetOtherNodesPagesRead(context);
-        return _placement.Status(context);
+        await answers.Answer(context, await _placement.GetStatus(context.RequestAborted), GatewayJson.Default.PlacementStatus);
     }
 
     // The page of a node that has stopped, or is cut off, goes on with what the other nodes say.
@@ -92,7 +113,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     {
         LetOtherNodesPagesRead(context);
         context.Response.ContentType = PrometheusPage.ContentType;
-        return _metrics.Value.Write(context.Response.Body, context.RequestAborted);
+        return metrics.Value.Write(context.Response.Body, context.RequestAborted);
     }
 
     private async Task Trace(HttpContext context)
@@ -123,10 +144,5 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
                     context.RequestAborted);
             },
             context.RequestAborted);
-    }
-
-    public void Dispose()
-    {
-        if (_metrics.IsValueCreated) _metrics.Value.Dispose();
     }
 }

@@ -9,15 +9,14 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
     private PaxosPlacement Placement => node.Placement ?? throw Refusal.Of(StatusCode.FailedPrecondition,
         $"akkapaxos: node {node.Id} has no placement, because none of its groups has replicas; use the member commands");
 
-    /// <summary><c>GET /placement</c>.</summary>
-    public async Task Status(HttpContext context) =>
-        await answers.Answer(context, await Placement.GetStatusAsync(context.RequestAborted), GatewayJson.Default.PlacementStatus);
+    /// <summary>The answer to <c>GET /placement</c>.</summary>
+    public async Task<PlacementStatus> GetStatus(CancellationToken cancel) => await Placement.GetStatusAsync(cancel);
 
     /// <summary><c>POST /placement/drain?node=NODE</c>: starts a drain, and does not wait for it.</summary>
-    public Task Drain(HttpContext context) => Change(context, Placement.StartDrainAsync);
+    public Task Drain(HttpContext context) => Change(context, (name, cancel) => Placement.StartDrainAsync(name, cancel));
 
     /// <summary><c>POST /placement/undrain?node=NODE</c>.</summary>
-    public Task Undrain(HttpContext context) => Change(context, Placement.UndoDrainAsync);
+    public Task Undrain(HttpContext context) => Change(context, (name, cancel) => Placement.UndoDrainAsync(name, cancel));
 
     private async Task Change(HttpContext context, Func<string, CancellationToken, Task<DrainRecorded>> change)
     {

@@ -36,7 +36,10 @@ public sealed class PlacedBackupTests
         await Task.WhenAll(ids.Select(id => AccountsOf(router)[$"{id}"].SubmitAsync(new Deposit(id), Patient)));
         var file = $"{old.DataDirectory(1)}.backup";
         using (var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }))
+        {
+            http.DefaultRequestHeaders.Authorization = new("Bearer", await File.ReadAllTextAsync($"{old.DataDirectory(4)}/admin.token"));
             await File.WriteAllBytesAsync(file, await http.GetByteArrayAsync($"{router.Urls.Single()}/paxos/backup"));
+        }
         await router.StopAsync();
         await old.Stop(1, 2, 3);
 

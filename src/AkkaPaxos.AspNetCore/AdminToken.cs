@@ -1,0 +1,95 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.Gateway.Access;
+using AkkaPaxos.Node;
+using AkkaPaxos.Storage;
+using Microsoft.AspNetCore.Http;
+
+namespace AkkaPaxos.Hosting;
+
+/// <summary>
+/// The secret that makes a caller an operator if <c>MapPaxos</c> has no policy. Each start generates a new one. Its file is in the data
+/// directory, so it is readable only by users who can read the data anyway.
+/// </summary>
+internal sealed class AdminToken : IExtension
+{
+    private sealed class Id : ExtensionIdProvider<AdminToken>
+    {
+        public override AdminToken CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+
+    private readonly ActorSystem _system;
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64, lowercase: true);
+    private readonly Lock _lock = new();
+    private string? _file;
+    private string? _temporaryDirectory;
+    private bool _hasWarned;
+
+    private AdminToken(ActorSystem system)
+    {
+        _system = system;
+        system.RegisterOnTermination(Delete);
+    }
+
+    /// <summary>The token of a node, which all calls of <c>MapPaxos</c> share.</summary>
+    public static AdminToken Of(ActorSystem system) => system.WithExtension<AdminToken, Id>();
+
+    /// <summary>Whether a request has the token, in its own header or as a bearer token.</summary>
+    public bool IsIn(HttpRequest request) =>
+        AreEqual(request.Headers[AdminTokenOffer.TokenHeader], _secret) || AreEqual(request.Headers.Authorization, $"Bearer {_secret}");
+
+    private static bool AreEqual(string? presented, string expected) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(presented ?? ""), Encoding.UTF8.GetBytes(expected));
+
+    /// <summary>Names the token's file in a response, so that a local program can read it and retry.</summary>
+    public void Offer(HttpContext context)
+    {
+        if (Save() is { } file && context.Connection is { LocalIpAddress: { } address, LocalPort: var port })
+            context.Response.Headers[AdminTokenOffer.OfferHeader] = AdminTokenOffer.Format(file, _secret, new IPEndPoint(address, port));
+    }
+
+    /// <summary>Writes the token's file unless it exists, and returns its path; null if no directory is writable.</summary>
+    public string? Save()
+    {
+        lock (_lock)
+        {
+            if (File.Exists(_file)) return _file;
+            var node = PaxosNode.Of(_system).Settings.Shared;
+            // Backups and member changes matter most when the data disk is full or failing.
+            return _file = (node.IsInMemory ? null : TryWrite(() => node.DataDirectory)) ?? TryWrite(NewTemporaryDirectory);
+        }
+    }
+
+    private string NewTemporaryDirectory()
+    {
+        if (Directory.Exists(_temporaryDirectory)) Directory.Delete(_temporaryDirectory, recursive: true);
+        return _temporaryDirectory = Directory.CreateTempSubdirectory("akkapaxos-admin-").FullName;
+    }
+
+    private string? TryWrite(Func<string> directory)
+    {
+        try
+        {
+            var path = Path.GetFullPath(Path.Combine(directory(), AdminTokenOffer.FileName));
+            File.Delete(path);
+            using (var file = PrivateFiles.CreateNew(path)) file.Write(Encoding.ASCII.GetBytes(_secret));
+            return path;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!_hasWarned) _system.Log.Warning("cannot write the admin token; a temporary directory is used if possible: {0}", e.Message);
+            _hasWarned = true;
+            return null;
+        }
+    }
+
+    // A token in the data directory stays: the next process may already have replaced it.
+    private void Delete()
+    {
+        lock (_lock)
+            if (Directory.Exists(_temporaryDirectory)) Directory.Delete(_temporaryDirectory, recursive: true);
+    }
+}
