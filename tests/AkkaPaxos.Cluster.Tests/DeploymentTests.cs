@@ -48,6 +48,18 @@ public sealed class DeploymentTests : RealProcesses
     }
 
     [Fact]
+    public async Task A_boot_does_not_wait_for_a_node_without_a_majority()
+    {
+        Directory.CreateDirectory($"{Folder}/multi-user.target.wants");
+        File.Copy(Repository.PathOf("deploy/akkapaxos.service"), $"{Folder}/akkapaxos.service");
+        File.CreateSymbolicLink($"{Folder}/multi-user.target.wants/akkapaxos.service", "../akkapaxos.service");
+        var (_, dump) = await Programs.Run(Folder, ["systemd-analyze", "verify", "--man=no", "multi-user.target"],
+            ("SYSTEMD_UNIT_PATH", $"{Folder}:"), ("SYSTEMD_LOG_LEVEL", "debug"));
+        Assert.Contains("Wants: akkapaxos.service", dump);
+        Assert.DoesNotContain("After: akkapaxos.service", dump);
+    }
+
+    [Fact]
     public async Task A_node_notifies_systemd_when_it_is_ready_and_when_it_stops()
     {
         var path = Path.Combine(Folder, "notify");
