@@ -22,6 +22,10 @@ install_tools() {
   need /usr/sbin/debootstrap debootstrap "the test of the Dockerfile"
   need /usr/share/gocode/src/go.etcd.io/etcd/clientv3 golang-etcd-server-dev "the test with etcd's client for Go"
   need go golang-go "the test with etcd's client for Go"
+  need /usr/lib/wine/wine64 wine64 "the test of the Windows build"
+  need qemu-aarch64 qemu-user "the test of the arm64 build"
+  need /usr/aarch64-linux-gnu/lib/libstdc++.so.6 libstdc++6-arm64-cross "the test of the arm64 build"
+  scripts/unpack arm64
   scripts/unpack etcd
   scripts/unpack prometheus
   if command -v npm >/dev/null && [[ ! -d .build/npm/node_modules/etcd3 ]]; then
