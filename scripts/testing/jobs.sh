@@ -28,9 +28,20 @@ await() {
   wait $!
 }
 
-# Starts a step as soon as fewer than three are running.
+# Starts a step that uses only CPU time that the others leave over. It must not depend on the clock.
+spawn_idle() {
+  spawn at_lowest_priority "$@"
+  idle_job=$!
+}
+
+at_lowest_priority() {
+  renice -n 19 -p $BASHPID >/dev/null
+  "$@"
+}
+
+# Starts a step as soon as fewer than three are running, not counting an idle one.
 spawn_in_turn() {
-  while [[ $(jobs -rp | wc -l) -ge 3 ]]; do wait -n; done
+  while [[ $(jobs -rp | grep -cvx "${idle_job:-}") -ge 3 ]]; do wait -n; done
   spawn "$@"
 }
 

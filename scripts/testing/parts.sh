@@ -30,8 +30,8 @@ part_runs() {
     END {
       for (n = 1; n <= count; n++) {
         project = order[n]
-        if (project in rest) filter[project] = join(filter[project], "|", "(" join("FullyQualifiedName~.", "&", others[project]) ")")
-        sub(/&\)$/, ")", filter[project])
+        unnamed = "(FullyQualifiedName~." (others[project] == "" ? "" : "&" others[project]) ")"
+        if (project in rest) filter[project] = join(filter[project], "|", unnamed)
         print "AkkaPaxos." project, filter[project]
       }
     }'

@@ -30,8 +30,8 @@ run_project() {
     --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" --blame-hang-timeout 10m --blame-hang-dump-type none \
     "$@" >"$log" 2>&1
   code=$?
-  read -r total passed failed < <(sed -n 's/.*<Counters total="\([0-9]*\)" executed="[0-9]*" passed="\([0-9]*\)" failed="\([0-9]*\)".*/\1 \2 \3/p' \
-    "$trx" 2>/dev/null)
+  read -r total passed failed < <(
+    sed -nE 's/.*<Counters total="([0-9]*)" executed="[0-9]*" passed="([0-9]*)" failed="([0-9]*)".*/\1 \2 \3/p' "$trx" 2>/dev/null)
   : "${total:=0}" "${passed:=0}" "${failed:=0}"
   if [[ $total -eq 0 && $code -eq 0 ]]; then
     if [[ -n ${may_match_nothing:-} ]]; then return; fi

@@ -18,7 +18,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("a534204-log", "akkapaxos.journal=log", "akkapaxos.journal-log.segment-bytes=64KiB")]
     public async Task Its_data_opens_whole(string store, params string[] settings)
     {
-        await Unpack(store);
+        await Releases.Unpack(store, Folder);
         string[] arguments = [.. settings.SelectMany(s => (string[])["--set", s])];
         using var http = new HttpClient { BaseAddress = new Uri($"http://{Endpoint}") };
         var recorded = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "stores", $"{store}.json"))
@@ -54,7 +54,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("6e401e89")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
-        await Unpack(release);
+        await Releases.Unpack(release, Folder);
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "expected.json")))!;
         using var http = new HttpClient { BaseAddress = new Uri($"http://{Endpoint}") };
         await WhileNodeRuns(async () =>
@@ -70,7 +70,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [Fact]
     public async Task The_groups_composite_and_entities_of_350cb5b_open_with_every_value()
     {
-        await Unpack("350cb5b-service");
+        await Releases.Unpack("350cb5b-service", Folder);
         var expected = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "stores", "350cb5b-service.txt"));
         var (port, timeout) = (new Uri(Address).Port, TimeSpan.FromSeconds(60));
         var addedGroup = $"groups.a.state-machine = \"{typeof(ServiceOf350cb5b.Ledger).AssemblyQualifiedName}\"";
@@ -95,7 +95,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [Fact]
     public async Task What_a_later_release_has_written_ends_the_start()
     {
-        await Unpack("a534204-sql");
+        await Releases.Unpack("a534204-sql", Folder);
         using (var journal = new SqliteConnection($"Data Source={Path.Combine(Data, "journal.db")};Pooling=False"))
         {
             journal.Open();
@@ -108,8 +108,6 @@ public sealed class ReleasedDataTests : NodeTestBase
             + "that wrote it$",
             await Refusal());
     }
-
-    private Task Unpack(string store) => Releases.Unpack(store, Folder);
 
     // Of an answer's header what is the store's: the rest is the node's.
     private static string Essence(JsonNode answer)
