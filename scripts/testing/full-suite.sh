@@ -5,6 +5,8 @@
 
 records=$PWD/.run/parts
 copy=$PWD/.build/full-suite
+# These parts run in virtual time, so --all gives them the CPU time that the others leave over while they wait for nodes.
+idle_parts=' seeds variants simulation '
 
 require_git() {
   git rev-parse --verify --quiet HEAD >/dev/null 2>&1 || fail "the full suite records its results by git content: run it in a git clone"
@@ -47,16 +49,26 @@ run_part() {
 # run_parts PART...
 run_parts() {
   require_git
-  local tree names part code=0
+  local tree names part
   tree=$(working_tree)
   names=$(part_names "$tree")
   for part in "${@:-}"; do
     grep -qxF -e "$part" <<<"$names" || fail "${part:+there is no part $part: }--part takes one or more of: $(paste -sd ' ' <<<"$names")"
   done
+  prepare_parts
+  run_in_turn "$tree" "$@"
+}
+
+prepare_parts() {
   mkdir -p "$records"
   find "$records" -mindepth 1 -maxdepth 1 -name '*-*' -mtime +30 -exec rm -rf {} +
   prepare full
-  for part in "$@"; do run_part "$tree" "$part" || code=$?; done
+}
+
+# run_in_turn TREE PART...
+run_in_turn() {
+  local part code=0
+  for part in "${@:2}"; do run_part "$1" "$part" || code=$?; done
   exec 7>&-
   return $code
 }
@@ -66,10 +78,21 @@ run_pending_parts() {
   records=$1
   # The version would change with every commit, and everything would be compiled again. The native program would be compiled twice.
   export MinVerVersionOverride=1.1.0-test
-  local part pending=()
-  for part in $(part_names HEAD); do has_passed "$(record_of HEAD "$part")" || pending+=("$part"); done
+  local part pending=() timed=() idle=() skips_passed=yes
+  for part in $(part_names HEAD); do
+    if has_passed "$(record_of HEAD "$part")"; then continue; fi
+    pending+=("$part")
+    if [[ $idle_parts == *" $part "* ]]; then idle+=("$part"); else timed+=("$part"); fi
+  done
   echo "testing $(git log -1 --format='%h (%s)' HEAD): ${pending[*]:-every part has passed already}"
-  if [[ ${#pending[@]} -gt 0 ]]; then skips_passed=yes run_parts "${pending[@]}"; fi
+  if [[ ${#pending[@]} -gt 0 ]]; then
+    prepare_parts
+    hang_timeout=40m spawn_idle run_in_turn HEAD "${idle[@]}"
+    disown "$idle_job" # the other parts wait for their own steps only
+    run_in_turn HEAD "${timed[@]}"
+    await tail --pid="$idle_job" -f /dev/null
+    echo "this run took $(minutes $SECONDS) min"
+  fi
   exec 8>&-
   print_status HEAD
 }
@@ -103,7 +126,7 @@ test_last_commit() {
 # print_status COMMIT: fails unless every part has passed.
 print_status() {
   require_git
-  local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds total=0 missing=0 process tested
+  local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds missing=0 process tested
   [[ -n $(part_names "$commit" 2>/dev/null) ]] || fail "$commit is not a commit with parts in tests/parts"
   git log -1 --format='commit %h (%s)' "$commit"
   # shellcheck disable=SC2059 # $row is the format
@@ -114,7 +137,6 @@ print_status() {
       if is_locked "$record.lock"; then printf "$row" "$part" running
       elif [[ -f $record/result ]]; then
         read -r verdict passed failed skipped seconds <"$record/result"
-        total=$(( total + seconds ))
         printf "$row" "$part" "$verdict" "$passed" "$failed" "$skipped" "$(minutes "$seconds")" "$(has_passed "$record" || echo "$record")"
       elif [[ -d $record ]]; then printf "$row" "$part" unfinished
       else printf "$row" "$part" 'not run'
@@ -128,6 +150,6 @@ print_status() {
   elif [[ $missing -gt 0 && -f $records/output ]]; then
     echo "the last run in the background has ended; its output is in $records/output"
   fi
-  if [[ $missing -eq 0 ]]; then echo "every part has passed, in $(minutes $total) min"; else echo "parts that have not passed: $missing"; fi
+  if [[ $missing -eq 0 ]]; then echo "every part has passed"; else echo "parts that have not passed: $missing"; fi
   [[ $missing -eq 0 ]]
 }

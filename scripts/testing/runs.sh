@@ -27,8 +27,8 @@ run_project() {
   if [[ $project == AkkaPaxos.Cluster.Tests ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
   dotnet test "tests/$project" -c Release --no-build --nologo -v quiet --results-directory "$results" \
-    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" --blame-hang-timeout 10m --blame-hang-dump-type none \
-    "$@" >"$log" 2>&1
+    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" \
+    --blame-hang-timeout "${hang_timeout:-10m}" --blame-hang-dump-type none "$@" >"$log" 2>&1
   code=$?
   read -r total passed failed < <(
     sed -nE 's/.*<Counters total="([0-9]*)" executed="[0-9]*" passed="([0-9]*)" failed="([0-9]*)".*/\1 \2 \3/p' "$trx" 2>/dev/null)
