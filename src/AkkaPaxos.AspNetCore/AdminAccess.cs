@@ -37,11 +37,14 @@ internal static class AdminAccess
                 : throw Denied("the caller does not satisfy the authorization policy of MapPaxos");
         if (token.IsIn(request)) return AdminRole.Operator;
 
+        var whyNotLocal = WhyNotLocal(context);
+        if (whyNotLocal is null && required == AdminRole.Observer) return AdminRole.Observer;
+        if (whyNotLocal is null) token.Offer(context);
+        const string Needed = "this Paxos admin endpoint needs the service's token";
         const string Advice = "pass --token-file with admin.token from its data directory, or give MapPaxos an authorizationPolicy";
-        if (WhyNotLocal(context) is { } why) throw Denied($"this Paxos admin endpoint needs the service's token, because {why}: {Advice}");
-        if (required == AdminRole.Observer) return AdminRole.Observer;
-        token.Offer(context);
-        throw Denied($"this Paxos admin endpoint needs the service's token: run akkapaxos on its machine as its user or as root, {Advice}");
+        throw Denied(AdminToken.IsAnyIn(request) ? "the admin token is wrong: each node writes a new admin.token at each start; use that"
+            : whyNotLocal is null ? $"{Needed}: run akkapaxos on its machine as its user or as root, {Advice}"
+            : $"{Needed}, because {whyNotLocal}: {Advice}");
     }
 
     private static RpcException Denied(string why) =>

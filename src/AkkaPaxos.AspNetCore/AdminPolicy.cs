@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Policy;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting;
 
@@ -19,6 +20,14 @@ internal static class AdminPolicy
         && metadata.GetMetadata<IAllowAnonymous>() is null
         && metadata.SkipWhile(item => item != Boundary).Any(item => item is AuthorizationPolicy or IAuthorizationRequirementData
             or IAuthorizeData { Policy.Length: > 0 } or IAuthorizeData { Roles.Length: > 0 });
+
+    /// <summary>Reports a misspelled name at startup. ASP.NET would fail only when an operator needs the endpoints.</summary>
+    public static async Task LogIfUnknownAsync(string name, IServiceProvider services)
+    {
+        if (services.GetService<IAuthorizationPolicyProvider>() is { } policies && await policies.GetPolicyAsync(name) is not null) return;
+        services.GetService<ILoggerFactory>()?.CreateLogger(typeof(PaxosEndpoints)).LogError(
+            "the endpoints of MapPaxos will fail, because there is no authorization policy \"{Policy}\": add it with AddPolicy", name);
+    }
 
     /// <summary>
     /// Evaluates the endpoint's policies. ASP.NET's middleware may have evaluated another endpoint's, if a later one rewrote the path.

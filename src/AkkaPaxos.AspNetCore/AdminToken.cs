@@ -21,8 +21,10 @@ internal sealed class AdminToken : IExtension
         public override AdminToken CreateExtension(ExtendedActorSystem system) => new(system);
     }
 
+    private const int Length = 64;
+
     private readonly ActorSystem _system;
-    private readonly string _secret = RandomNumberGenerator.GetHexString(64, lowercase: true);
+    private readonly string _secret = RandomNumberGenerator.GetHexString(Length, lowercase: true);
     private readonly Lock _lock = new();
     private string? _file;
     private string? _temporaryDirectory;
@@ -40,6 +42,10 @@ internal sealed class AdminToken : IExtension
     /// <summary>Whether a request has the token, in its own header or as a bearer token.</summary>
     public bool IsIn(HttpRequest request) =>
         AreEqual(request.Headers[AdminTokenOffer.TokenHeader], _secret) || AreEqual(request.Headers.Authorization, $"Bearer {_secret}");
+
+    /// <summary>Whether a request has something of the form of an admin token.</summary>
+    public static bool IsAnyIn(HttpRequest request) => request.Headers.ContainsKey(AdminTokenOffer.TokenHeader)
+        || ($"{request.Headers.Authorization}".Split(' ') is ["Bearer", { Length: Length } token] && token.All(char.IsAsciiHexDigitLower));
 
     private static bool AreEqual(string? presented, string expected) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(presented ?? ""), Encoding.UTF8.GetBytes(expected));

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http.Timeouts;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -33,9 +34,14 @@ public static class PaxosEndpoints
         if (authorizationPolicy is not null) ArgumentException.ThrowIfNullOrWhiteSpace(authorizationPolicy);
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(ActorSystem)) == false)
             throw new InvalidOperationException("MapPaxos needs a Paxos node: call builder.AddPaxos() before builder.Build()");
-        var (group, routes) = (endpoints.MapGroup(prefix).WithMetadata(AdminPolicy.Boundary), new AdminRoutes(endpoints.ServiceProvider));
+        var group = endpoints.MapGroup(prefix).WithMetadata(AdminPolicy.Boundary, new DisableRequestTimeoutAttribute());
+        var routes = new AdminRoutes(endpoints.ServiceProvider);
         routes.MapTo(group);
-        if (authorizationPolicy is not null) return group.RequireAuthorization(authorizationPolicy);
+        if (authorizationPolicy is not null)
+        {
+            _ = AdminPolicy.LogIfUnknownAsync(authorizationPolicy, endpoints.ServiceProvider);
+            return group.RequireAuthorization(authorizationPolicy);
+        }
         // Scripts read the file before their first request.
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => routes.Token.Save());
         return group;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using AkkaPaxos.Gateway.Access;
 using AkkaPaxos.Hosting;
@@ -6,6 +7,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.HttpOverrides;
 using Microsoft.AspNetCore.Rewrite;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Cli.Tests;
@@ -44,6 +46,18 @@ public sealed class AdminAccessTests : WebServiceTestBase
         Assert.Equal(200, (await Send("GET /paxos/", "Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: document")).Status);
         foreach (var token in (string[])["", Token()[..^1], $"{Token()}0"])
             Assert.Equal(403, (await Send("GET /paxos/backup", $"Authorization: Bearer {token}")).Status);
+        Assert.Contains("the admin token is wrong", (await Send("GET /paxos/backup", $"Authorization: Bearer {new string('0', 64)}")).Body);
+    }
+
+    [Fact]
+    public async Task An_unknown_policy_is_logged_at_startup()
+    {
+        ConcurrentQueue<string> log = [];
+        await using var services = new ServiceCollection().AddLogging(logging => logging.AddProvider(new TestLogProvider("service", log)))
+            .AddAuthorizationCore(options => options.AddPolicy("operators", policy => policy.RequireRole("operator")))
+            .BuildServiceProvider();
+        foreach (var name in (string[])["operators", "operator"]) await AdminPolicy.LogIfUnknownAsync(name, services);
+        Assert.Contains("there is no authorization policy \"operator\"", Assert.Single(log));
     }
 
     [Fact]

@@ -73,6 +73,7 @@ public sealed class HostMiddlewareTests : WebServiceTestBase
             {
                 app.UseRateLimiter();
                 app.MapGet("/login", () => Results.Content("<html>login</html>", "text/html"));
+                app.MapFallback(() => Results.Content("<html>home</html>", "text/html"));
                 app.MapPaxos("/cookie", "operators");
                 app.Map("/sso/{*route}", (string route) => Results.Redirect($"/login?back={route}")); // as OpenID Connect does
                 app.Map("/moved/{*route}", (string route) => Results.Redirect($"/paxos/{route}", preserveMethod: true));
@@ -87,6 +88,7 @@ public sealed class HostMiddlewareTests : WebServiceTestBase
             Assert.Contains("access denied (HTTP 401)", await Fails(command, "/cookie"));
             Assert.Contains($"access denied (redirected to {Url()}/login)", await Fails(command, "/sso"));
         }
+        Assert.Contains("append the prefix of MapPaxos", await Fails($"snapshot save {file}", prefix: ""));
         Assert.False(File.Exists(file));
         await Succeeds("move-leader 1", "/moved");
 

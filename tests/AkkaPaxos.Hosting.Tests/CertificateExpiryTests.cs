@@ -22,7 +22,7 @@ public sealed class CertificateExpiryTests : HostTestBase
         };
         listener.SetMeasurementEventCallback<long>((_, measured, tags, _) =>
         {
-            if (tags is [{ Value: "peer" }, { Value: "leaf" }]) value = measured;
+            if (tags is [{ Key: "node" }, { Value: "peer" }, { Value: "leaf" }]) value = measured;
         });
         listener.Start();
         listener.RecordObservableInstruments();

@@ -22,6 +22,7 @@ internal sealed class Endpoints : IDisposable
     private const string CannotNow = "{\"error\":{\"grpc_code\":14,"; // UNAVAILABLE, in a stream that had begun
     private const string Secure = "https://";
     private const string NoGateway = "the server is not an AkkaPaxos gateway";
+    private const string NoPrefix = $"{NoGateway}; for a web service, append the prefix of MapPaxos, such as /paxos";
 
     private readonly HttpClient _http;
     private readonly RedirectHandler _redirects;
@@ -409,7 +410,7 @@ internal sealed class Endpoints : IDisposable
         }
         catch (JsonException)
         {
-            return (endpoint, default, NoGateway);
+            return (endpoint, default, WhyNoGateway(endpoint));
         }
     }
 
@@ -435,6 +436,11 @@ internal sealed class Endpoints : IDisposable
                 if (!response.IsSuccessStatusCode)
                 {
                     failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(patience.Token)) ?? Why(response)}");
+                    continue;
+                }
+                if (response.Content.Headers.ContentType?.MediaType == "text/html")
+                {
+                    failures.Add($"{endpoint}: {WhyNoGateway(endpoint)}");
                     continue;
                 }
                 await using var from = await response.Content.ReadAsStreamAsync(patience.Token);
@@ -499,6 +505,9 @@ internal sealed class Endpoints : IDisposable
         ? "the server closed the connection without a response: check that this is the client port, and whether it needs https://"
         : e.Message;
 
+    // A web service may answer every path with its home page.
+    private static string WhyNoGateway(string endpoint) => new Uri(Url(endpoint)).AbsolutePath == "/" ? NoPrefix : NoGateway;
+
     private static bool IsDenied(HttpResponseMessage response) =>
         response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden || RedirectHandler.TargetOf(response) is not null;
 
@@ -515,8 +524,7 @@ internal sealed class Endpoints : IDisposable
             HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => $"access denied ({status}): {Advice}",
             HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError =>
                 $"{status} from a proxy or the service's middleware, such as a rate limiter: check their logs",
-            HttpStatusCode.NotFound when response.RequestMessage?.RequestUri?.Segments.Length == 2 =>
-                $"{NoGateway}; for a web service, append the prefix of MapPaxos, such as /paxos",
+            HttpStatusCode.NotFound when response.RequestMessage?.RequestUri?.Segments.Length == 2 => NoPrefix,
             _ => $"{NoGateway} ({status})",
         };
     }

@@ -104,8 +104,13 @@ internal sealed class Failover(ClientSettings settings) : IDisposable
         cancellationToken.ThrowIfCancellationRequested();
         ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(PaxosGrpcClient));
         throw new StoreException(StatusCode.Unavailable, $"{name} failed: no node served it within "
-            + $"{settings.RequestTimeout.TotalSeconds:0.###} s ({string.Join("; ", causes.Values)}); check the endpoints and the cluster");
+            + $"{settings.RequestTimeout.TotalSeconds:0.###} s ({string.Join("; ", causes.Values)}); {Advice()}");
     }
+
+    // A node rejects a client's certificate only after the handshake, by closing the connection without a reason.
+    private string Advice() => settings.Endpoints.All(endpoint => endpoint.Scheme == "http") ? "check the endpoints and the cluster"
+        : settings.Tls?.ReloadFailure is { } failure ? $"the previous certificates remain in use, so correct {failure}"
+        : "check the endpoints and the cluster, and that the nodes accept CertificateFile with its intermediates (see their logs)";
 
     // A write to a dead or isolated node would have an unknown outcome. A read finds that out first, and can fail over.
     private static async Task ProbeAsync(Attempt attempt)

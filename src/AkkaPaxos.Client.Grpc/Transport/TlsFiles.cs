@@ -26,6 +26,9 @@ internal sealed class TlsFiles
         _usable = Read();
     }
 
+    /// <summary>Why the files were unusable at the last connection; null if they were usable.</summary>
+    public string? ReloadFailure { get; private set; }
+
     /// <summary>Reads the files that the options name; null if they name none.</summary>
     /// <exception cref="ArgumentException">A file is unusable; the message names its option.</exception>
     public static TlsFiles? Of(PaxosGrpcClientOptions options)
@@ -62,11 +65,11 @@ internal sealed class TlsFiles
     {
         try
         {
-            _usable = Read();
+            (_usable, ReloadFailure) = (Read(), null);
         }
-        catch (ArgumentException)
+        catch (ArgumentException e)
         {
-            // The next connection tries again.
+            ReloadFailure = e.Message;
         }
         var (authorities, own) = _usable;
         var options = new SslClientAuthenticationOptions

@@ -17,6 +17,7 @@ internal static class OpenStoreWarning
         var hasAuthority = settings.Certificates is { Current.HasAuthorities: true };
         // An authority shows that the store is meant to be guarded, whatever its address.
         if (hasAuthority ? settings.RequiresClientCertificate : IPAddress.IsLoopback(address.Address)) return;
+        if (!(await node.Backend.Status(cancellationToken)).HasReplica) return; // it serves no keys
         while (true)
         {
             try

@@ -110,6 +110,8 @@ public sealed class GrpcClientSetupTests : GrpcClientTestBase
             await Eventually.Holds(async () => (await Assert.ThrowsAsync<StoreException>(() => distrusting.PutAsync("k", "w"))) is
             { IsOutcomeUnknown: false } e && e.Message.Contains(problem));
         }
+        var anonymous = Connect(new() { Endpoints = [address], AuthorityFile = trusted, RequestTimeout = TimeSpan.FromSeconds(1) });
+        Assert.Contains("accept CertificateFile", (await Assert.ThrowsAsync<StoreException>(() => anonymous.GetAsync("k"))).Message);
         Assert.Throws<ArgumentException>(() => Connect(new() { Endpoints = [Address], AuthorityFile = trusted }));
         Directory.Delete(folder, recursive: true);
 
