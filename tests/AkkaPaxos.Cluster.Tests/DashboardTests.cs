@@ -71,7 +71,7 @@ public sealed partial class DashboardTests : RealProcesses
             var errors = browser.StandardError.ReadToEndAsync(patience.Token);
             var page = await browser.StandardOutput.ReadToEndAsync(patience.Token);
             await errors;
-            page = Rows().Replace(page[..page.IndexOf("<script>", StringComparison.Ordinal)], "\n");
+            page = Rows().Replace(page, "\n");
             return Spaces().Replace(Tags().Replace(page, " "), " ").Replace("\n ", "\n").Replace(" \n", "\n");
         }
         finally
