@@ -63,6 +63,10 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Change("/skip", context => Pages.Skip(context));
         Change("/placement/drain", context => Placement.Drain(context));
         Change("/placement/undrain", context => Placement.Undrain(context));
+        Change("/placement/init", context => Placement.Initialize(context));
+        Change("/placement/moves", context => Placement.SetMoves(context));
+        Change("/placement/replicas", context => Placement.SetReplicas(context));
+        Change("/placement/drop", context => Placement.Drop(context));
         Etcd<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
         Etcd<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));
         Etcd<MemberUpdateRequest>("/v3/cluster/member/update", async (request, call) => await Cluster.MemberUpdate(request, call));

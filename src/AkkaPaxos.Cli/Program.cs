@@ -129,6 +129,7 @@ internal static class Program
             [
                 NodeCommand.Create(terminal), ClusterCommands.Cluster(), StatusCommand.Create(terminal), EndpointCommands.Create(terminal),
                 MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), DrainCommand.Create(terminal),
+                PlacementCommands.Init(terminal), PlacementCommands.Create(terminal),
                 SkipCommand.Create(terminal), StoreCommands.Alarm(terminal), AccessCommands.Auth(terminal), AccessCommands.User(terminal),
                 AccessCommands.Role(terminal), CertificatesCommand.Create(terminal),
             ]),

@@ -131,6 +131,37 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         foreach (var node in _apps.Keys) Assert.Equal(HealthStatus.Unhealthy, (await Health(node)).Status);
     }
 
+    [Fact]
+    public async Task An_operator_initializes_the_cluster_pauses_moves_and_changes_the_replicas()
+    {
+        const string Manual = "AkkaPaxos:Placement:Bootstrap=false";
+        await Start([1, 2, 3], Manual);
+        await Until(1, status => status.Problems.Any(problem => problem.Contains("`akkapaxos init`")));
+        Assert.Equal("the cluster is initialized\n", await Succeeds(2, "init"));
+        await Settled(1, 1, 2, 3);
+        Assert.Equal("the cluster was already initialized\n", await Succeeds(3, "init"));
+        Assert.Matches(@"\nmaster: node \d+\n", await Succeeds(1, "status"));
+        Assert.Contains("carts needs 4 replicas, but only 3 nodes", await Fails(1, "placement replicas carts 4"));
+        Assert.Contains("the names are carts, paxos-placement", await Fails(1, "placement drop carts-1"));
+
+        await Succeeds(1, "placement pause --cancel");
+        await Start([4], Manual);
+        await Succeeds(1, "placement replicas carts 4");
+        var paused = await Until(1, status => status.Groups[0].State == PlacedGroupState.UnderReplicated);
+        Assert.True(paused.IsPaused);
+        Assert.DoesNotContain(paused.Groups, group => group.IsMoving);
+        Assert.Contains("are paused", await Fails(1, $"drain {Id(2)}"));
+        await Succeeds(1, "placement resume");
+        await Until(1, status => status.Problems.Count == 0 && status.Groups.SkipLast(1).All(group => group.Replicas.Count == 4));
+
+        // Its settings still say 3.
+        await Stop(4);
+        await Start([4], Manual);
+        await Until(4, status => status.Problems.Count == 0);
+        await Succeeds(4, "placement replicas carts 3");
+        await Settled(4, 1, 2, 3, 4);
+    }
+
     [FactWithBrowser]
     public async Task The_dashboard_shows_nodes_by_groups()
     {

@@ -23,6 +23,8 @@ internal static class PlacementTables
         }));
         nodes.Columns[0].Alignment = nodes.Columns[4].Alignment = nodes.Columns[5].Alignment = Justify.Right;
         terminal.Write(nodes);
+        terminal.Text.WriteLine($"master: {(status.Groups[^1].Leader is > 0 and var master ? $"node {master}" : "none")}");
+        foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(warning)}");
         if (status.Routers.Count > 0) terminal.Text.WriteLine($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
 
         var listed = status.Groups.Where(group => listsHealthyGroups || group.IsMoving || group.State != PlacedGroupState.Healthy).ToList();

@@ -90,7 +90,7 @@ internal static class NodeConfig
             throw new SettingException("akka.loglevel", $"akka.loglevel = {level}: must be {OneOf(LogLevels)}");
         if (node.FrameProblem(config) is { } problem) throw new SettingException("akka.remote.dot-netty.tcp.maximum-frame-size", problem);
         var sync = node.IsDurabilityRelaxed ? "off" : "on";
-        return config.WithFallback(ConfigurationFactory.ParseString($$"""
+        return AkkaMembership.TakeOver(config).WithFallback(ConfigurationFactory.ParseString($$"""
             akka.loglevel = {{logLevel}}
             akka.remote.dot-netty.tcp.hostname = {{HoconText.Quote(address.Host)}}
             akka.remote.dot-netty.tcp.port = {{address.Port}}

@@ -9,6 +9,7 @@ namespace AkkaPaxos.Cli;
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(PlacementStatus))]
 [JsonSerializable(typeof(DrainRecorded))]
+[JsonSerializable(typeof(PlacementChanged))]
 [JsonSerializable(typeof(TraceReport))]
 [JsonSerializable(typeof(ResourceReport))]
 [JsonSerializable(typeof(JsonElement))]

@@ -29,7 +29,7 @@ internal sealed class EndpointOptions(bool withGroup = false)
     private readonly Option<TimeSpan?> _timeout = new("--command-timeout")
     {
         Description = "How long to wait for a response. Default: 10s; 3s when all endpoints are queried at once; 30s for the first writes "
-            + "of bench; 60s for skip and drain; 60s of inactivity for a snapshot download.",
+            + "of bench; 60s for skip, drain, init and placement; 60s of inactivity for a snapshot download.",
         HelpName = "T",
         CustomParser = Parsers.Duration,
     };

@@ -33,6 +33,10 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/skip"] = (HttpMethods.Post, _common.Skip),
         ["/placement/drain"] = (HttpMethods.Post, _placement.Drain),
         ["/placement/undrain"] = (HttpMethods.Post, _placement.Undrain),
+        ["/placement/init"] = (HttpMethods.Post, _placement.Initialize),
+        ["/placement/moves"] = (HttpMethods.Post, _placement.SetMoves),
+        ["/placement/replicas"] = (HttpMethods.Post, _placement.SetReplicas),
+        ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
     };
 
     /// <summary>The paths of all pages.</summary>

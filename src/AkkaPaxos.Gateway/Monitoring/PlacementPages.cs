@@ -1,3 +1,4 @@
+using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -17,6 +18,61 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
 
     /// <summary><c>POST /placement/undrain?node=NODE</c>.</summary>
     public Task Undrain(HttpContext context) => Change(context, (name, cancel) => Placement.UndoDrainAsync(name, cancel));
+
+    /// <summary><c>POST /placement/init</c>.</summary>
+    public Task Initialize(HttpContext context) => Operate(context, async cancel =>
+        await Placement.InitializeAsync(cancel) ? "the cluster is initialized" : "the cluster was already initialized");
+
+    /// <summary><c>POST /placement/moves?action=pause</c>, <c>cancel</c> or <c>resume</c>.</summary>
+    public Task SetMoves(HttpContext context) => Operate(context, async cancel =>
+    {
+        var (change, message) = Parameter(context, "action") switch
+        {
+            "pause" => (Placement.PauseMovesAsync(cancel), "moves and repairs are paused; those in progress will finish"),
+            "cancel" => (Placement.CancelMovesAsync(cancel), "moves and repairs are paused, and those in progress are being cancelled"),
+            "resume" => (Placement.ResumeMovesAsync(cancel), "moves and repairs have resumed"),
+            _ => throw Refusal.Invalid("akkapaxos: action must be pause, cancel or resume"),
+        };
+        await change;
+        return message;
+    });
+
+    /// <summary><c>POST /placement/replicas?name=NAME&amp;count=N</c>.</summary>
+    public Task SetReplicas(HttpContext context) => Operate(context, async cancel =>
+    {
+        var name = Parameter(context, "name");
+        if (!int.TryParse(Parameter(context, "count"), out var count)) throw Refusal.Invalid("akkapaxos: count must be a whole number");
+        await Placement.SetReplicasAsync(name, count, cancel);
+        return $"the number of replicas of {name} is now {count}; `akkapaxos status` shows the moves";
+    });
+
+    /// <summary><c>POST /placement/drop?name=NAME</c>.</summary>
+    public Task Drop(HttpContext context) => Operate(context, async cancel =>
+    {
+        var name = Parameter(context, "name");
+        await Placement.DropEntitiesAsync(name, cancel);
+        return $"{name} is dropped, and the nodes are deleting its data";
+    });
+
+    private static string Parameter(HttpContext context, string name) => context.Request.Query[name] is [{ Length: > 0 } value] ? value
+        : throw Refusal.Invalid($"akkapaxos: give the query parameter {name} once");
+
+    private async Task Operate(HttpContext context, Func<CancellationToken, Task<string>> change)
+    {
+        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
+        try
+        {
+            await answers.Answer(context, new PlacementChanged(await change(context.RequestAborted)), GatewayJson.Default.PlacementChanged);
+        }
+        catch (PlacementRefusedException e)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
+        }
+        catch (OutcomeUnknownException e)
+        {
+            throw Refusal.Of(StatusCode.DeadlineExceeded, $"akkapaxos: {e.Message}");
+        }
+    }
 
     private async Task Change(HttpContext context, Func<string, CancellationToken, Task<DrainRecorded>> change)
     {

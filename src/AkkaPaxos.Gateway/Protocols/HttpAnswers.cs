@@ -136,6 +136,7 @@ internal sealed record StreamErrorBody(
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(PlacementStatus))]
 [JsonSerializable(typeof(DrainRecorded))]
+[JsonSerializable(typeof(PlacementChanged))]
 [JsonSerializable(typeof(TraceReport))]
 [JsonSerializable(typeof(ResourceReport))]
 [JsonSerializable(typeof(ErrorBody))]

@@ -33,7 +33,10 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
             value ??= ++at < args.Length ? args[at] : throw Wrong($"{key} needs a value");
             switch (key)
             {
-                case "--from" when name == "recover": source = value; break;
+                case "--from" when name == "recover" && source is null: source = value; break;
+                case "--from" when name == "recover":
+                    options = options with { OtherDirectories = [.. options.OtherDirectories ?? [], value] };
+                    break;
                 case "--group": options = options with { Groups = [.. options.Groups ?? [], value] }; break;
                 case "--bump-epoch": options = options with { EpochIncrement = Number(key, value) }; break;
                 case "--bump-revision": options = options with { RevisionIncrement = Number(key, value) }; break;

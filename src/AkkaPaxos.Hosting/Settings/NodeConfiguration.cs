@@ -23,7 +23,7 @@ internal static class NodeConfiguration
         }
         """;
 
-    // A minority may hold the majority of some groups, so it keeps running; the placement's master removes unreachable members. While one
+    // A minority may hold the majority of some groups, so it keeps running; AkkaMembership removes unreachable members. While one
     // is unreachable, the others cannot agree that a node is leaving, so a stopping node waits only briefly. With Akka's scheduler,
     // elections would time out while many groups start.
     private const string OwnCluster = """
@@ -54,7 +54,7 @@ internal static class NodeConfiguration
             StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
             if (ownsActorSystem) config = config.WithFallback(OwnRemoting);
-            if (ownsActorSystem && PlacementDefaults.IsWanted(config)) config = config.WithFallback(OwnCluster);
+            if (ownsActorSystem && PlacementDefaults.IsWanted(config)) config = AkkaMembership.TakeOver(config.WithFallback(OwnCluster));
             foreach (var group in Complete(akka, config).Groups) ClusterOfOne.RequireSelfSufficient(group);
             return settings;
         }

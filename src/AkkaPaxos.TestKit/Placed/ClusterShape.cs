@@ -37,8 +37,6 @@ internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
 
     public static string NameOf(NodeId node) => $"n{node}";
 
-    public static string AddressOf(NodeId node) => $"akka://n{node}";
-
     public bool IsHost(NodeId node) => node.Value <= Nodes - Routers;
 
     public string ZoneOf(NodeId node) => Zones == 0 ? "" : $"z{node.Value % Zones}";

@@ -13,7 +13,8 @@ internal sealed class HeldGroup(PlacedNode host, PaxosSettings settings) : IPeer
     // The fence takes any address without a host for its own node's, so this sender shows which messages need no handshake.
     private static readonly IActorRef Stranger = new SimulatedLink(ActorPath.Parse("akka.tcp://stranger@host:1/user/paxos/g/role"), null!);
 
-    private readonly Dictionary<(NodeId Node, string Role), IActorRef> _roles = [];
+    private readonly Dictionary<string, IActorRef> _own = [];
+    private readonly Dictionary<(string Address, string Role), IActorRef> _remote = [];
 
     public string Name => settings.Group;
 
@@ -37,16 +38,18 @@ internal sealed class HeldGroup(PlacedNode host, PaxosSettings settings) : IPeer
 
     public IActorRef Find(NodeId node, string role)
     {
-        if (_roles.TryGetValue((node, role), out var known)) return known;
-        if (node == host.Id || settings.Membership.History.FindLast(node) is not { } member) return ActorRefs.Nobody;
-        var link = host.LinkTo(node, $"{Name}/{role}");
-        return _roles[(node, role)] = role == Gatekeeper.Role ? link : Fence.Guard(member.Address, link);
+        if (node == host.Id) return _own.GetValueOrDefault(role, ActorRefs.Nobody);
+        if (settings.Membership.History.FindLast(node) is not { } member || settings.AddressOf(member) is not { } address)
+            return ActorRefs.Nobody;
+        if (_remote.TryGetValue((address, role), out var known)) return known;
+        var link = host.LinkTo(address, $"{Name}/{role}");
+        return _remote[(address, role)] = role == Gatekeeper.Role ? link : Fence.Guard(address, link);
     }
 
-    public void SetOwn(string role, IActorRef actor) => _roles[(host.Id, role)] = actor;
+    public void SetOwn(string role, IActorRef actor) => _own[role] = actor;
 
     public bool Admits(Frame frame) =>
-        frame.Sender is null || Fence.Admits(frame.Message, Stranger) || Fence.Admits($"akka://{frame.From.Name}");
+        frame.Sender is null || Fence.Admits(frame.Message, Stranger) || Fence.Admits(host.Cluster[frame.From.Name].Address);
 }
 
 /// <summary>Stands in for <see cref="GroupSupervisor"/>: it runs the handshake, the mover and, behind the gate, the roles.</summary>

@@ -18,6 +18,15 @@ internal sealed class Machine(NodeId id, SimulatedNode node)
 
     public SimulatedNode Node => node;
 
+    /// <summary>Its Akka address, which changes only while it is down.</summary>
+    public string Address { get; set; } = $"akka://{node.Name}";
+
+    /// <summary>Whether its next process runs a release whose commands differ without a new version.</summary>
+    public bool HasChangedContract { get; set; }
+
+    /// <summary>Whether it can create no file. Its journal has preallocated space, and keeps working.</summary>
+    public bool IsDiskFull { get; set; }
+
     /// <summary>The running process; null while it is down or starting.</summary>
     public PlacedNode? Process { get; set; }
 
@@ -102,6 +111,12 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
 
     public IEnumerable<PlacedNode> Running => Machines.Select(machine => machine.Process).OfType<PlacedNode>();
 
+    /// <summary>The seed nodes of a process that starts now.</summary>
+    public IEnumerable<Machine> Seeds => Machines.Where(machine => !machine.IsDead).Take(Shape.PlacementReplicas);
+
+    /// <summary>The setting <c>akkapaxos.placement.bootstrap</c> of a process that starts now.</summary>
+    public bool MayBootstrap { get; set; } = true;
+
     public Machine this[NodeId id] => Machines[id.Value - 1];
 
     public Machine this[string name] => _byName[name];
@@ -175,8 +190,9 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
         AkkaCluster.OnChanged();
         // A killed process closes its connections, and a machine that loses power does not.
         if (_random.Next(3) == 0) return;
+        var address = machine.Address;
         foreach (var other in Running)
-            Faults.After(TimeSpan.FromMilliseconds(10 * _random.NextDouble()), () => other.OnPeerLost(machine.Id));
+            Faults.After(TimeSpan.FromMilliseconds(10 * _random.NextDouble()), () => other.OnPeerLost(address));
     }
 
     public void Restart(Machine machine, TimeSpan downtime)

@@ -22,14 +22,14 @@ internal sealed class PlacedNode : IPlacementHost
     private readonly Random _random;
     private readonly OrderedDictionary<string, PlacedGroup> _groups = [];
     private readonly OrderedDictionary<string, (PaxosSession Session, GroupRoute Route)> _sessions = [];
-    private readonly Dictionary<(NodeId Node, string Actor), IActorRef> _links = [];
+    private readonly Dictionary<(string Address, string Actor), IActorRef> _links = [];
     private ClusterMembers _members = ClusterMembers.None;
     private IActorContext _runner = null!;
     private IActorRef _agent = ActorRefs.Nobody;
 
     public PlacedNode(PlacedCluster cluster, Machine machine, NodeStart start)
     {
-        (Cluster, Machine, _start) = (cluster, machine, start);
+        (Cluster, Machine, _start, HasChangedContract) = (cluster, machine, start, machine.HasChangedContract);
         _random = PlacedCluster.RandomFor(cluster.Seed, $"start {start.Number} of {machine}");
         foreach (var set in cluster.Shape.Sets)
             foreach (var name in set.GroupNames) _groups.Add(name, cluster.Mutant?.Group?.Invoke(name, set) ?? new PlacedGroup(name, set));
@@ -46,6 +46,8 @@ internal sealed class PlacedNode : IPlacementHost
     public NodeId Id => Machine.Id;
 
     public bool IsAlive => Machine.Process == this;
+
+    public bool HasChangedContract { get; }
 
     public LivePeers LivePeers { get; }
 
@@ -68,11 +70,20 @@ internal sealed class PlacedNode : IPlacementHost
     {
         (_runner, Machine.Process) = (runner, this);
         var (shape, groups) = (Cluster.Shape, _groups.Values.ToList());
-        var self = new NodeRecord(Id, ClusterShape.AddressOf(Id), shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)]);
-        var settings = new PlacementSettings("", self.Zone, shape.PlacementReplicas, shape.RepairAfter, shape.MaxMoves, MayBootstrap: true);
+        var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)]);
+        var settings = new PlacementSettings("", self.Zone, shape.PlacementReplicas, shape.RepairAfter, shape.MaxMoves,
+            Cluster.MayBootstrap);
         var held = Cluster.Mutant?.Held?.Invoke(self, groups, this) ?? new HeldGroups(self, groups, this);
         _agent = runner.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, shape.IsHost(Id), settings, groups, [],
-            SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)), "agent");
+            SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)
+        {
+            Seeds = [.. Cluster.Seeds.Select(seed => seed.Address)],
+            Releases = new Dictionary<string, Release>
+            {
+                [shape.Entities.Name] = new(1, [HasChangedContract ? 2UL : 1UL]),
+                [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
+            },
+        }), "agent");
         runner.ActorOf(Props.Create(typeof(StoredGroupsScan), _groups.Keys.ToList(), Id, _agent), "scan");
         runner.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Id, _start.Number), (Func<IEnumerable<IActorRef>>)OtherMonitors,
             LivePeers), PeerMonitor.Name);
@@ -82,13 +93,17 @@ internal sealed class PlacedNode : IPlacementHost
     /// <summary>Returns a number that nothing else draws.</summary>
     public ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    /// <summary>A reference to an actor below the <see cref="NodeRunner"/> of a node.</summary>
-    public IActorRef LinkTo(NodeId node, string actor) =>
-        _links.GetValueOrDefault((node, actor)) ?? (_links[(node, actor)] = _start.Peer(ClusterShape.NameOf(node), $"{Role}/{actor}"));
+    /// <summary>A reference to an actor below the <see cref="NodeRunner"/> of whichever node has an address.</summary>
+    public IActorRef LinkTo(string address, string actor) => _links.GetValueOrDefault((address, actor))
+        ?? (_links[(address, actor)] = new AddressLink(Cluster, _start, address, $"{Role}/{actor}"));
 
     /// <summary>Whether a message passes the <see cref="PeerFence"/> of the role that it is for.</summary>
-    public bool Admits(Frame frame) => frame.Target.Depth != GroupDepth + 1 || frame.Target.Name == Gatekeeper.Role
-        || Held.GetValueOrDefault(frame.Target.Parent.Name)?.Admits(frame) == true;
+    public bool Admits(Frame frame) => frame.Message is Locate
+        ? Cluster.Mutant?.IgnoresProbe?.Invoke(this, Cluster[frame.From.Name]) != true
+        : frame.Target.Depth != GroupDepth + 1 || frame.Target.Name == Gatekeeper.Role
+            || Held.GetValueOrDefault(frame.Target.Parent.Name)?.Admits(frame) == true;
+
+    public bool HasAkkaMember(Machine other) => _members.All.Any(member => member.Address == other.Address);
 
     public void See(ClusterMembers members)
     {
@@ -96,12 +111,14 @@ internal sealed class PlacedNode : IPlacementHost
     }
 
     /// <summary>The connection to a node was closed.</summary>
-    public void OnPeerLost(NodeId peer)
+    public void OnPeerLost(string address)
     {
         if (!IsAlive) return;
-        foreach (var (_, route) in _sessions.Values) route.OnPeerLost(ClusterShape.AddressOf(peer));
-        foreach (var group in Held.Values.Where(group => group.Settings.Membership.Latest.Find(peer) is not null))
-            group.Leader(Id).Tell(new PeerLost(peer), ActorRefs.NoSender);
+        _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
+        foreach (var (_, route) in _sessions.Values) route.OnPeerLost(address);
+        foreach (var group in Held.Values)
+            foreach (var member in group.Settings.Membership.Members.Where(m => m.Id != Id && group.Settings.AddressOf(m) == address))
+                group.Leader(Id).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
     }
 
     /// <summary>The node's session with a group. It is opened on first use, because most nodes call few groups.</summary>
@@ -109,7 +126,7 @@ internal sealed class PlacedNode : IPlacementHost
     {
         if (_sessions.TryGetValue(group, out var open)) return open.Session;
         var route = new GroupRoute(_groups[group], Id, () => Held.GetValueOrDefault(group)?.Replica(Id) ?? ActorRefs.Nobody,
-            address => LinkTo(MachineAt(address).Id, $"{group}/replica"), _start.System.Scheduler);
+            address => LinkTo(address, $"{group}/replica"), _start.System.Scheduler);
         // Real transports tell a session from its predecessor by the actor's uid, which simulated links ignore.
         var session = PaxosSession.Open(_runner, route, new SessionSettings(), $"session-{group}-{_start.Number}", () => (long)Draw());
         route.Changed += session.Reroute;
@@ -120,10 +137,9 @@ internal sealed class PlacedNode : IPlacementHost
     /// <summary>The node's own replica of a group has started or stopped.</summary>
     public void Reroute(string group) => _sessions.GetValueOrDefault(group).Session?.Reroute();
 
-    private Machine MachineAt(string address) => Cluster[Address.Parse(address).System];
-
-    private IEnumerable<IActorRef> OtherMonitors() => Held.Values.SelectMany(group => group.Settings.Membership.Latest.Ids).Distinct()
-        .Where(node => node != Id).Select(node => LinkTo(node, PeerMonitor.Name));
+    private IEnumerable<IActorRef> OtherMonitors() => Held.Values
+        .SelectMany(group => group.Settings.Membership.Members.Where(member => member.Id != Id).Select(group.Settings.AddressOf))
+        .OfType<string>().Distinct().Select(address => LinkTo(address, PeerMonitor.Name));
 
     private void OnPublished(AgentState state)
     {
@@ -138,27 +154,28 @@ internal sealed class PlacedNode : IPlacementHost
     {
         if (!IsAlive) return;
         Cluster.Observer.OnMap(Machine, Map = map);
+        if (Machine.IsDiskFull) throw new IOException("No space left on device");
         Machine.SavedMaps.Add(map);
     }
 
     public void Start(PlacedGroup group, IReadOnlyList<Member>? members)
     {
-        var settings = Cluster.Template.CopyFor(group, new Member(Id, ClusterShape.AddressOf(Id)), members);
+        var settings = Cluster.Template.CopyFor(group, new Member(Id, Machine.Address), members);
         _runner.Self.Tell(new NodeRunner.Hold(new HeldGroup(this, settings)), ActorRefs.NoSender);
     }
 
     public void Stop(PlacedGroup group) => _runner.Self.Tell(new ReleaseGroup(group.Name, null), ActorRefs.NoSender);
 
-    public void Erase(PlacedGroup group, IActorRef replyTo) => _runner.Self.Tell(new ReleaseGroup(group.Name, replyTo), ActorRefs.NoSender);
+    public void Erase(string group, IActorRef replyTo) => _runner.Self.Tell(new ReleaseGroup(group, replyTo), ActorRefs.NoSender);
 
-    public IActorRef AgentAt(string address) => LinkTo(MachineAt(address).Id, "agent");
+    public IActorRef AgentAt(string address) => LinkTo(address, "agent");
 
-    public void Down(string address) => Cluster.AkkaCluster.Down(address);
+    public long? FreeBytes => Machine.IsDiskFull ? 0 : null;
 
     // Without its map, a node that the cluster has forgotten cannot prove where its data comes from. An operator deletes that data.
     public void Refuse(string reason)
     {
-        Cluster.Observer.Check("registration", Machine.HasLostMap && reason.Contains("did not give it", StringComparison.Ordinal),
+        Cluster.Observer.Check("P2", Machine.HasLostMap && reason.Contains("did not give it", StringComparison.Ordinal),
             () => $"the cluster refused {Machine}: {reason}");
         Cluster.Note($"the cluster refuses {Machine}: {reason}");
         Cluster.Faults.After(TimeSpan.Zero, () =>
@@ -168,6 +185,4 @@ internal sealed class PlacedNode : IPlacementHost
             Cluster.Start(Machine);
         });
     }
-
-    public void Restart(string reason) => Cluster.Observer.Violated("failure", $"{Machine} asked for a restart: {reason}");
 }

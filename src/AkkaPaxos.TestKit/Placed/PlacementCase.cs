@@ -1,4 +1,5 @@
 using System.Globalization;
+using AkkaPaxos.Placement;
 using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Placed;
@@ -63,12 +64,14 @@ internal sealed record PlacementCase(int Seed)
         using var cluster = new PlacedCluster(Seed, shape, settings, Mutant);
         var faults = new PlacementFaults(cluster);
         var founders = Math.Max(shape.Replicas, shape.PlacementReplicas) + random.Next(3);
-        foreach (var machine in cluster.Machines)
-            cluster.Faults.After(machine.Id.Value <= founders ? TimeSpan.Zero : time * Math.Sqrt(random.NextDouble()),
-                () => cluster.Start(machine));
+        foreach (var machine in cluster.Machines.Take(founders)) cluster.Start(machine);
+        cluster.RunFor(BootstrapGuard.ListenTime);
+        // A node that joins before the bootstrap delays it, because it listens too.
+        foreach (var machine in cluster.Machines.Skip(founders))
+            cluster.Faults.After(time * Math.Sqrt(random.NextDouble()), () => cluster.Start(machine));
         // One run in four has faults during the bootstrap.
         cluster.Faults.After(random.Next(4) == 0 ? TimeSpan.Zero : time / 5, () => faults.Begin(random));
-        CallUntil(time, cluster, PlacedCluster.RandomFor(Seed, "clients"));
+        CallUntil(cluster.Now + time, cluster, PlacedCluster.RandomFor(Seed, "clients"));
         cluster.RunFor(time);
         CheckEnd(cluster, faults, random);
         // These faults need groups that have moved away from the first nodes, and back.
@@ -119,6 +122,7 @@ internal sealed record PlacementCase(int Seed)
         if (cluster.Observer.Violation is not null) return;
         faults.End();
         var destroyed = cluster.Observer.Destroyed;
+        AwaitAnswers(cluster);
         // A destroyed group keeps its nodes, which may hold up the moves of others.
         if (destroyed.Count > 0) cluster.RunFor(cluster.Shape.RepairAfter);
         else cluster.Await("convergence", () => Convergence.Missing(cluster), TimeToConverge);
@@ -126,7 +130,10 @@ internal sealed record PlacementCase(int Seed)
         var nodes = cluster.Running.ToList();
         foreach (var group in cluster.Shape.Entities.GroupNames)
             for (var entity = 0; entity < EntitiesPerGroup; entity++) cluster.Clients.Read(nodes[random.Next(nodes.Count)], group, entity);
-        cluster.Await("liveness", () => cluster.Clients.Pending.Where(call => !destroyed.Contains(call.Group))
-            .Select(call => $"group {call.Group} has not answered {call.Node.Machine}").FirstOrDefault(), TimeToAnswer);
+        AwaitAnswers(cluster);
     }
+
+    private static void AwaitAnswers(PlacedCluster cluster) =>
+        cluster.Await("P2", () => cluster.Clients.Pending.Where(call => !cluster.Observer.Destroyed.Contains(call.Group))
+            .Select(call => $"group {call.Group} has not answered {call.Node.Machine}").FirstOrDefault(), TimeToAnswer);
 }

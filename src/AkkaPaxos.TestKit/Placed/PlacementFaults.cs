@@ -22,13 +22,18 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         ("placement-outage", 15, (faults, random) => faults.StopPlacementMajority(random)),
         ("false-suspicion", 8, (faults, random) => faults.Suspect(random)),
         ("destroyed-group", 40, (faults, random) => faults.DestroyGroup(random)),
+        ("new-address", 12, (faults, random) => faults.ChangeAddresses(random)),
+        ("split-akka", 12, (faults, random) => faults.SplitAkka(random)),
+        ("full-disk", 10, (faults, random) => faults.FillDisk(random)),
+        ("changed-contract", 10, (faults, random) => faults.ChangeContract(random)),
     ];
 
     private readonly HashSet<Machine> _drained = [];
+    private readonly HashSet<Machine> _moved = [];
     private bool _hasEnded;
 
     /// <summary>The names that <c>--without</c> takes.</summary>
-    public static IEnumerable<string> Kinds => [.. All.Select(fault => fault.Kind), "drop", "duplicate", "delay"];
+    public static IEnumerable<string> Kinds => [.. All.Select(fault => fault.Kind), "wiped-seeds", "drop", "duplicate", "delay"];
 
     private ClusterMap Map => cluster.Observer.Map;
 
@@ -52,13 +57,19 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         _hasEnded = true;
         cluster.Network.EndFaults();
         cluster.AkkaCluster.EndFaults();
-        foreach (var machine in cluster.Machines) cluster.Start(machine);
+        foreach (var machine in cluster.Machines)
+        {
+            if (machine.HasChangedContract) cluster.Crash(machine);
+            (machine.HasChangedContract, machine.IsDiskFull) = (false, false);
+            cluster.Start(machine);
+        }
     }
 
     /// <summary>Injects one more fault into a cluster that has converged.</summary>
     /// <returns>False if it has injected none.</returns>
     public bool InjectLast(Random random)
     {
+        if (random.Next(5) == 0 && cluster.Faults.Has("wiped-seeds")) return WipeSeeds();
         var kind = random.Next(3) == 0 ? "destroyed-group"
             : cluster.Machines.Any(machine => HarmfulCopies(machine).Any()) ? "lost-map" : null;
         if (kind is null || !cluster.Faults.Has(kind) || !All.Single(fault => fault.Kind == kind).Inject(this, random)) return false;
@@ -115,12 +126,13 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         if (Victim(random) is not { Id: var one } || Victim(random, machine => machine.Id != one) is not { Id: var other }) return false;
         var side = cluster.Shape.Ids.Where(_ => random.Next(2) == 0).ToHashSet();
-        (string Name, Func<NodeId, NodeId, bool> Cut) partition = random.Next(5) switch
+        (string Name, Func<NodeId, NodeId, bool> Cut) partition = random.Next(6) switch
         {
             0 => ($"the partition of nodes {string.Join(' ', side)}", (from, to) => side.Contains(from) != side.Contains(to)),
             1 => ($"the loss of messages to n{one}", (_, to) => to == one),
             2 => ($"the loss of messages from n{one}", (from, _) => from == one),
             3 => ($"the cut between n{one} and n{other}", (from, to) => (from, to) == (one, other) || (to, from) == (one, other)),
+            4 => ($"the cut between n{one} and all but n{other}", (from, to) => (from == one || to == one) && from != other && to != other),
             _ => ($"the isolation of n{one}", (from, to) => from == one || to == one),
         };
         cluster.Network.Cut(partition.Cut, Outage(random), partition.Name);
@@ -131,6 +143,48 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         if (Victim(random) is not { } machine) return false;
         cluster.AkkaCluster.Suspect(machine, cluster.Shape.RepairAfter * 3 * random.NextDouble());
+        return true;
+    }
+
+    // As after a resolver's decision, or a restart of the seed nodes. It outlasts the other faults.
+    private bool SplitAkka(Random random)
+    {
+        var machines = cluster.Running.Where(node => node.Map is { Version: > 0 } && random.Next(2) == 0)
+            .Select(node => node.Machine).ToList();
+        // Empty nodes that cannot reach the others would rightly bootstrap.
+        if (machines.Count == 0 || cluster.Running.Any(node => node.Map is null)) return false;
+        cluster.MayBootstrap = false;
+        cluster.AkkaCluster.Split(machines);
+        return true;
+    }
+
+    // One, a few or all of the nodes restart at new addresses, or at each other's.
+    private bool ChangeAddresses(Random random)
+    {
+        var machines = cluster.Running.Select(node => node.Machine).Where(machine => machine.SavedMaps is [.., { Version: > 0 }])
+            .OrderBy(_ => random.Next()).Take(random.Next(3) == 0 ? int.MaxValue : random.Next(1, 4)).ToList();
+        machines.ForEach(cluster.Crash);
+        var addresses = machines.Count > 1 && random.Next(2) == 0 ? machines.Skip(1).Append(machines[0]).Select(m => m.Address).ToList()
+            : machines.ConvertAll(machine => $"akka://{machine}-{machine.Node.Starts}");
+        foreach (var (machine, address) in machines.Zip(addresses))
+        {
+            cluster.Note($"{machine} gets the address {machine.Address = address}");
+            _moved.Add(machine);
+            cluster.Restart(machine, Seconds(random, 1));
+        }
+        return machines.Count > 0;
+    }
+
+    // Only its saved map lets a node claim its id at a new address.
+    private bool NeedsMap(Machine machine) => _moved.Contains(machine) && !_hasEnded;
+
+    // The simulated handshake compares no releases, so only a router gets another one.
+    private bool ChangeContract(Random random)
+    {
+        if (OneOf(cluster.Machines.Where(machine => !cluster.Shape.IsHost(machine.Id)), random) is not { } router) return false;
+        cluster.Note($"{router} gets a release with a changed contract");
+        router.HasChangedContract = true;
+        cluster.Restart(router, TimeSpan.Zero);
         return true;
     }
 
@@ -195,8 +249,34 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     private void ReplaceDisk(Machine machine, Random random)
     {
         cluster.LoseDisk(machine);
-        if (random.Next(2) == 0) machine.SavedMaps.Clear();
+        if (random.Next(2) == 0 && !NeedsMap(machine)) machine.SavedMaps.Clear();
         cluster.Restart(machine, Outage(random));
+    }
+
+    private bool FillDisk(Random random)
+    {
+        if (Victim(random) is not { } machine) return false;
+        cluster.Note($"the disk of {machine} is full");
+        machine.IsDiskFull = true;
+        cluster.Faults.After(Seconds(random, 8), () => machine.IsDiskFull = false);
+        return true;
+    }
+
+    // The seed nodes return empty, and form an Akka cluster that is large enough to bootstrap.
+    private bool WipeSeeds()
+    {
+        var seeds = cluster.Seeds.ToList();
+        cluster.MayBootstrap = true;
+        cluster.Faults.Count("wiped-seeds");
+        foreach (var seed in seeds)
+        {
+            cluster.LoseDisk(seed);
+            seed.SavedMaps.Clear();
+        }
+        seeds.ForEach(cluster.Start);
+        cluster.AkkaCluster.Split(seeds);
+        cluster.RunFor(1.5 * BootstrapGuard.ListenTime);
+        return true;
     }
 
     private bool DestroyGroup(Random random)
@@ -214,7 +294,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     private bool LoseMap(Random random)
     {
         var machine = Victim(random, machine => HarmfulCopies(machine).Any()) ?? Victim(random, machine => machine.SavedMaps.Count > 0);
-        if (machine is null) return false;
+        if (machine is null || NeedsMap(machine)) return false;
         var (maps, harmful) = (machine.SavedMaps, OneOf(HarmfulCopies(machine), random));
         var kept = harmful is not null ? maps.LastIndexOf(harmful) + 1 : random.Next(2) * random.Next(maps.Count);
         cluster.Restart(machine, Seconds(random, 1));

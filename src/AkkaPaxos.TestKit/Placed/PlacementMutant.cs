@@ -12,11 +12,18 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         new("erases-too-early", "erasure") { Held = (self, groups, host) => new ErasesTooEarly(self, groups, host) },
         new("trusts-stale-placement", "erasure") { Held = (self, groups, host) => new TrustsStalePlacement(self, groups, host) },
         new("recreates-group", "P1") { Group = (name, set) => new RecreatesGroup(name, set) },
+        new("ignores-existing-cluster", "P1") { IgnoresProbe = (node, caller) => node.Map is null && !node.HasAkkaMember(caller) },
+        new("needs-akka-membership", "convergence")
+        {
+            IgnoresProbe = (node, caller) => node.Map is not null && !node.HasAkkaMember(caller),
+        },
     ];
 
     public Func<NodeRecord, IReadOnlyList<PlacedGroup>, IPlacementHost, HeldGroups>? Held { get; private init; }
 
     public Func<string, GroupSet, PlacedGroup>? Group { get; private init; }
+
+    public Func<PlacedNode, Machine, bool>? IgnoresProbe { get; private init; }
 
     public override string ToString() => Name;
 

@@ -70,7 +70,17 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
 
     // ---- messages and writes ----
 
-    public void OnSent(Machine from, Frame frame) => LogOn(from, PlacedNode.GroupOf(frame.Target))?.Sent(frame);
+    public void OnSent(Machine from, Frame frame)
+    {
+        var group = PlacedNode.GroupOf(frame.Target);
+        if (from.Process?.HasChangedContract == true)
+            Check("contract", group is null or ClusterMap.PlacementGroup, () => $"{from} calls group {group} with a changed contract");
+        // A request for the former owner of an address may reach a learner, whose vote must then not count.
+        var isMisdirected = frame.Message is MultiPaxos.Accept or MultiPaxos.Prepare && cluster[frame.To] is var to
+            && from.Process?.Held.GetValueOrDefault(group!)?.Settings.Placed!.View.Nodes.Values
+                .Any(node => node.Address == to.Address && node.Id != to.Id) == true;
+        if (!isMisdirected) LogOn(from, group)?.Sent(frame);
+    }
 
     public void OnTold(Machine machine, ActorPath receiver, Envelope envelope) =>
         LogOn(machine, PlacedNode.GroupOf(receiver))?.Told(machine.Node, receiver, envelope, cluster.Driver.Running is not null);
@@ -112,6 +122,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
 
     public void OnMap(Machine machine, ClusterMap map)
     {
+        Check("P1", Map.Cluster == 0 || map.Cluster == Map.Cluster, () => $"{machine} belongs to a second cluster");
         if (map.Version == 0) return;
         var hash = XxHash3.HashToUInt64(map.ToProto().ToByteArray());
         _mapHashes.TryAdd(map.Version, hash);
@@ -122,8 +133,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
             cluster.Note(Describe(group));
             if (Map.Groups.GetValueOrDefault(group.Name) is not { Stage: GroupStage.Established } before) continue;
             Check("P1", (group.Stage, group.Identity) == (before.Stage, before.Identity), () => $"group {group.Name} was created again");
-            Check("P2", !group.Departures.Keys.Any(group.HasMember), () => $"a member has a departure: {Describe(group)}");
-            Check("P3", group.Configuration >= before.Configuration, () => $"the configuration of group {group.Name} went back");
+            Check("map", !group.Departures.Keys.Any(group.HasMember), () => $"a member has a departure: {Describe(group)}");
+            Check("map", group.Configuration >= before.Configuration, () => $"the configuration of group {group.Name} went back");
             if (!group.Voters.IsSubsetOf(before.Voters)) _all.Count("new voter");
         }
         Map = map;

@@ -4,12 +4,13 @@ namespace AkkaPaxos.TestKit.Placed;
 
 /// <summary>
 /// Stands in for Akka.Cluster. Each node learns of members and their reachability after a delay of its own, so views differ, and a healthy
-/// member may be flagged.
+/// member may be flagged. The cluster may split into several that never merge.
 /// </summary>
 internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
 {
     private readonly Random _random = PlacedCluster.RandomFor(cluster.Seed, "gossip");
     private readonly List<(Machine Machine, int Start)> _members = []; // oldest first
+    private readonly Dictionary<(Machine Machine, int Start), int> _sides = []; // 0 is the original cluster
     private readonly List<Machine> _suspected = [];
     private readonly HashSet<Machine> _outdated = [];
 
@@ -38,18 +39,13 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
         });
     }
 
-    /// <summary>Removes a member. If its process runs, that exits, and a service manager starts it again.</summary>
-    public void Down(string address)
+    /// <summary>Makes the current processes of some machines an Akka cluster of their own.</summary>
+    public void Split(IReadOnlyList<Machine> machines)
     {
-        foreach (var member in _members.FindAll(member => ClusterShape.AddressOf(member.Machine.Id) == address))
-        {
-            _members.Remove(member);
-            OnChanged();
-            cluster.Faults.After(Delay(), () =>
-            {
-                if (IsRunning(member)) cluster.Restart(member.Machine, Delay());
-            });
-        }
+        cluster.Note($"{string.Join(' ', machines)} are a separate Akka cluster");
+        var side = _sides.Values.DefaultIfEmpty().Max() + 1;
+        foreach (var machine in machines) _sides[(machine, machine.Node.Starts)] = side;
+        OnChanged();
     }
 
     public void EndFaults()
@@ -69,7 +65,9 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
     {
         _outdated.Remove(viewer);
         if (!_members.Contains((viewer, viewer.Node.Starts))) return;
-        var members = _members.Select(member => new ClusterMember(ClusterShape.AddressOf(member.Machine.Id),
+        var side = _sides.GetValueOrDefault((viewer, viewer.Node.Starts));
+        var members = _members.Where(member => _sides.GetValueOrDefault(member) == side).Select(member => new ClusterMember(
+            member.Machine.Address,
             cluster.Shape.IsHost(member.Machine.Id), member.Machine == viewer || (IsRunning(member) && Reaches(viewer, member.Machine))));
         viewer.Process?.See(new ClusterMembers([.. members]));
     }

@@ -567,6 +567,13 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         _fetchableChecks = _gate.Admissibility.AnotherServes ? _fetchableChecks + 1 : 0;
         var isServing = AllRoles.All(r => r.HasReadJournal) && !_health.IsFailing && !_health.IsRebuilding;
         OwnIntroduction.Tell(new OwnProblem(Problem(), isServing, _peers.ClientUrl), Self);
+        _settings.Placed?.Condition = new()
+        {
+            Group = _settings.Group,
+            Fault = LocalFault() ?? "",
+            Bytes = _health.StateBytes + StateFolder.MeasureBytes(),
+            Fetched = _health.FetchedPages,
+        };
         CheckMembers();
         if (_gate.WhyLost(WhyDiskIsLost()) is { } why && WhyDiskMayGo() is not null)
             Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
@@ -604,7 +611,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (_peers.Direct is not { } direct) return;
         var introduction = RoleContext.PathOf("", _settings.Group, _introduction.Name);
         foreach (var other in _settings.Membership.Members.Where(m => m.Id != _settings.NodeId))
-            _node.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(other.Address), introduction));
+            if (_settings.AddressOf(other) is { } address) _node.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(address), introduction));
     }
 
     // ---- status ----
@@ -628,6 +635,10 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     // Nothing runs without the disk, so its problem comes before those of the roles.
     private string? Problem() => _whyStopped?.Message ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
         ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
+
+    // Unlike Problem, this leaves out recovery from disk and waiting for other nodes.
+    private string? LocalFault() => _whyStopped?.Message ?? ReplicaProblem() ?? AllRoles
+        .Where(r => r.Cause is not null || r.HasReadJournal).Select(ProblemOf).FirstOrDefault(problem => problem is not null);
 
     private string? DiskProblem()
     {

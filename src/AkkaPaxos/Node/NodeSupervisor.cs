@@ -112,9 +112,11 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         if (_groups.TryGetValue(release.Group, out var supervisor) && !supervisor.Equals(Sender)) supervisor.Tell(release, Self);
         else if (release.ErasesFor is { } agent)
         {
-            var settings = node[release.Group].Settings;
+            // The group may belong to an entity type that this release lacks.
+            var settings = node.Settings.Groups.FirstOrDefault(group => group.Group == release.Group)
+                ?? node.Settings.Groups.First(group => group.Placed is not null);
             Action<DiskId> deleteFiles = disk => StateFolder.Of(disk, node.Storage.Stores.Durability, settings.DataDirectory).Delete();
-            Context.ActorOf(Props.Create(typeof(GroupEraser), settings.Group, settings.NodeId, settings.Roles, deleteFiles, agent));
+            Context.ActorOf(Props.Create(typeof(GroupEraser), release.Group, settings.NodeId, settings.Roles, deleteFiles, agent));
         }
     }
 
@@ -134,7 +136,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     // Not before the acknowledgement: a node with another node's id would drive that one out of the Akka cluster.
     private void JoinAkkaCluster()
     {
-        if (node.Settings.HasPlacement) return; // it joins by seed nodes
+        if (node.Settings.HasPlacement) return; // see AkkaMembership
         if (!node.Settings.Shared.JoinCluster || !node.ClusterJoin.IsNobody() || !Context.System.Settings.HasCluster
             || !Akka.Cluster.Cluster.Get(Context.System).Settings.SeedNodes.IsEmpty) return;
         // Peers know only the paths of groups, so each group forwards from its own. A generated name collides with no group's.

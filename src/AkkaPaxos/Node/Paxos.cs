@@ -510,7 +510,7 @@ public sealed class Paxos : IExtension
             replica?.SlotOut ?? 0,
             replica?.Checksum ?? 0,
             replica?.SnapshotSlot ?? 0,
-            [.. members.Members.Select(m => new PeerStatus(
+            [.. members.Members.Select(m => m with { Address = Settings.AddressOf(m) ?? m.Address }).Select(m => new PeerStatus(
                 m.Id,
                 m.Address,
                 m.Id == Settings.NodeId || reachable.Contains(m.Id),
@@ -598,7 +598,7 @@ public sealed class Paxos : IExtension
         var state = Cluster.Get(_system).State;
         var up = state.Members.Except(state.Unreachable).Where(m => m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
             .Select(m => m.Address.ToString()).ToHashSet();
-        return [.. Settings.Membership.Members.Where(m => up.Contains(m.Address)).Select(m => m.Id)];
+        return [.. Settings.Membership.Members.Where(m => up.Contains(Settings.AddressOf(m) ?? "")).Select(m => m.Id)];
     }
 
     /// <summary>Asks an actor of this node; null if there is none, or it does not answer within a second.</summary>

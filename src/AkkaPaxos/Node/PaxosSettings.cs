@@ -253,6 +253,11 @@ public sealed class PaxosSettings
     /// <summary>This node's address, from the member list.</summary>
     public string Address { get; private set; }
 
+    /// <summary>Where a member is now; null if that is unknown. Only the members of a placed group move without the log knowing.</summary>
+    internal string? AddressOf(Member member) => Placed is null ? member.Address
+        : member.Id == NodeId ? Address
+        : Placed.AddressOf(member) is var address && address != Address ? address : null;
+
     /// <summary>The settings of the roles.</summary>
     public ProtocolSettings Protocol { get; }
 

@@ -38,6 +38,12 @@ internal sealed class ReplicaHealth
     /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
     public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
 
+    /// <summary>The size of the last snapshot and of the log after it. A state machine's own files are not included.</summary>
+    public long StateBytes { get; set; }
+
+    /// <summary>The number of pages of a snapshot or of the log that the fetcher has received.</summary>
+    public long FetchedPages { get; set; }
+
     /// <summary>Offers the replica's latest digest to the acceptor's next write, which costs less than a message per slot.</summary>
     public void OfferDigest(RecordedDigest? digest) => Volatile.Write(ref _digest, digest);
 

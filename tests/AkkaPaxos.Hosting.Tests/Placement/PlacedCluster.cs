@@ -90,6 +90,14 @@ internal class PlacedCluster : IAsyncDisposable
 
     public PaxosNode Node(int node) => PaxosNode.Of(this[node].Services.GetRequiredService<ActorSystem>());
 
+    public PaxosPlacement Placement(int node) => Node(node).Placement!.Operations;
+
+    public bool IsStopping(int node) =>
+        this[node].Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested;
+
+    public Task InOneAkkaCluster() => Holds(() =>
+        Running.All(node => Node(node).Placement!.State.Members.All.Count(member => member.IsReachable) == Running.Count));
+
     public ClusterMap? Map(int node) => Node(node).Placement!.State.Map;
 
     /// <summary>The groups of accounts that run on a node.</summary>

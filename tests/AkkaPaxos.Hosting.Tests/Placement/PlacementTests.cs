@@ -79,9 +79,8 @@ public class PlacementTests(ITestOutputHelper output)
         Assert.Contains(problems, problem => problem.EndsWith($"{cluster.HostAndPort(1)} is unreachable; start it"));
 
         await cluster.Stop(3);
-        using var moved = cluster.Build(4, $"AkkaPaxos:DataDirectory={cluster.DataDirectory(3)}");
-        Assert.Contains("restore the node's earlier address",
-            (await Assert.ThrowsAnyAsync<ConfigurationException>(() => moved.StartAsync())).Message);
+        await cluster.Start(4, $"AkkaPaxos:DataDirectory={cluster.DataDirectory(3)}");
+        await _load.Verify(cluster[4]);
     }
 
     [Fact, Trait("Circle", "outer")]

@@ -63,7 +63,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
     }
 
     [Fact, Trait("Circle", "outer")]
-    public async Task An_unplaced_backup_restores_into_a_cluster_that_grows_and_only_a_disk_with_all_groups_is_recovered()
+    public async Task An_unplaced_backup_restores_into_a_cluster_that_grows_and_recovery_needs_a_replica_of_every_group()
     {
         var unplaced = Start(Cluster("old", 1, Accounts(4, replicas: null))[0]);
         await DepositInAll(unplaced, 5);
@@ -84,12 +84,25 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         await Settled(nodes);
         Assert.All(await Totals(nodes[3]), total => Assert.Equal(7, total));
         var erased = Assert.Single(MapOf(nodes[0])!.Groups.Values, group => group.Set == "accounts" && !group.HasMember(new NodeId(1)));
-        await Task.WhenAll(nodes.Select(Kill));
+        await Kill(nodes[0]);
+        await DepositInAll(nodes[1], 1);
+        await Task.WhenAll(nodes[1..].Select(Kill));
 
         foreach (var config in (Config[])[Placed("third", 3, Accounts(4))[0], Cluster("third", 1, Accounts(4, replicas: null))[0]])
             Assert.StartsWith($"{Data("recovered-1")} has no current replica of group {erased.Name}, because accounts is spread over",
                 await Refusal(PaxosBackup.RecoverAsync(Data("recovered-1"), config)));
         Assert.False(Directory.Exists(Data("third-1")));
+
+        // Node 1 has missed the last deposits, so its replicas must lose against the others.
+        configs = Placed("fourth", 3, Accounts(4));
+        Assert.Contains("from different clusters",
+            await Refusal(PaxosBackup.RecoverAsync(Data("recovered-1"), Placed("mixed", 3, Accounts(4))[0],
+                new() { OtherDirectories = [Data("new-2")] })));
+        recovered = await PaxosBackup.RecoverAsync(Data("recovered-1"), configs[0],
+            new() { OtherDirectories = [Data("recovered-2"), Data("recovered-3")] });
+        Assert.Equal(4, recovered.Warnings.Count(warning => warning.Contains(" is taken from ")));
+        nodes = [.. configs.Select(Start)];
+        Assert.All(await Totals(nodes[2]), total => Assert.Equal(8, total));
     }
 
     [Theory]

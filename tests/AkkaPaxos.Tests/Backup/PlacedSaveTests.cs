@@ -77,7 +77,7 @@ public sealed class PlacedSaveTests : PlacedTestBase
         var stranger = Start(With("akkapaxos.durability = memory", Cluster("stranger", 1, Group<ListMachine>("a"))[0]));
         var refusal = await stranger.ActorSelection($"{PaxosNode.Of(node).Settings.Shared.Address}/user/{BackupSource.Name}")
             .Ask<BackupChunk>(read, Soon);
-        Assert.StartsWith("node 1 sends backups only to members of its Akka cluster", refusal.Failure);
+        Assert.StartsWith("node 1 sends backups only to members of its cluster", refusal.Failure);
         Assert.True(refusal.Bytes.IsEmpty);
 
         // A request out of order is no sign of life.

@@ -211,4 +211,29 @@ public sealed class MapChangesTests
         Assert.Single(changes.Groups);
         Assert.Equal(map.Map.ToProto().ToByteArray(), copy.Merge(changes.ToMap()).ToProto().ToByteArray());
     }
+
+    [Theory]
+    [InlineData(false, true, false)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    public void A_node_changes_its_address_only_with_its_data_and_after_the_upgrade(bool isUpgraded, bool hasData, bool isAccepted)
+    {
+        var map = TestMap.Settled(1, 3);
+        if (isUpgraded) map.Upgrade();
+        var register = map.Registration(1);
+        (register.Node.Address, register.HasRegistered) = ("akka://n2", hasData);
+        Assert.Equal(isAccepted, map.Apply(new() { Register = register }) is null);
+        Assert.Equal(isAccepted ? "akka://n2" : "akka://n1", map.Map.Nodes[new(1)].Address);
+    }
+
+    [Fact]
+    public void Before_the_upgrade_a_new_change_has_the_result_that_an_earlier_release_gives()
+    {
+        var map = TestMap.Settled(1, 3);
+        var unknown = map.Apply(new());
+        Assert.NotNull(unknown);
+        Assert.Equal(unknown, map.Apply(new() { Drop = "accounts" }));
+        Assert.Equal(unknown, map.Apply(new() { Resize = new() { Set = "accounts", Replicas = 1 } }));
+        Assert.Equal(unknown, map.Apply(new() { Moves = default }));
+    }
 }

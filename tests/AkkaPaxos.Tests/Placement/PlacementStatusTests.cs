@@ -44,7 +44,8 @@ public sealed class PlacementStatusTests
         var answers = up.ToDictionary(node => node.Id,
             node => new LiveReplicas(replicas.ElementAtOrDefault(node.Id.Value - 1) is { } replica ? [replica] : []));
         var members = new ClusterMembers([.. up.Select(node => new ClusterMember(node.Address, true, true))]);
-        return new PlacementSurvey(new AgentState(map, members, null), answers).ToStatus(new NodeId(1));
+        var locations = new NodeLocations(map.Nodes, up.ToDictionary(node => node.Id, node => new Located(node, 1, null, "")), []);
+        return new PlacementSurvey(new AgentState(map, members, null) { Locations = locations }, answers).ToStatus(new NodeId(1));
     }
 
     [Fact]

@@ -11,6 +11,8 @@ internal sealed class TestMap
     public const ulong Cluster = 47;
 
     private readonly Dictionary<NodeId, NodeHealth> _health = [];
+    private readonly Dictionary<int, Proto.Presence> _presences = [];
+    private readonly FaultWatch _faults = new(TimeSpan.FromMinutes(5), Akka.Event.NoLogger.Instance);
 
     /// <summary>Registers one node for each zone, with ids from 1. No group is created yet.</summary>
     public TestMap(int groups, params string[] zones)
@@ -21,6 +23,11 @@ internal sealed class TestMap
     }
 
     public GroupSet Set { get; }
+
+    public TimeSpan Now { get; set; }
+
+    public Dictionary<NodeId, Located> Answers => Map.Nodes.Values.Where(node => Health(node.Id) == NodeHealth.Reachable)
+        .ToDictionary(node => node.Id, node => new Located(node, Cluster, null, "") { Presence = Presence(node.Id.Value) });
 
     public ClusterMap Map { get; private set; } = ClusterMap.Empty;
 
@@ -92,7 +99,14 @@ internal sealed class TestMap
 
     public void Join(string zone = "") => Assert.Null(Apply(new Change { Register = Registration(Map.Nodes.Count + 1, zone) }));
 
-    public IReadOnlyList<Change> Plan(int maxMoves = 4) => Planner.Plan(Map, Health, maxMoves);
+    public IReadOnlyList<Change> Plan(int maxMoves = 4) => Planner.Plan(Map, Health, _faults.Update(Map, Answers, Now), maxMoves);
+
+    public List<string> Alerts() => [.. _faults.Update(Map, Answers, Now).Problems()];
+
+    public void Upgrade() => Map = Map with { IsUpgraded = true };
+
+    /// <summary>What a node reports to the master. A test may change it.</summary>
+    public Proto.Presence Presence(int node) => _presences.GetValueOrDefault(node) ?? (_presences[node] = new() { Condition = new() });
 
     /// <summary>Applies and carries out plans until there are none.</summary>
     /// <returns>The number of replicas that were copied to another node.</returns>

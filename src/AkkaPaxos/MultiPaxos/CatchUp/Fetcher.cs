@@ -151,6 +151,7 @@ public class Fetcher : UntypedActor, IWithTimers
         {
             (_isBrought, _transfer) = (true, null);
             _source?.OnAdvanced();
+            _context.Health.FetchedPages++;
             Replica.Tell(decisions, Self);
         }
     }
@@ -244,6 +245,7 @@ public class Fetcher : UntypedActor, IWithTimers
         if (_transfer is not { } transfer || transfer.Offer.Slot != kept.Slot) return;
         _isWriting = false;
         transfer.Has(kept.Bytes);
+        _context.Health.FetchedPages++;
         Advanced();
         if (!transfer.IsComplete)
         {

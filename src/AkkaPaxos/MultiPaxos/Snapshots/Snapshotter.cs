@@ -238,6 +238,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     {
         Attend(Sender);
         (_executed, _hasFiles) = (Math.Max(_executed, replica.SlotOut), replica.HasFiles);
+        _context.Health.StateBytes = _snapshot.Size + replica.Uncaptured;
         if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever give the occasion
         // This actor may have ended before it told. A change of the members waits until replicas report the snapshot (M3).
         if (replica.SnapshotSlot < SavedSlot) Sender.Tell(new SnapshotSaved(SavedSlot), Self);

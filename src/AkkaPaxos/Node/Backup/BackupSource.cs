@@ -51,13 +51,14 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
         foreach (var id in _transfers.Keys.ToList()) Release(id);
     }
 
-    private static bool IsMember(Address address) =>
-        address.HasLocalScope || Cluster.Get(Context.System).State.Members.Any(member => member.Address == address);
+    private bool IsMember(Address address) =>
+        address.HasLocalScope || node.Placement?.State.Peers.Any(peer => peer.Node.Address == $"{address}") == true
+        || Cluster.Get(Context.System).State.Members.Any(member => member.Address == address);
 
     private Task<BackupChunk> Answer(ReadBackup read)
     {
         var reader = Sender.Path.Address;
-        if (!IsMember(reader)) return Refuse($"{Subject} sends backups only to members of its Akka cluster, and {reader} is not one");
+        if (!IsMember(reader)) return Refuse($"{Subject} sends backups only to members of its cluster, and {reader} is not one");
         if (read.Page == 0 && _transfers.GetValueOrDefault(read.Transfer) is { HasFailed: true }) Release(read.Transfer);
         if (!_transfers.TryGetValue(read.Transfer, out var transfer))
         {

@@ -50,7 +50,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
     {
         if (node.Placement is not { State.Map: { } map } placement) yield break;
         var own = node[ClusterMap.PlacementGroup].Settings;
-        foreach (var set in map.Sets.Values.Where(set => set.Name != own.Group && !node.Entities.ContainsKey(set.Name)))
+        foreach (var set in map.UsedSets.Where(set => set.Name != own.Group && !node.Entities.ContainsKey(set.Name)))
             if (map.GroupsOf(set).Any(group => group.Stage == GroupStage.Established))
                 foreach (var name in set.GroupNames)
                     yield return (set.Name,
@@ -59,8 +59,8 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
         GroupView Locate(string name)
         {
-            var latest = placement.State.Map!;
-            return new GroupView(latest.Groups[name], latest.Nodes, own.Placed!.View.Unreachable, IsUnmanaged: false);
+            var latest = placement.State;
+            return new GroupView(latest.Map!.Groups[name], latest.Locations.Nodes, latest.Locations.Unreachable, IsUnmanaged: false);
         }
     }
 

@@ -115,7 +115,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
         if (end >= _saved.ExecutedBelow) return;
         var loss = $"the node had executed up to slot {_saved.ExecutedBelow - 1}, but slot {end} is missing from its snapshot, state "
             + $"files and journal{damage}";
-        if (source.Survivor is { } node && _saved.Members is { } members && members.Find(node) is null)
+        if (_saved.Owner is { } node && _saved.Members is { } members && members.Find(node) is null)
             loss = $"node {node} had been removed or had not finished joining; {loss}";
         if (group.Protocol.VerifyReplay)
             throw Failure($"{loss}; use a complete copy of the directory, another disk or a backup (akkapaxos.verify-replay = off would "

@@ -3,7 +3,7 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>What a new cluster starts from: a backup file, or the surviving disk of a lost cluster.</summary>
+/// <summary>What a new cluster starts from: a backup file, or the surviving disks of a lost cluster.</summary>
 internal interface IStateSource
 {
     /// <summary>The full path, for messages.</summary>
@@ -15,7 +15,7 @@ internal interface IStateSource
     /// <summary>The placed groups of the old cluster that a disk has no usable replica of; empty for a backup.</summary>
     IReadOnlyList<string> GroupsElsewhere { get; }
 
-    /// <summary>The node whose disk this is; null for a backup.</summary>
+    /// <summary>The node whose disk this is, or the lowest of several; null for a backup.</summary>
     NodeId? Survivor { get; }
 
     /// <summary>Why the source may lack acknowledged writes, one line each.</summary>
@@ -30,6 +30,9 @@ internal interface IStateSource
 /// <param name="Parts">The snapshot's parts, read on demand; null if there is none, or if the state machine's files hold it.</param>
 internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory<byte>>? Parts)
 {
+    /// <summary>The node whose disk it is read from; null for a backup.</summary>
+    public NodeId? Owner { get; init; }
+
     /// <summary>The state machine's own files, which must not be changed; null if there are none.</summary>
     public string? StateFolder { get; init; }
 

@@ -29,7 +29,7 @@ internal static class InitialPlacement
             throw BackupException.Usage($"this node only routes, because akka.cluster.roles lacks {placement.Role}: list only nodes with "
                 + "that role in akkapaxos.members, and start the others without a restore");
         return placement.MayBootstrap ? []
-            : ["akkapaxos.placement.bootstrap is off, but a restored cluster has no placement yet; turn it on for the first start"];
+            : ["akkapaxos.placement.bootstrap is off, but a restored cluster has no placement yet; run `akkapaxos init` after the start"];
     }
 
     /// <summary>The nodes that get a group: the next ones in a round robin, so that the shares differ by one at most.</summary>

@@ -89,7 +89,7 @@ public static class PaxosBackup
     /// Fills the empty data directory of one node of a new cluster from a surviving data directory, after the old cluster has permanently
     /// lost its majority. It keeps the source's snapshots and the values that it had accepted after them. The other nodes start empty and
     /// join, unless <see cref="RestoreResult.RequiredNodes"/> names them. No node of the old cluster may be running. Entities with
-    /// <c>replicas</c> can be recovered only from a disk that has all their groups.
+    /// <c>replicas</c> need a replica of every group, so name the other surviving disks in <see cref="RestoreOptions.OtherDirectories"/>.
     /// </summary>
     /// <param name="fromDirectory">The data directory of a stopped node. It is only read.</param>
     /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
@@ -102,8 +102,8 @@ public static class PaxosBackup
         CancellationToken cancellationToken = default) => OnOwnThread(() =>
     {
         var restorer = new Restorer(config, options ?? new RestoreOptions(), cancellationToken);
-        using var disk = SurvivingDisk.Open(fromDirectory, restorer.Node, cancellationToken);
-        return restorer.Run(disk);
+        using var disks = new SurvivingDisks([fromDirectory, .. options?.OtherDirectories ?? []], restorer.Node, cancellationToken);
+        return restorer.Run(disks);
     }, cancellationToken);
 
     // State machines and their files are synchronous, so a restore blocks its thread from start to end.

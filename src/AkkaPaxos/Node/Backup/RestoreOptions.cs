@@ -16,6 +16,9 @@ public sealed record RestoreOptions
     /// </summary>
     public IReadOnlyCollection<string>? Groups { get; init; }
 
+    /// <summary>For a recovery, the data directories of the other surviving nodes. Each group is taken from the most advanced.</summary>
+    public IReadOnlyCollection<string>? OtherDirectories { get; init; }
+
     /// <summary>
     /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
     /// if a cluster has already been started from the same state.

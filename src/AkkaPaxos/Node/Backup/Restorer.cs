@@ -153,8 +153,8 @@ internal sealed class Restorer
     {
         if (source.GroupsElsewhere.Where(name => PartNumber(name, set) is not null).ToList() is [_, ..] elsewhere)
             throw new BackupException($"{source.Location} has no current replica of {Plural(elsewhere)}, because {set} is spread over "
-                + "several nodes; keep the directory, and restore a backup, use a disk that has all those groups, or recover only other "
-                + "groups with --group");
+                + "several nodes; keep the directory, and repeat --from for every surviving disk, restore a backup, or recover only "
+                + "other groups with --group");
         var groups = _groups.FindAll(group => group.PartOf == set);
         if (groups[0].Placed is null) return;
         if (groups.Except(wanted).Any())

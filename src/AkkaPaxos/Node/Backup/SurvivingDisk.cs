@@ -14,7 +14,7 @@ namespace AkkaPaxos.Node;
 /// The journal and the snapshots are read from a temporary copy. Opening them repairs the log's tail and checkpoints SQLite, which must not
 /// happen to the last surviving disk, and cannot happen on a read-only mount.
 /// </remarks>
-internal sealed class SurvivingDisk : IStateSource, IDisposable
+internal sealed class SurvivingDisk : IDisposable
 {
     private const string SqlJournal = "journal.db";
     private const int LockAttempts = 30;
@@ -37,7 +37,7 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
 
     public IReadOnlyList<string> GroupsElsewhere { get; private set; } = [];
 
-    public NodeId? Survivor => _owner;
+    public NodeId Owner => _owner;
 
     public IReadOnlyList<string> Warnings => _warnings;
 
@@ -254,6 +254,7 @@ internal sealed class SurvivingDisk : IStateSource, IDisposable
             var files = Path.Combine(Location, $"{DataFolder.StateName}{disk.Own?.Disk}");
             return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
             {
+                Owner = _owner,
                 Acceptor = acceptor,
                 ExecutedBelow = Math.Max(executedBelow, acceptor.Executions.Digests.Keys.LastOrDefault()),
                 Members = disk.Configurations?.Latest,

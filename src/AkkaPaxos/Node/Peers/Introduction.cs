@@ -237,7 +237,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             case LinkEstablished link:
                 // Akka.Remote may have dropped the latest hello.
-                if (Others.Any(m => m.Address == link.Address)) SayHello();
+                if (Others.Any(m => _settings.AddressOf(m) == link.Address)) SayHello();
                 break;
             case GetSeen:
                 Sender.Tell(Seen(), Self);
@@ -297,7 +297,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
         // Otherwise they would not learn why this node ignores them.
-        foreach (var foreign in _screening.Foreign.Where(f => Others.All(m => m.Address != f.Address)))
+        foreach (var foreign in _screening.Foreign.Where(f => Others.All(m => _settings.AddressOf(m) != f.Address)))
             foreign.Introduction.Tell(hello, Self);
     }
 
@@ -306,7 +306,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         if (hello is { Problem: "", Disk: { Stage: DiskStage.Member, IsSound: true } }) _serving.Add(hello.From);
         else _serving.Remove(hello.From);
         _disk.LearnMembers(hello.Disk);
-        var known = _disk.Find(hello.From, hello.Disk);
+        var known = _disk.Find(hello.From, hello.Disk) is { } member ? member with { Address = _settings.AddressOf(member) ?? "" } : null;
         if (hello.Disk is { } foreign && _disk.IsForeign(hello.From, foreign))
         {
             OnForeign(hello, foreign, isAtMembersAddress: known?.Address == hello.Address);

@@ -77,14 +77,15 @@ internal sealed class PeerDirectory : IPeerDirectory
     }
 
     // A node that has been removed is found too, as it may still ask.
-    private string? AddressOf(NodeId node) => _settings.Membership.History.FindLast(node)?.Address;
+    private string? AddressOf(NodeId node) =>
+        _settings.Membership.History.FindLast(node) is { } member ? _settings.AddressOf(member) : null;
 
     /// <summary>Sends <see cref="PeerLost"/> to the local leader if a member has this Akka address. Any thread may call this.</summary>
     public void ReportLost(string address)
     {
         PeerLost?.Invoke(address);
         foreach (var member in _settings.Membership.Members)
-            if (member.Address == address) Leader(_settings.NodeId).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
+            if (_settings.AddressOf(member) == address) Leader(_settings.NodeId).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
     }
 
     /// <summary>Raised when this node's replica has a new actor.</summary>

@@ -120,7 +120,7 @@ internal sealed class PeerLink : ActorRefBase
 internal sealed class PeerLinks(long limit, long longestPause = 0)
 {
     private readonly ConcurrentDictionary<string, PeerLink> _links = new();
-    private readonly ConcurrentDictionary<NodeId, ByteBudget> _nodes = new();
+    private readonly ConcurrentDictionary<(NodeId, Address), ByteBudget> _nodes = new();
     private readonly ConcurrentDictionary<Address, PeerBackoff> _backoffs = new();
 
     /// <summary>The node's <see cref="PeerLinkAnswers"/>.</summary>
@@ -132,9 +132,17 @@ internal sealed class PeerLinks(long limit, long longestPause = 0)
     /// <summary>Raises <see cref="Disassociated"/>.</summary>
     public void ReportDisassociated(Address system) => Disassociated?.Invoke($"{system}");
 
-    /// <summary>The link to a role of another node.</summary>
-    public PeerLink Add(NodeId node, string role, IActorRef peer) =>
-        _links.GetOrAdd($"{role} {node}", id => new PeerLink(peer, id, _nodes.GetOrAdd(node, _ => new ByteBudget(limit)), this));
+    /// <summary>The link to a role of another node. It replaces the link to an earlier address of that node.</summary>
+    public PeerLink Add(NodeId node, string role, IActorRef peer)
+    {
+        PeerLink Create(string id) => new(peer, id, _nodes.GetOrAdd((node, peer.Path.Address), _ => new ByteBudget(limit)), this);
+        return _links.AddOrUpdate($"{role} {node}", Create, (id, known) =>
+        {
+            if (known.Path.Address == peer.Path.Address) return known;
+            _nodes.TryRemove((node, known.Path.Address), out _); // its bytes in flight will never be returned
+            return Create(id);
+        });
+    }
 
     /// <summary>Says whether messages to an actor system may go; all links to that system share it.</summary>
     public PeerBackoff BackoffOf(Address system) =>

@@ -4,26 +4,37 @@ using Akka.Remote;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
+using AkkaPaxos.Threads;
 using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Passes Akka.Cluster's members and their reachability to the <see cref="PlacementAgent"/>, and keeps direct links to the members with
+/// Passes Akka.Cluster's members and their reachability to the <see cref="PlacementAgent"/>, and keeps direct links to the nodes with
 /// which this node exchanges calls.
 /// </summary>
-internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef agent) : UntypedActor
+internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IActorRef agent) : UntypedActor, IWithTimers
 {
     public const string Name = "paxos-cluster";
 
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxQuarantine = TimeSpan.FromSeconds(30);
+
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly HashSet<string> _linked = [];
-    private HashSet<string> _members = [];
+    private HashSet<string> _known = [];
+    private ClusterMembers _members = ClusterMembers.None;
+    private (TimeSpan Since, TimeSpan Last)? _quarantine;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     protected override void PreStart()
     {
         _cluster.Subscribe(Self, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
         Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
+        Self.Tell(Tick.Instance);
     }
 
     protected override void PostStop() => _cluster.Unsubscribe(Self);
@@ -32,16 +43,20 @@ internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef ag
     {
         switch (message)
         {
+            case Tick:
+                Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(Interval));
+                if (_cluster.IsTerminated && !_members.IsRemoved)
+                    agent.Tell(_members = ClusterMembers.None with { IsRemoved = true }, Self);
+                UpdateLinks();
+                break;
             case ClusterEvent.CurrentClusterState state: OnState(state); break;
             // The extension's own copy of the state may not include this event yet.
             case ClusterEvent.IClusterDomainEvent: _cluster.SendCurrentClusterState(Self); break;
             case ThisActorSystemQuarantinedEvent quarantine:
-                if (_members.Contains($"{quarantine.RemoteAddress}"))
-                    node.Stop(new NodeFailedException("it was removed from the Akka cluster while it was unreachable; restart it",
-                        startAgain: true));
+                if (_known.Contains($"{quarantine.RemoteAddress}")) OnQuarantined();
                 break;
             case FindLink find:
-                if (node.Direct is not { } direct || !_members.Contains($"{Sender.Path.Address}")) break;
+                if (node.Direct is not { } direct || !_known.Contains($"{Sender.Path.Address}")) break;
                 Link($"{Sender.Path.Address}");
                 Sender.Tell(new LinkAt(direct.Port), Self);
                 if (find.Port != 0) Context.System.EventStream.Publish(new LinkOffered($"{Sender.Path.Address}", find.Port));
@@ -52,19 +67,38 @@ internal sealed class ClusterWatch(PaxosNode node, string hostRole, IActorRef ag
 
     private void OnState(ClusterEvent.CurrentClusterState state)
     {
+        var role = placement.Settings.Role;
         var members = state.Members
             .Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed))
-            .Order(Member.AgeOrdering).Select(member => new ClusterMember($"{member.Address}", hostRole == "" || member.HasRole(hostRole),
-                member.UniqueAddress == _cluster.SelfUniqueAddress || !state.Unreachable.Contains(member))).ToList();
-        _members = [.. members.Select(member => member.Address)];
-        foreach (var member in state.Members) NodeTls.Of(Context.System)?.Names.Remember(member.Address.Host);
-        foreach (var host in members.Where(member => member.IsHost)) Link(host.Address);
-        foreach (var gone in _linked.Except(_members).ToList())
+            .Order(Member.AgeOrdering).Select(member => new ClusterMember($"{member.Address}", role == "" || member.HasRole(role),
+                member.UniqueAddress == _cluster.SelfUniqueAddress || !state.Unreachable.Contains(member)));
+        agent.Tell(_members = new ClusterMembers([.. members]), Self);
+        UpdateLinks();
+    }
+
+    // Nodes lift a quarantine if they manage their actor systems. Otherwise it lasts for days, and only a new actor system ends it.
+    private void OnQuarantined()
+    {
+        var since = _quarantine is { } earlier && Now - earlier.Last < MaxQuarantine / 2 ? earlier.Since : Now;
+        _quarantine = (since, Now);
+        if (Now - since >= MaxQuarantine && placement.State is { Locations: var seen } && 2 * seen.Answers.Count <= seen.Nodes.Count)
+            node.Stop(new NodeFailedException("Akka has quarantined it, so it cannot reach the other nodes; restart it", startAgain: true));
+    }
+
+    private void UpdateLinks()
+    {
+        var (state, before) = (placement.State, _known);
+        var hosts = state.Locations.Nodes.Values.Select(host => host.Address)
+            .Concat(_members.All.Where(member => member.IsHost).Select(member => member.Address)).ToList();
+        _known = [.. hosts, .. _members.All.Select(member => member.Address), .. state.Peers.Select(peer => peer.Node.Address)];
+        foreach (var address in _known.Except(before))
+            if (Address.Parse(address).Host is { } host) NodeTls.Of(Context.System)?.Names.Remember(host);
+        hosts.ForEach(Link);
+        foreach (var gone in _linked.Except(_known).ToList())
         {
             _linked.Remove(gone);
             node.LinkFinder.Tell(new LinkFinder.Abandon(node.Direct!.Node(gone)));
         }
-        agent.Tell(new ClusterMembers([.. members]), Self);
     }
 
     private void Link(string address)

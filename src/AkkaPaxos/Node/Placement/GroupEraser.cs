@@ -74,7 +74,7 @@ internal sealed class GroupEraser(string group, NodeId node, IReadOnlyList<strin
         if (failure is not null) Retry(failure);
         else if (!_steps.MoveNext())
         {
-            _log.Info("node {0} has deleted its data of group {1}, which is on other nodes now", node, group);
+            _log.Info("node {0} has deleted its data of group {1}, which it no longer holds", node, group);
             replyTo.Tell(new GroupErased(group), Self);
             Context.Stop(Self);
         }

@@ -11,11 +11,14 @@ namespace AkkaPaxos.Node;
 /// <summary>Runs the <see cref="PlacementAgent"/> of a real node, and carries out its decisions.</summary>
 internal sealed class NodePlacement : IPlacementHost
 {
+    private static readonly AgentState Starting = new(null, ClusterMembers.None, "the node is starting");
+
     private readonly ExtendedActorSystem _system;
     private readonly PaxosNode _node;
     private readonly IActorRef _supervisor;
     private readonly MapFile? _file;
-    private volatile AgentState _state = new(null, ClusterMembers.None, "the node is starting");
+    private readonly IActorRef _agent;
+    private volatile AgentState _state = Starting;
 
     public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor)
     {
@@ -28,12 +31,23 @@ internal sealed class NodePlacement : IPlacementHost
             [.. groups.Select(g => g.Set.Name).Distinct()]);
         IsHost = Settings.Role == "" || cluster.SelfRoles.Contains(Settings.Role);
 
-        var agent = system.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, IsHost, Settings, groups, members,
-            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)), PlacementAgent.Name);
-        system.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, agent));
-        system.ActorOf(Props.Create(typeof(ClusterWatch), node, Settings.Role, agent), ClusterWatch.Name);
-        if ((members.Length > 1 || group.Settings.JoinCluster) && cluster.Settings.SeedNodes.IsEmpty)
-            cluster.JoinSeedNodes(members.Select(Address.Parse));
+        var config = system.Settings.Config;
+        var joinsMembers = AkkaMembership.SeedsIn(config) is [] && (members.Length > 1 || group.Settings.JoinCluster);
+        var seeds = joinsMembers ? members : AkkaMembership.SeedsIn(config);
+        var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address)
+            && string.IsNullOrEmpty(config.GetString("akkapaxos.data-directory"));
+        _agent = system.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, IsHost, Settings, groups, members,
+            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)
+        {
+            Seeds = seeds,
+            Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
+            UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(NodeIdentity.DefaultParent, self.Id, self.Sets) : null,
+        }), PlacementAgent.Name);
+        node.Direct?.PeerLost += address => _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
+        system.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
+        system.ActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
+        if (AkkaMembership.IsManaged(config)) system.ActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
+        else if (joinsMembers) cluster.JoinSeedNodes(members.Select(Address.Parse));
         Operations = new PaxosPlacement(system, node, this);
         system.ActorOf(BackupSource.Props(node), BackupSource.Name);
     }
@@ -47,6 +61,29 @@ internal sealed class NodePlacement : IPlacementHost
     public bool IsHost { get; }
 
     public AgentState State => _state;
+
+    /// <summary>Whether <see cref="State"/> has the saved map, if there is one.</summary>
+    public bool HasStarted => !ReferenceEquals(_state, Starting);
+
+    public long? FreeBytes
+    {
+        get
+        {
+            try
+            {
+                // With other plugins, the data may be on another disk.
+                return _file is null || !File.Exists(Path.Combine(_node.Settings.Shared.DataDirectory, "snapshots.db")) ? null
+                    : new DriveInfo(Path.GetFullPath(_node.Settings.Shared.DataDirectory)).AvailableFreeSpace;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+            {
+                return null;
+            }
+        }
+    }
+
+    /// <summary>Lets the nodes bootstrap a cluster during the next seconds.</summary>
+    public void AllowBootstrap() => _agent.Tell(new AllowBootstrap(), ActorRefs.NoSender);
 
     /// <exception cref="SettingException">The actor system is not clustered.</exception>
     public static void RequireCluster(ActorSystem system)
@@ -75,15 +112,11 @@ internal sealed class NodePlacement : IPlacementHost
 
     public void Stop(PlacedGroup group) => _supervisor.Tell(new ReleaseGroup(group.Name, null));
 
-    public void Erase(PlacedGroup group, IActorRef replyTo) => _supervisor.Tell(new ReleaseGroup(group.Name, replyTo));
+    public void Erase(string group, IActorRef replyTo) => _supervisor.Tell(new ReleaseGroup(group, replyTo));
 
     public IActorRef AgentAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{PlacementAgent.Name}");
 
     public IActorRef BackupSourceAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{BackupSource.Name}");
 
-    public void Down(string address) => Cluster.Get(_system).Down(Address.Parse(address));
-
     public void Refuse(string reason) => _node.Stop(new NodeFailedException($"the cluster refused this node: {reason}"));
-
-    public void Restart(string reason) => _node.Stop(new NodeFailedException(reason, startAgain: true));
 }

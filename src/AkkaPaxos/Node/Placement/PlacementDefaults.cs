@@ -1,5 +1,3 @@
-using System.IO.Hashing;
-using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
@@ -27,7 +25,7 @@ internal static class PlacementDefaults
         }
         """).WithFallback(config);
 
-    /// <summary>Makes a node without a member list its own only member, and derives its id from its address unless it has one.</summary>
+    /// <summary>Makes a node without a member list its own only member, and finds its <see cref="NodeIdentity"/>.</summary>
     /// <exception cref="SettingException">Some group needs a member list, or the address cannot identify a node.</exception>
     public static Config WithIdentity(Config config, Address address)
     {
@@ -41,8 +39,7 @@ internal static class PlacementDefaults
             throw new SettingException("akka.remote.dot-netty.tcp.hostname", "groups with replicas need a fixed network address; set "
                 + "akka.remote.dot-netty.tcp.hostname and akka.remote.dot-netty.tcp.port, and akka.cluster.seed-nodes");
         var own = $"{RemotingAddress.Canonical(address)}";
-        var id = config.GetString("akkapaxos.node-id") is { } set and not "0" ? set
-            : $"{100_000_000 + XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(own)) % 900_000_000}";
+        var id = config.GetString("akkapaxos.node-id") is { } set and not "0" ? set : $"{FindId(config, own)}";
         return ConfigurationFactory.ParseString($$"""
             akkapaxos.node-id = {{HoconText.Quote(id)}}
             akkapaxos.members = [{ id = {{HoconText.Quote(id)}}, address = {{HoconText.Quote(own)}} }]
@@ -55,6 +52,15 @@ internal static class PlacementDefaults
         && int.TryParse(Tcp(config, "public-port") ?? Tcp(config, "port"), out var port)
             ? new Address("akka.tcp", system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port)
             : new Address("akka", system);
+
+    private static Consensus.NodeId FindId(Config config, string address)
+    {
+        var section = Section.Of(config.WithFallback(PaxosSettings.DefaultConfig()), "akkapaxos");
+        if (section.Text("durability") == "memory") return NodeIdentity.OfAddress(address);
+        return section.DirectoryPath("data-directory") is { Length: > 0 } directory
+            ? DataFolder.FindOwner(directory) ?? NodeIdentity.OfAddress(address)
+            : NodeIdentity.InDefaultDirectory(NodeIdentity.DefaultParent, address, GroupNames(config));
+    }
 
     private static string? Tcp(Config config, string key) =>
         config.GetString($"akka.remote.dot-netty.tcp.{key}") is { Length: > 0 } value and not "0" ? value : null;

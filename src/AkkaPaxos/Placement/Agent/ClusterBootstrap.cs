@@ -7,8 +7,8 @@ namespace AkkaPaxos.Placement;
 /// has no map. The others get the proposal as they would any newer map.
 /// </summary>
 /// <param name="placement">The set of the placement group.</param>
-/// <param name="draw">Returns a random number.</param>
-internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> draw)
+/// <param name="newId">Returns a <see cref="ClusterId"/>.</param>
+internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
 {
     private static readonly TimeSpan AnswerLifetime = TimeSpan.FromSeconds(2);
 
@@ -39,7 +39,7 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> draw)
             Voters = [.. voters],
             Target = [.. voters],
         };
-        var map = (ClusterMap.Empty with { Cluster = draw() | 1 }).With(placement with { Origin = SetOrigin.Created }).With(group);
+        var map = (ClusterMap.Empty with { Cluster = newId() }).With(placement with { Origin = SetOrigin.Created }).With(group);
         return (nodes.Aggregate(map, (all, node) => all.With(node)), null);
     }
 }

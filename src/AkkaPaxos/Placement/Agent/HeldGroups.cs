@@ -45,23 +45,24 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     /// <param name="agent">Receives <see cref="GroupErased"/>.</param>
     public void Follow(ClusterMap? saved, bool isConfirmed, IActorRef agent)
     {
-        foreach (var group in groups.Where(group => !_erasing.ContainsKey(group.Name)))
+        foreach (var group in groups)
         {
             var record = saved?.Groups.GetValueOrDefault(group.Name);
-            var departure = record?.Departures.GetValueOrDefault(self.Id);
-            if (_erased.TryGetValue(group.Name, out var erased) && erased == departure) continue;
-            _erased.Remove(group.Name);
-
-            if (departure is not null && IsDispensable(record!, departure))
-            {
-                if (MayErase(isConfirmed)) Erase(group, departure, agent);
-                else Stop(group);
-            }
-            else if (record?.HasMember(self.Id) == true || (departure is not null && _stored.Contains(group.Name))) Start(group, saved);
+            if (TryErase(group.Name, record, isConfirmed, agent)) continue;
+            var isNeeded = record?.Departures.GetValueOrDefault(self.Id) is { } departure
+                ? !IsDispensable(record, departure) && _stored.Contains(group.Name) : record?.HasMember(self.Id) == true;
+            if (isNeeded) Start(group, saved);
             else if (IsUnmanaged(group, saved)) Start(group, null);
             else Stop(group);
         }
+        // This release lacks these groups, so they never run here.
+        foreach (var record in saved?.Groups.Values.Where(record => !self.Sets.Contains(record.Set)) ?? [])
+            TryErase(record.Name, record, isConfirmed, agent);
     }
+
+    /// <summary>The condition of the replicas that run.</summary>
+    public IEnumerable<Proto.ReplicaCondition> Conditions =>
+        groups.Where(group => _running.Contains(group.Name)).Select(group => group.Condition).OfType<Proto.ReplicaCondition>();
 
     /// <summary>Whether the group needs nothing from this node any more.</summary>
     protected virtual bool IsDispensable(GroupRecord record, Departure departure) => record.Settled >= departure.RemovedIn;
@@ -75,8 +76,10 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
         var record = map?.Groups[group.Name];
         _stored.Add(group.Name);
         group.Reset(record?.Attempt ?? 0);
-        host.Start(group, record?.Members.Add(self.Id).Select(node =>
-            new Member(node, node == self.Id ? self.Address : map!.Nodes[node].Address, Votes: record.Voters.Contains(node))).ToList());
+        List<Member> members = [];
+        foreach (var node in record?.Members.Add(self.Id) ?? [])
+            members.Add(new Member(node, PlacedGroup.UniqueAddress(map!.Nodes[node], members), Votes: record!.Voters.Contains(node)));
+        host.Start(group, record is null ? null : members);
     }
 
     private void Stop(PlacedGroup group)
@@ -84,10 +87,16 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
         if (_running.Remove(group.Name)) host.Stop(group);
     }
 
-    private void Erase(PlacedGroup group, Departure departure, IActorRef agent)
+    /// <returns>Whether the group is being erased, or has just been.</returns>
+    private bool TryErase(string name, GroupRecord? record, bool isConfirmed, IActorRef agent)
     {
-        _running.Remove(group.Name);
-        _erasing[group.Name] = departure;
-        host.Erase(group, agent);
+        var departure = record?.Departures.GetValueOrDefault(self.Id);
+        if (_erasing.ContainsKey(name) || (_erased.TryGetValue(name, out var erased) && erased == departure)) return true;
+        _erased.Remove(name);
+        if (departure is null || !IsDispensable(record!, departure) || !MayErase(isConfirmed)) return false;
+        _running.Remove(name);
+        _erasing[name] = departure;
+        host.Erase(name, agent);
+        return true;
     }
 }

@@ -22,17 +22,14 @@ internal interface IPlacementHost
     void Stop(PlacedGroup group);
 
     /// <summary>Stops a group's roles and deletes its data. It retries until it can send <see cref="GroupErased"/>.</summary>
-    void Erase(PlacedGroup group, IActorRef replyTo);
+    void Erase(string group, IActorRef replyTo);
 
     /// <summary>The agent at an Akka address.</summary>
     IActorRef AgentAt(string address);
 
-    /// <summary>Removes an unreachable member from the Akka cluster.</summary>
-    void Down(string address);
+    /// <summary>The free space for this node's data; null if it is unknown.</summary>
+    long? FreeBytes { get; }
 
     /// <summary>Stops the node, because the cluster has refused it. Its data is kept.</summary>
     void Refuse(string reason);
-
-    /// <summary>Asks for a new actor system.</summary>
-    void Restart(string reason);
 }

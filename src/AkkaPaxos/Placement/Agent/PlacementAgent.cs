@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Consensus;
@@ -8,45 +7,22 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.Placement;
 
-/// <summary>What a node gives its <see cref="PlacementAgent"/>.</summary>
-/// <param name="Self">The node, with the names of its sets.</param>
-/// <param name="IsHost">Whether it holds groups. Otherwise it only routes.</param>
-/// <param name="Settings">The settings.</param>
-/// <param name="Groups">All placed groups that it has configured, including the placement group.</param>
-/// <param name="Members">The addresses in <c>akkapaxos.members</c>. They may have data, so bootstrap waits for them.</param>
-/// <param name="Session">Its session with the placement group.</param>
-/// <param name="Host">The node.</param>
-/// <param name="Held">Runs its groups.</param>
-/// <param name="Draw">Returns a random number.</param>
-/// <param name="Publish">Receives the agent's state after each change.</param>
-internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSettings Settings, IReadOnlyList<PlacedGroup> Groups,
-    IReadOnlyList<string> Members, PaxosSession Session, IPlacementHost Host, HeldGroups Held, Func<ulong> Draw,
-    Action<AgentState> Publish);
-
-/// <summary>What an agent knows.</summary>
-/// <param name="Map">The latest map; null if it has none.</param>
-/// <param name="Members">The members of the Akka cluster.</param>
-/// <param name="Problem">Why the map is missing or may be stale; null if it is current.</param>
-internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, string? Problem);
-
 /// <summary>
 /// A node's client of the placement group. It polls the <see cref="ClusterMap"/> and passes it to the node's routes and
 /// <see cref="HeldGroups"/>, and it submits the node's registration, its leaders' reports and, on the master, the plans.
 /// </summary>
 /// <remarks>
-/// No call waits for the agent, so groups keep serving while the placement group has no majority. The agent then asks other members of the
-/// Akka cluster for a newer map, which is also how a new node finds the placement group.
+/// No call waits for the agent, so groups keep serving while the placement group has no majority. The agent then asks its
+/// <see cref="NodeContacts"/> for a newer map, which is also how a new node finds the placement group.
 /// </remarks>
 internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWithTimers
 {
     public const string Name = "paxos-placement";
 
-    private const int MembersAskedAtOnce = 3;
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RejoinAfter = TimeSpan.FromMinutes(1);
 
     private sealed record Reported(Proto.Report Report) : INodeMessage;
 
@@ -58,30 +34,44 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private readonly NodeRecord _self = context.Self;
     private readonly GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).Distinct()];
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
+    private readonly NodeContacts _contacts = new(context.Self.Address, context.Seeds);
+    private readonly BootstrapGuard _guard = new(context, Now);
+    private readonly ProblemLog _problemLog = new(Context.GetLogger(), ReportAfter);
+    private readonly ulong _incarnation = context.Draw();
     private ClusterBootstrap? _bootstrap;
     private PlacementMaster? _master;
     private ClusterMembers _members = ClusterMembers.None;
-    private ImmutableSortedSet<NodeId> _unreachable = [];
+    private NodeLocations _locations = NodeLocations.None;
     private ClusterMap? _map;
     private ClusterMap? _saved;
     private long? _confirmedVersion; // of this process's first linearizable read
     private TimeSpan? _readAt;
-    private TimeSpan _togetherAt;
-    private (string? Text, TimeSpan Since, bool IsLogged) _problem;
+    private TimeSpan? _movedAt; // since when the map has had this node at another address
+    private (int Answers, bool OwnsId, string? SupersededBy) _followed;
+    private string? _problem;
+    private string? _refusal;
     private string? _whyNotSaved;
-    private string? _foreigner;
-    private int _nextMember;
     private bool _isReading;
     private bool _isSubmitting;
     private bool _isRegistered;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private bool IsCurrent => Now - _readAt < StaleAfter;
 
-    private bool IsMaster => IsCurrent && _map?.Groups[ClusterMap.PlacementGroup].Leader == _self.Id && _members.All.Length > 0;
+    private bool IsMaster => IsCurrent && _map?.Groups[ClusterMap.PlacementGroup].Leader == _self.Id;
+
+    // A copy of a running node's directory must not take over, so a node at a new address first probes its old one for a while.
+    private bool IsVerifyingMove => Now - _movedAt < BootstrapGuard.ListenTime;
+
+    private bool OwnsId => _saved?.Nodes.ContainsKey(_self.Id) == true && !IsVerifyingMove;
+
+    private IEnumerable<Located> Peers => _contacts.Answers.Where(answer => answer.Cluster == _map?.Cluster);
+
+    private string? SupersededBy => _guard.SupersededBy(_map, Now)
+        ?? Peers.Select(peer => peer.Presence?.SupersededBy).FirstOrDefault(address => address is { Length: > 0 });
 
     private bool StoresPlacementGroup => context.Held.Stored?.Contains(ClusterMap.PlacementGroup) == true;
 
@@ -101,9 +91,15 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         {
             case Tick: OnTick(); break;
             case ClusterMembers members:
-                _members = members;
-                Follow();
+                _contacts.OnMembers(_members = members, Now);
+                Probe();
+                Publish();
                 break;
+            case ConnectionLost lost:
+                _contacts.Invalidate(lost.Address);
+                Probe();
+                break;
+            case AllowBootstrap: _guard.AllowBootstrap(Now); break;
             case StoredGroups stored:
                 context.Held.OnStored(stored.Names);
                 Follow();
@@ -118,11 +114,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
                 break;
             case Read read: OnRead(read); break;
             case Submitted submitted: OnSubmitted(submitted); break;
-            case Locate locate:
-                var isNewer = _map is not null
-                    && (locate.Cluster == 0 || (locate.Cluster == _map.Cluster && locate.Version < _map.Version));
-                Sender.Tell(new Located(_self, _map?.Cluster ?? 0, isNewer ? _map : null, ObjectionToBootstrap() ?? ""), Self);
-                break;
+            case Locate locate: OnLocate(locate); break;
             case Located located: OnLocated(located); break;
             default: Unhandled(message); break;
         }
@@ -130,64 +122,133 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private void OnTick()
     {
-        var isBusy = _map is null || !IsCurrent || _map.Groups.Values.Any(IsChanging);
+        var isBusy = _map is null || !IsCurrent || _map.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging);
         Timers.TickAfter(isBusy ? BusyInterval : IdleInterval);
-        var problem = IsCurrent ? null : AskMembers();
-        NoteProblem(_whyNotSaved ?? problem);
+        Probe();
+        var problem = _map is null ? TryBootstrap() : IsCurrent ? WhyRegistrationWaits()
+            : "the placement group does not answer, so groups keep serving but do not move; its nodes are "
+                + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _locations.Nodes[node].Address));
         StartRead();
-        if (_map is null) return;
         if (_whyNotSaved is not null) Follow();
-        _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, context.Host, _log) : null;
-        if (!_isSubmitting) Submit(_master?.Plan(_map, _members, Now) ?? []);
-        RejoinIfApart();
+        _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
+        if (!_isSubmitting) Submit(_master?.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now) ?? []);
+        _problem = _whyNotSaved ?? problem;
+        if (_problemLog.Update([.. new[] { _problem, _refusal }.OfType<string>(), .. ForeignNodes()], Now))
+            _log.Info("the placement is current again");
+        Publish();
     }
 
     private bool IsChanging(GroupRecord group) => group.Stage != GroupStage.Established || group.IsMoving
-        || group.NextLeader != NodeId.None || group.Departures.Keys.Any(node => !_unreachable.Contains(node));
+        || group.NextLeader != NodeId.None || group.Departures.Keys.Any(_locations.Answers.ContainsKey);
+
+    private void Publish() => context.Publish(new AgentState(_map, _members, _problem)
+    {
+        Locations = _locations,
+        Peers = [.. Peers],
+        IsCurrent = IsCurrent,
+        IsMaster = IsMaster,
+        Refusal = _refusal,
+        Alerts = [.. ForeignNodes(), .. _master?.Alerts ?? []],
+    });
+
+    // ---- other nodes ----
+
+    private void Probe()
+    {
+        foreach (var (address, relation) in _contacts.TakeDueProbes(_map, _locations, probesAll: IsMaster || !IsCurrent, Now))
+            context.Host.AgentAt(address).Tell(new Locate(_map?.Cluster ?? 0, IsCurrent ? long.MaxValue : _map?.Version ?? 0)
+            {
+                Caller = new() { Address = _self.Address, Incarnation = _incarnation, Relation = relation, IsMaster = IsMaster },
+            }, Self);
+        if (_followed != (_contacts.Answers.Count(), OwnsId, SupersededBy)) Follow();
+    }
+
+    private void OnLocate(Locate locate)
+    {
+        var caller = locate.Caller ?? new Proto.Caller { Address = $"{Sender.Path.Address}" };
+        var isForeign = locate.Cluster != 0 && locate.Cluster != _map?.Cluster;
+        if (isForeign) _guard.OnProbed(caller, locate.Cluster, Now);
+        var wantsMap = locate.Cluster == 0 || (!isForeign && locate.Version < _map?.Version);
+        Sender.Tell(Describe(caller.IsMaster) with { Map = wantsMap ? _map : null }, Self);
+        if (_contacts.OnProbed(caller, locate.Cluster, Now) || isForeign) Probe();
+    }
+
+    private Located Describe(bool forMaster) =>
+        new(_self, _map?.Cluster ?? 0, null, (_map is null ? _guard.Objection(_members, _contacts.Answers, Now) : null) ?? "")
+        {
+            Presence = new()
+            {
+                Incarnation = _incarnation,
+                IsRouter = !context.IsHost,
+                OwnsId = OwnsId,
+                AkkaMembers = _members.IsRemoved ? -1 : _members.All.Length,
+                AllowsBootstrap = _guard.AllowsBootstrap(Now),
+                SupersededBy = _guard.SupersededBy(_map, Now) ?? "",
+                Releases =
+                {
+                    context.Releases.Select(set =>
+                        new Proto.SetRelease { Set = set.Key, Version = set.Value.Version, Contracts = { set.Value.Contracts } }),
+                },
+                Moved = { Peers.Select(peer => peer.Node).Where(HasMoved).Select(node => node.Address) },
+                Condition = forMaster ? Condition() : null,
+            },
+        };
+
+    private Proto.Condition Condition()
+    {
+        var condition = new Proto.Condition
+        {
+            Unreachable = { _locations.Unreachable.ToProto() },
+            Fault = _whyNotSaved ?? "",
+            Replicas = { context.Held.Conditions },
+        };
+        if (context.Host.FreeBytes is { } free) condition.FreeBytes = free;
+        return condition;
+    }
+
+    private bool HasMoved(NodeRecord node) => _map?.Nodes.GetValueOrDefault(node.Id) is { } known && known.Address != node.Address;
+
+    private void OnLocated(Located located)
+    {
+        var isNews = _contacts.OnAnswer(located, Now);
+        // An answer from before this node became the oldest host may predate the proposal of its predecessor.
+        if (_map is null && IsOldestHost) _bootstrap?.Add(located, Now);
+        if (_movedAt is not null && located.Cluster == _map!.Cluster && located.Node.Id == _self.Id && !HasMoved(located.Node)
+            && located.Node.Address != _self.Address)
+            Refuse($"its data directory belongs to node {_self.Id}, which is running at {located.Node.Address}; if the directory is a "
+                + "copy, start this node with an empty one, and otherwise stop that process");
+        else if (located.Map is { } map && (_map is null ? _guard.MayJoin(map, located.Node.Address, _members)
+            : map.Cluster == _map.Cluster && map.Version > _map.Version)) Learn(map);
+        else if (isNews) Follow();
+    }
+
+    private IEnumerable<string> ForeignNodes() => _contacts.Answers
+        .Where(answer => _map is not null && answer.Cluster != 0 && answer.Cluster != _map.Cluster)
+        .Select(answer => ClusterId.IsOlder(_map!.Cluster, answer.Cluster)
+            ? $"{answer.Node.Address} belongs to a newer cluster, and is ignored; to bring it back, stop it and move its data aside"
+            : $"{answer.Node.Address} belongs to another cluster, and is ignored; keep its data, and check the seed nodes");
 
     // ---- learning the map ----
 
-    /// <returns>Why the map is missing or may be stale.</returns>
-    private string? AskMembers()
+    /// <returns>What the bootstrap waits for.</returns>
+    private string? TryBootstrap()
     {
-        if (_members.All.IsEmpty && _map is null)
-            return "this node has not joined an Akka cluster; check its discovery or akka.cluster.seed-nodes, whose first node must run";
+        if (_members.All.IsEmpty)
+            return "this node has found no cluster; check its discovery or akka.cluster.seed-nodes, whose first node starts a new one";
         var hosts = _members.All.Where(member => member.IsHost).ToList();
-        var isProposer = _map is null && IsOldestHost;
-        var others = hosts.FindAll(host => host.IsReachable && (isProposer || host.Address != _self.Address));
-        for (var asked = 0; asked < others.Count && (isProposer || asked < MembersAskedAtOnce); asked++)
-            context.Host.AgentAt(others[_nextMember = (_nextMember + 1) % others.Count].Address)
-                .Tell(new Locate(_map?.Cluster ?? 0, _map?.Version ?? 0), Self);
-        if (_map is not null)
-            return _foreigner is not null
-                ? $"this node and {_foreigner} belong to different clusters; check their data directories and seed nodes"
-                : $"the placement group does not answer, so groups keep serving but do not move; its nodes are "
-                    + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _map.Nodes[node].Address));
-        _bootstrap ??= new ClusterBootstrap(_sets.Single(set => set.Name == ClusterMap.PlacementGroup), context.Draw);
-        if (!isProposer && hosts.Count >= context.Settings.Replicas)
-            return ObjectionToBootstrap() ?? $"this node is waiting for {hosts[0].Address} to bootstrap the placement; see its log";
+        var own = Describe(forMaster: false);
+        _bootstrap ??= new ClusterBootstrap(_sets.Single(set => set.Name == ClusterMap.PlacementGroup),
+            () => ClusterId.Create(Context.System.Scheduler.Now, context.Draw()));
+        if (IsOldestHost) _bootstrap.Add(own, Now);
+        else if (hosts.Count >= context.Settings.Replicas)
+            return own.Objection.Length > 0 ? own.Objection
+                : $"this node is waiting for {hosts[0].Address} to bootstrap the placement; see its log";
         var (proposal, problem) = _bootstrap.TryPropose(hosts, Now);
         if (proposal is null) return problem;
         _log.Info("bootstrapping a new cluster, with its placement group on nodes {0}",
             string.Join(", ", proposal.Groups[ClusterMap.PlacementGroup].Voters));
         Learn(proposal);
         return null;
-    }
-
-    private string? ObjectionToBootstrap() =>
-        !context.Settings.MayBootstrap ? "no node has a placement, and akkapaxos.placement.bootstrap is off; start the nodes with the data"
-        : context.Members.Except([_self.Address, .. _members.All.Select(member => member.Address)]).FirstOrDefault() is { } absent
-        ? $"placement starts once every node of akkapaxos.members has enabled it, and {absent} has not joined the Akka cluster"
-        : context.Held.Stored is null ? "it has not read its journal yet"
-        : StoresPlacementGroup ? "it has data of a placement group, and is waiting for a majority of that group; start its other nodes"
-        : null;
-
-    private void OnLocated(Located located)
-    {
-        // An answer from before this node became the oldest host may predate the proposal of its predecessor.
-        if (_map is null && IsOldestHost) _bootstrap?.Add(located, Now);
-        else if (_map is not null && located.Cluster != 0 && located.Cluster != _map.Cluster) _foreigner = located.Node.Address;
-        if (located.Map is { } map && (_map is null || (map.Cluster == _map.Cluster && map.Version > _map.Version))) Learn(map);
     }
 
     private void StartRead()
@@ -204,26 +265,33 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     {
         _isReading = false;
         if (read.Result is not { } result || Proto.Map.Parser.ParseFrom(result.Span) is not { Cluster: not 0 } changes) return;
-        if (_map is not null && changes.Cluster != _map.Cluster)
-        {
-            Refuse("its saved placement belongs to another cluster; check its data directory");
-            return;
-        }
-        (_readAt, _foreigner) = (Now, null);
+        if (_map is not null && changes.Cluster != _map.Cluster) return;
+        _readAt = Now;
         var isFirst = _confirmedVersion is null;
         _confirmedVersion ??= changes.Version;
-        if (_map is null || changes.Version > _map.Version) Learn((_map ?? ClusterMap.Empty).Merge(changes.ToMap()));
+        // A map that an earlier release has saved or passed on lacks the newer fields.
+        if (_map is null || changes.Version > _map.Version || (changes.IsUpgraded && !_map.IsUpgraded && changes.Version == _map.Version))
+            Learn((_map ?? ClusterMap.Empty).Merge(changes.ToMap()));
         else if (isFirst) Follow();
     }
 
     private void Learn(ClusterMap map)
     {
-        if (_sets.Select(own => map.Sets.GetValueOrDefault(own.Name)?.DifferenceOf(own)).OfType<string>().FirstOrDefault() is { } why)
+        // The map may predate a change of the replicas, so only the registration checks those.
+        var differences = _sets.Select(own =>
+            map.Sets.TryGetValue(own.Name, out var agreed) ? agreed.DifferenceOf(own with { Replicas = agreed.Replicas }) : null);
+        if (differences.OfType<string>().FirstOrDefault() is { } why)
         {
             Refuse(why);
             return;
         }
         _map = map;
+        if (_saved is null || !HasMoved(_self)) _movedAt = null;
+        else if (_movedAt is null)
+        {
+            _movedAt = Now;
+            _log.Info("node {0} has moved from {1} to {2}", _self.Id, map.Nodes[_self.Id].Address, _self.Address);
+        }
         Follow();
     }
 
@@ -238,20 +306,24 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private void Follow()
     {
-        var reachable = _members.All.Where(member => member.IsReachable).Select(member => member.Address).ToHashSet();
-        var nodes = _map?.Nodes ?? ClusterMap.Empty.Nodes;
-        ImmutableSortedSet<NodeId> unreachable = [.. nodes.Values.Where(node => !reachable.Contains(node.Address)).Select(node => node.Id)];
-        if (!unreachable.SetEquals(_unreachable)) _unreachable = unreachable;
         Save();
+        _followed = (_contacts.Answers.Count(), OwnsId, SupersededBy);
+        _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
+        var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.SupersededBy);
+        _refusal = screening.Refusal;
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
         var mayAdopt = _confirmedVersion is not null || context.Members.Count > 1;
         foreach (var group in context.Groups)
         {
             var isUnmanaged = (mayAdopt || group.Name == ClusterMap.PlacementGroup) && context.Held.IsUnmanaged(group, _map);
-            group.Update(new(_map?.Groups.GetValueOrDefault(group.Name), nodes, _unreachable, isUnmanaged), _confirmedVersion is not null);
+            group.Update(new(_map?.Groups.GetValueOrDefault(group.Name), _locations.Nodes, _locations.Unreachable, isUnmanaged)
+            {
+                Excluded = screening.ExcludedFrom(group.Set.Name),
+                Displaced = _locations.Displaced,
+            }, _confirmedVersion is not null);
         }
-        context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
-        context.Publish(new AgentState(_map, _members, _problem.Text));
+        if (!IsVerifyingMove) context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
+        Publish();
     }
 
     // A saved map proves that this node's data belongs to the cluster, so it is saved only once the cluster has accepted the node.
@@ -259,7 +331,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     {
         if (_map is null || ReferenceEquals(_map, _saved) || _map.Nodes.GetValueOrDefault(_self.Id) is not { } own) return;
         var isAccepted = own.IsRegistered && (_isRegistered || _saved is not null);
-        if (own.Address != _self.Address || !(isAccepted || _map.Groups[ClusterMap.PlacementGroup].HasMember(_self.Id))) return;
+        if ((HasMoved(_self) && !OwnsId) || !(isAccepted || _map.Groups[ClusterMap.PlacementGroup].HasMember(_self.Id))) return;
         try
         {
             context.Host.Save(_map);
@@ -271,28 +343,6 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         }
     }
 
-    private void NoteProblem(string? problem)
-    {
-        if (problem != _problem.Text)
-        {
-            if (_problem.IsLogged && problem is null) _log.Info("the placement is current again");
-            _problem = (problem, Now, false);
-            context.Publish(new AgentState(_map, _members, problem));
-        }
-        if (problem is null || _problem.IsLogged || Now - _problem.Since < ReportAfter) return;
-        _problem.IsLogged = true;
-        _log.Warning("{0}", problem);
-    }
-
-    // Akka never merges clusters. A first seed node forms its own if it restarts while it is cut off.
-    private void RejoinIfApart()
-    {
-        var voters = _map!.Groups[ClusterMap.PlacementGroup].Voters;
-        var together = voters.Count(node => _members.All.Any(member => member.Address == _map.Nodes[node].Address));
-        if (!IsCurrent || _members.All.IsEmpty || 2 * together > voters.Count) _togetherAt = Now;
-        else if (Now - _togetherAt > RejoinAfter) context.Host.Restart("this node is in another Akka cluster than the placement group");
-    }
-
     // ---- changing it ----
 
     private void Submit(IReadOnlyList<Proto.Change> plans)
@@ -300,7 +350,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         if (_isSubmitting || _map is null) return;
         var changes = new Proto.Changes { Cluster = _map.Cluster };
         if (_map.Version == 0) changes.Changes_.Add(new Proto.Change { Initialize = _map.ToProto() });
-        if (Registration() is { } register) changes.Changes_.Add(new Proto.Change { Register = register });
+        if (Registration() is { } register && WhyRegistrationWaits() is null)
+            changes.Changes_.Add(new Proto.Change { Register = register });
         changes.Changes_.Add(_reports.Values.Select(report => new Proto.Change { Report = report }));
         changes.Changes_.Add(context.Held.Erased.Select(erased => new Proto.Change { Erased = erased }));
         changes.Changes_.Add(plans);
@@ -312,8 +363,14 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
             result => self.Tell(new Submitted(result, changes), ActorRefs.NoSender));
     }
 
-    private Proto.Register? Registration() =>
-        !context.IsHost || context.Held.Stored is not { } stored || (_isRegistered && _map!.Nodes.ContainsKey(_self.Id)) ? null : new()
+    private string? WhyRegistrationWaits() =>
+        _map is { IsUpgraded: false } map && Registration() is { } register && new Proto.Change { Register = register } is var change
+        && MapChanges.WhyRefused(map, change) is not null && MapChanges.WhyRefused(map with { IsUpgraded = true }, change) is null
+            ? "this node's address or entity types have changed, which is recorded once all nodes of the placement group run this release"
+            : null;
+
+    private Proto.Register? Registration() => !context.IsHost || context.Held.Stored is not { } stored || IsVerifyingMove
+        || (_isRegistered && _map!.Nodes.ContainsKey(_self.Id) && !HasMoved(_self)) ? null : new()
         {
             Node = _self.ToProto(),
             Sets = { _sets.Select(MapEncoding.ToProto) },
@@ -331,7 +388,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         foreach (var (_, refusal) in submitted.Changes.Changes_.Zip(refusals).Where(outcome => outcome.First.Register is not null))
         {
             _isRegistered = refusal.Length == 0;
-            if (_isRegistered) continue;
+            if (_isRegistered || refusal == MapChanges.OtherCluster) continue;
             Refuse(refusal);
             return;
         }

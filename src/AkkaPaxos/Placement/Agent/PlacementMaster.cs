@@ -7,35 +7,29 @@ namespace AkkaPaxos.Placement;
 /// The part of an agent that plans, while its node leads the placement group. It adds time to the <see cref="Planner"/>: how long a node
 /// has been unreachable, and how long a creation has been stalled. Two masters at once are harmless, because the log rejects stale plans.
 /// </summary>
-internal sealed class PlacementMaster(PlacementSettings settings, IPlacementHost host, ILoggingAdapter log)
+internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapter log)
 {
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(30);
-    // An unreachable member keeps the Akka cluster from admitting restarted nodes. Akka's split brain resolver waits as long.
-    private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(20);
-    // If two members flag each other, removing one clears the other.
-    private static readonly TimeSpan DownInterval = TimeSpan.FromSeconds(3);
-    // Starting nodes cause problems that pass.
-    private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5);
-
-    private readonly Stopwatches<string> _absent = new();
-    private readonly Stopwatches<string> _flagged = new();
-    private readonly Stopwatches<string> _problems = new();
+    private readonly Stopwatches<NodeId> _absent = new();
     private readonly Stopwatches<(int Count, long Attempt)> _creations = new();
-    private readonly HashSet<string> _reported = [];
-    private TimeSpan _downsFrom;
+    private readonly FaultWatch _faults = new(settings.RepairAfter, log);
+    private readonly ProblemLog _problems = new(log, TimeSpan.FromSeconds(5));
 
-    public IReadOnlyList<Proto.Change> Plan(ClusterMap map, ClusterMembers members, TimeSpan now)
+    /// <summary>Why reachable nodes get no groups, one line each.</summary>
+    public IReadOnlyList<string> Alerts { get; private set; } = [];
+
+    public IReadOnlyList<Proto.Change> Plan(ClusterMap map, NodeLocations locations, TimeSpan now)
     {
-        var reachable = members.All.Where(member => member.IsReachable).Select(member => member.Address);
-        _absent.Keep(map.Nodes.Values.Select(node => node.Address).Except(reachable), now);
-        var health = map.Nodes.Values.ToDictionary(node => node.Id, node => _absent.Elapsed(node.Address, now) switch
-        {
-            null => NodeHealth.Reachable,
-            var time => time < settings.RepairAfter ? NodeHealth.Unreachable : NodeHealth.Lost,
-        });
-        DownUnreachable(members, now);
-        ReportProblems(new Capacity(map, node => health[node]), now);
-        List<Proto.Change> changes = [.. Planner.Plan(map, node => health[node], settings.MaxMoves), .. AbandonIfStalled(map, now)];
+        // The master's own links may be the faulty ones.
+        var reports = locations.Answers.Values.Select(answer => answer.Presence?.Condition).OfType<Proto.Condition>().ToList();
+        _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
+        NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
+            : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
+
+        var fitness = _faults.Update(map, locations.Answers, now);
+        Alerts = [.. fitness.Problems()];
+        _problems.Update([.. new Capacity(map, HealthOf).Problems(), .. Alerts], now);
+        List<Proto.Change> changes = [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)];
         foreach (var change in changes) Report(map, change);
         return changes;
     }
@@ -49,44 +43,16 @@ internal sealed class PlacementMaster(PlacementSettings settings, IPlacementHost
             : creating.Select(group => new Proto.Change { Abandon = Planner.PlanOf(group, []) });
     }
 
-    private void DownUnreachable(ClusterMembers members, TimeSpan now)
-    {
-        var flagged = members.All.Where(member => !member.IsReachable).Select(member => member.Address).ToList();
-        _flagged.Keep(flagged, now);
-        if (now < _downsFrom || flagged.FindLast(address => _flagged.Elapsed(address, now) >= DownAfter) is not { } youngest) return;
-        _downsFrom = now + DownInterval;
-        log.Warning("removing {0} from the Akka cluster, because it is unreachable; it can join again after a restart", youngest);
-        host.Down(youngest);
-    }
-
-    private void ReportProblems(Capacity capacity, TimeSpan now)
-    {
-        var problems = capacity.Problems().ToList();
-        _problems.Keep(problems, now);
-        _reported.IntersectWith(problems);
-        foreach (var problem in problems.Where(problem => _problems.Elapsed(problem, now) >= ReportAfter && _reported.Add(problem)))
-            log.Warning("{0}", problem);
-    }
-
     private void Report(ClusterMap map, Proto.Change change)
     {
-        if (change.Retarget is { } move)
+        if (change.Retarget is { } cancelled && map.Groups[cancelled.Group].Voters.SetEquals(cancelled.Nodes.ToNodes()))
+            log.Info("cancelling the move of group {0}", cancelled.Group);
+        else if (change.Retarget is { } move)
             log.Info("moving group {0} from nodes {1} to nodes {2}", move.Group, string.Join(", ", map.Groups[move.Group].Voters),
                 string.Join(", ", move.Nodes));
         else if (change.Abandon is { } creation)
             log.Warning("group {0} did not start on nodes {1} within {2} s, and will be created again; check the logs of those nodes",
                 creation.Group, string.Join(", ", map.Groups[creation.Group].Voters), CreationTimeout.TotalSeconds);
         else if (change.Forget != 0) log.Info("forgetting {0}, which is gone and holds no group", map.Nodes[new NodeId(change.Forget)]);
-    }
-
-    /// <summary>Measures for how long each of some conditions has held without interruption.</summary>
-    private sealed class Stopwatches<T> where T : notnull
-    {
-        private Dictionary<T, TimeSpan> _since = [];
-
-        public void Keep(IEnumerable<T> holding, TimeSpan now) =>
-            _since = holding.Distinct().ToDictionary(condition => condition, condition => _since.GetValueOrDefault(condition, now));
-
-        public TimeSpan? Elapsed(T condition, TimeSpan now) => _since.TryGetValue(condition, out var since) ? now - since : null;
     }
 }

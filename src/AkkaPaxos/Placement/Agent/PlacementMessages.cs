@@ -17,7 +17,16 @@ internal sealed record ClusterMember(string Address, bool IsHost, bool IsReachab
 internal sealed record ClusterMembers(ImmutableArray<ClusterMember> All) : INodeMessage
 {
     public static ClusterMembers None { get; } = new([]);
+
+    /// <summary>Whether this node was removed from the Akka cluster, which an actor system can join only once.</summary>
+    public bool IsRemoved { get; init; }
 }
+
+/// <summary>Node to its agent: the connection to an address has ended, so another process may answer there next.</summary>
+internal sealed record ConnectionLost(string Address) : INodeMessage;
+
+/// <summary>Node to its agent, repeatedly while <c>akkapaxos init</c> runs: a new cluster may be bootstrapped.</summary>
+internal sealed record AllowBootstrap : INodeMessage;
 
 /// <summary>Node to its agent, once after the start: the placed groups that have data on its disk.</summary>
 internal sealed record StoredGroups(IReadOnlyList<string> Names) : INodeMessage;
@@ -25,17 +34,30 @@ internal sealed record StoredGroups(IReadOnlyList<string> Names) : INodeMessage;
 /// <summary>Node to its agent: <see cref="IPlacementHost.Erase"/> has finished.</summary>
 internal sealed record GroupErased(string Name) : INodeMessage;
 
-/// <summary>Agent to agent, while the sender cannot reach the placement group. The answer is <see cref="Located"/>.</summary>
+/// <summary>Agent to agent: asks which node runs at an address. The answer is <see cref="Located"/>.</summary>
 /// <param name="Cluster">That of the sender's map; 0 if it has none.</param>
-/// <param name="Version">That of the sender's map.</param>
-internal sealed record Locate(ulong Cluster, long Version) : IPaxosMessage;
+/// <param name="Version">The sender wants the receiver's map if that has a higher version.</param>
+internal sealed record Locate(ulong Cluster, long Version) : IPaxosMessage
+{
+    /// <summary>The sender; null from release 6e401e89.</summary>
+    public Proto.Caller? Caller { get; init; }
+}
 
 /// <summary>An agent's answer to <see cref="Locate"/>.</summary>
 /// <param name="Node">Its node.</param>
 /// <param name="Cluster">That of its map; 0 if it has none.</param>
 /// <param name="Map">Its map, if that is newer than the asker's.</param>
 /// <param name="Objection">Why no cluster may be bootstrapped yet; empty if it has no objection.</param>
-internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, string Objection) : IPaxosMessage;
+internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, string Objection) : IPaxosMessage
+{
+    /// <summary>The state of its node; null from release 6e401e89.</summary>
+    public Proto.Presence? Presence { get; init; }
+
+    /// <summary>The node's release of a set's state machine; null if it is unknown.</summary>
+    public Release? ReleaseOf(string set) => Presence?.Releases.FirstOrDefault(release => release.Set == set) is { } found
+        ? new Release(found.Version, [.. found.Contracts])
+        : set == ClusterMap.PlacementGroup ? Release.Unreported : null;
+}
 
 /// <summary>Encodes the messages between agents as placement.proto defines them.</summary>
 internal sealed class PlacementCodecs : ICodecs
@@ -43,9 +65,16 @@ internal sealed class PlacementCodecs : ICodecs
     public static IEnumerable<Codec> All { get; } =
     [
         Codec.Of<Locate, Proto.Locate>("Locate/1",
-            m => new() { Cluster = m.Cluster, Version = m.Version }, p => new(p.Cluster, p.Version)),
+            m => new() { Cluster = m.Cluster, Version = m.Version, Caller = m.Caller },
+            p => new(p.Cluster, p.Version) { Caller = p.Caller }),
         Codec.Of<Located, Proto.Located>("Located/1",
-            m => new() { Node = m.Node.ToProto(), Cluster = m.Cluster, Map = m.Map?.ToProto(), Objection = m.Objection },
-            p => new((p.Node ?? throw new FormatException("the node is missing")).ToRecord(), p.Cluster, p.Map?.ToMap(), p.Objection)),
+            m => new()
+            {
+                Node = m.Node.ToProto(), Cluster = m.Cluster, Map = m.Map?.ToProto(), Objection = m.Objection, Presence = m.Presence,
+            },
+            p => new((p.Node ?? throw new FormatException("the node is missing")).ToRecord(), p.Cluster, p.Map?.ToMap(), p.Objection)
+            {
+                Presence = p.Presence,
+            }),
     ];
 }

@@ -79,8 +79,8 @@ internal sealed class GroupRoute : IContactPoints
         {
             var view = _view = _group.View;
             _preferred = view.Record is { } record && (record.Stage == GroupStage.Established || record.Name == ClusterMap.PlacementGroup)
-                ? [.. record.Voters.OrderBy(node => (node != _self && view.Unreachable.Contains(node),
-                    !record.Target.Contains(node), node != _self, node != record.Leader))]
+                ? [.. record.Voters.Except(view.Excluded)
+                    .OrderBy(node => (!record.Target.Contains(node), node != _self, node != record.Leader))]
                 : view.IsUnmanaged ? [_self] : [];
             foreach (var node in _avoidedUntil.Keys.Except(_preferred).ToList()) _avoidedUntil.Remove(node);
             foreach (var address in _replicas.Keys.Except(_preferred.Select(node => view.Nodes.GetValueOrDefault(node)?.Address)).ToList())

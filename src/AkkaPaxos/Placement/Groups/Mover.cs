@@ -114,7 +114,8 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         if (learners.Except(record.Target).ToList() is [var unwanted, ..]) Ask(latest, [Remove(unwanted)]);
         else if (missing is [var added, ..])
         {
-            if (!record.Departures.ContainsKey(added)) Ask(latest, [new(MemberChangeKind.Add, added, view.Nodes[added].Address)]);
+            if (!record.Departures.ContainsKey(added))
+                Ask(latest, [new(MemberChangeKind.Add, added, PlacedGroup.UniqueAddress(view.Nodes[added], latest.Members))]);
         }
         else if (mustHandOver) TransferLeadership(latest.Voters.Except(view.Unreachable), replica);
         else if (learners is [var learner, ..])

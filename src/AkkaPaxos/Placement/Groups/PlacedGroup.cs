@@ -7,11 +7,18 @@ namespace AkkaPaxos.Placement;
 
 /// <summary>What a node knows about where one group is.</summary>
 /// <param name="Record">The group; null if the node has no map that lists it.</param>
-/// <param name="Nodes">The nodes that the record refers to.</param>
-/// <param name="Unreachable">The nodes that Akka.Cluster does not show as reachable.</param>
+/// <param name="Nodes">The nodes that the record refers to, at their current addresses.</param>
+/// <param name="Unreachable">The nodes that do not answer this one.</param>
 /// <param name="IsUnmanaged">Whether this node runs the group from data that placement has not adopted yet.</param>
 internal sealed record GroupView(GroupRecord? Record, ImmutableSortedDictionary<NodeId, NodeRecord> Nodes,
-    ImmutableSortedSet<NodeId> Unreachable, bool IsUnmanaged);
+    ImmutableSortedSet<NodeId> Unreachable, bool IsUnmanaged)
+{
+    /// <summary>The nodes that must get no call, because they are not known to have this node's cluster and contract.</summary>
+    public ImmutableSortedSet<NodeId> Excluded { get; init; } = [];
+
+    /// <summary>The nodes whose last address another node has taken.</summary>
+    public ImmutableSortedSet<NodeId> Displaced { get; init; } = [];
+}
 
 /// <summary>
 /// Connects one group on one node to the node's <see cref="PlacementAgent"/>. The agent writes the placement here, for the group's route,
@@ -19,6 +26,8 @@ internal sealed record GroupView(GroupRecord? Record, ImmutableSortedDictionary<
 /// </summary>
 internal class PlacedGroup(string name, GroupSet set)
 {
+    private const char AddressSuffix = '#';
+
     private volatile GroupView _view = new(null, ClusterMap.Empty.Nodes, [], false);
     private volatile bool _isConfirmed;
     private volatile Replica _replica = new(0, null, -1);
@@ -39,6 +48,17 @@ internal class PlacedGroup(string name, GroupSet set)
     public GroupView View => _view;
 
     public Replica Local => _replica;
+
+    /// <summary>What the master needs to know about this node's replica; null until its supervisor has checked it.</summary>
+    public Proto.ReplicaCondition? Condition { get; set; }
+
+    /// <summary>Where a member is now; null if that is unknown. The group's log has only the address at which the member joined.</summary>
+    public string? AddressOf(Member member) => _view is var view && view.Displaced.Contains(member.Id) ? null
+        : view.Nodes.TryGetValue(member.Id, out var node) ? node.Address : member.Address.Split(AddressSuffix)[0];
+
+    /// <summary>A node's address for a configuration, in which another member may have joined at the same one.</summary>
+    public static string UniqueAddress(NodeRecord node, IEnumerable<Member> others) =>
+        others.Any(other => other.Address == node.Address) ? $"{node.Address}{AddressSuffix}{node.Id}" : node.Address;
 
     /// <summary>Passes the report of this node's leader to the placement group. It may be lost.</summary>
     public Action<Proto.Report> Report { get; set; } = _ => { };
@@ -62,11 +82,14 @@ internal class PlacedGroup(string name, GroupSet set)
         _view = view;
         _isConfirmed = isConfirmed;
         if (!ReferenceEquals(before.Record, view.Record) || before.IsUnmanaged != view.IsUnmanaged
-            || !ReferenceEquals(before.Unreachable, view.Unreachable)) Changed?.Invoke();
+            || view.Record?.Members.Any(node => StateOf(before, node) != StateOf(view, node)) == true) Changed?.Invoke();
+
+        static (string?, bool, bool) StateOf(GroupView view, NodeId node) =>
+            (view.Nodes.GetValueOrDefault(node)?.Address, view.Unreachable.Contains(node), view.Excluded.Contains(node));
     }
 
     /// <summary>Called before the group starts on this node.</summary>
-    public void Reset(long attempt) => _replica = new Replica(attempt, null, -1);
+    public void Reset(long attempt) => (_replica, Condition) = (new Replica(attempt, null, -1), null);
 
     /// <summary>Called by the handshake when the disk belongs, or is about to belong, to a cluster.</summary>
     /// <param name="founding">The initial members; null if the disk is older than that record.</param>

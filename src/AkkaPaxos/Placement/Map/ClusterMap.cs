@@ -4,7 +4,7 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Placement;
 
 /// <summary>Which nodes hold which group: the state of the placement group. Every node keeps a copy, which may be stale.</summary>
-/// <param name="Cluster">Drawn at random at bootstrap; 0 in <see cref="Empty"/>.</param>
+/// <param name="Cluster">Its <see cref="ClusterId"/>; 0 in <see cref="Empty"/>.</param>
 /// <param name="Version">Grows with every change. It is 0 in the map that proposes a new cluster.</param>
 /// <param name="Nodes">The nodes that host groups.</param>
 /// <param name="Sets">The sets of groups.</param>
@@ -18,6 +18,16 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     public static ClusterMap Empty { get; } = new(0, 0, ImmutableSortedDictionary<NodeId, NodeRecord>.Empty,
         ImmutableSortedDictionary.Create<string, GroupSet>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal));
+
+    /// <summary>Whether the placement group has reached version 2, and so follows the rules that release 6e401e89 lacks.</summary>
+    public bool IsUpgraded { get; init; }
+
+    /// <summary>Whether an operator has forbidden new moves.</summary>
+    public bool IsPaused { get; init; }
+
+    /// <summary>The sets that some node can run. The others keep their data, but are neither served nor moved.</summary>
+    public IEnumerable<GroupSet> UsedSets =>
+        Sets.Values.Where(set => set.Name == PlacementGroup || Nodes.Values.Any(node => node.Sets.Contains(set.Name)));
 
     public ClusterMap With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Id, node) };
 
@@ -67,13 +77,16 @@ internal enum SetOrigin
 /// <param name="Origin">Where the groups come from.</param>
 internal sealed record GroupSet(string Name, int Count, int Replicas, string StateMachine, SetOrigin Origin = SetOrigin.Undecided)
 {
+    /// <summary>Whether an operator has changed <see cref="Replicas"/>, which then overrides the nodes' settings.</summary>
+    public bool IsResized { get; init; }
+
     public IEnumerable<string> GroupNames => Count == 0 ? [Name] : Enumerable.Range(1, Count).Select(part => $"{Name}-{part}");
 
     /// <summary>How a node's settings differ from these; null if they agree.</summary>
     public string? DifferenceOf(GroupSet own)
     {
         var path = $"akkapaxos.{(Name == ClusterMap.PlacementGroup ? "placement" : $"groups.{Name}")}";
-        return Compare("count", own.Count, Count) ?? Compare("replicas", own.Replicas, Replicas)
+        return Compare("count", own.Count, Count) ?? (IsResized ? null : Compare("replicas", own.Replicas, Replicas))
             ?? Compare("state-machine", own.StateMachine, StateMachine);
 
         string? Compare<T>(string key, T here, T agreed) => Equals(here, agreed) ? null

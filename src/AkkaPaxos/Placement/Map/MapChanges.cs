@@ -8,19 +8,25 @@ namespace AkkaPaxos.Placement;
 /// <remarks>
 /// They hold whatever order changes arrive in, and however many nodes believe that they are the master:
 /// <list type="bullet">
-/// <item>P1: an established group is never created again.</item>
-/// <item>P2: a node gets a <see cref="Departure"/> only if it is no member, and is no target until it has erased its data.</item>
-/// <item>P3: the reported configuration of a group only moves forward.</item>
+/// <item>An established group is never created again, unless an operator has dropped it (P1).</item>
+/// <item>A node gets a <see cref="Departure"/> only if it is no member, and is no target until it has erased its data.</item>
+/// <item>The reported configuration of a group only moves forward.</item>
 /// </list>
+/// Replicas of different releases must agree on every result, including the text of a refusal, so a new rule needs a new version.
 /// </remarks>
 internal static class MapChanges
 {
+    public const string OtherCluster = "its saved placement belongs to another cluster; check its data directory";
+
+    private const string UnknownChange = "the placement group does not know this change; upgrade its nodes";
+
     /// <returns>The new map, and why the change was refused, if its sender needs to know. A stale change is ignored silently.</returns>
     public static (ClusterMap Map, string? Refusal) Apply(ClusterMap before, ulong cluster, Proto.Change change)
     {
         if (before.Cluster == 0)
-            return change.KindCase == Kind.Initialize ? (change.Initialize.ToMap() with { Version = 1 }, null) : (before, null);
-        if (before.Cluster != cluster) return (before, "its saved placement belongs to another cluster; check its data directory");
+            return change.KindCase == Kind.Initialize
+                ? (change.Initialize.ToMap() with { Version = 1, IsUpgraded = before.IsUpgraded }, null) : (before, null);
+        if (before.Cluster != cluster) return (before, OtherCluster);
         if (WhyRefused(before, change) is { } refusal) return (before, refusal);
         var map = before with { Version = before.Version + 1 };
         var after = change.KindCase switch
@@ -35,18 +41,24 @@ internal static class MapChanges
             Kind.Forget => Forget(map, new NodeId(change.Forget)),
             Kind.Drain => map.With(map.Nodes[new NodeId(change.Drain)] with { IsDraining = true }),
             Kind.Undrain => map.With(map.Nodes[new NodeId(change.Undrain)] with { IsDraining = false }),
+            Kind.Moves => OperatorChanges.SetMoves(map, change.Moves),
+            Kind.Resize => map.With(map.Sets[change.Resize.Set] with { Replicas = change.Resize.Replicas, IsResized = true }),
+            Kind.Drop => OperatorChanges.Drop(map, map.Sets[change.Drop]),
             _ => null,
         };
         return (after ?? before, null);
     }
 
-    private static string? WhyRefused(ClusterMap map, Proto.Change change) => change.KindCase switch
+    public static string? WhyRefused(ClusterMap map, Proto.Change change) => change.KindCase switch
     {
         Kind.Register => WhyNotRegistered(map, change.Register),
         Kind.Drain => WhyUnknown(map, new NodeId(change.Drain))
             ?? new Capacity(map, _ => NodeHealth.Reachable).WhyNotDrained(new NodeId(change.Drain)),
         Kind.Undrain => WhyUnknown(map, new NodeId(change.Undrain)),
-        Kind.None => "the placement group does not know this change; upgrade its nodes",
+        Kind.None => UnknownChange,
+        Kind.Moves or Kind.Resize or Kind.Drop when !map.IsUpgraded => UnknownChange,
+        Kind.Resize => OperatorChanges.WhyNotResized(map, change.Resize),
+        Kind.Drop => OperatorChanges.WhyNotDropped(map, change.Drop),
         _ => null,
     };
 
@@ -59,15 +71,17 @@ internal static class MapChanges
     {
         var node = register.Node.ToRecord();
         var known = map.Nodes.GetValueOrDefault(node.Id);
-        if (known is not null && known.Address != node.Address)
+        if (known is not null && known.Address != node.Address && !(map.IsUpgraded && register.HasRegistered))
             return $"node id {node.Id} belongs to {known.Address}, not to {node.Address}; restore that address, or give this node its own "
                 + "akkapaxos.node-id and data directory";
-        if (map.Nodes.Values.FirstOrDefault(other => other.Address == node.Address && other.Id != node.Id) is { } other)
+        if (!map.IsUpgraded && map.Nodes.Values.FirstOrDefault(other => other.Address == node.Address && other.Id != node.Id) is { } other)
             return $"{node.Address} belongs to node {other.Id}; set akkapaxos.node-id to {other.Id}, or use another address";
         foreach (var own in register.Sets.Select(MapEncoding.ToSet))
             if ((map.Sets.GetValueOrDefault(own.Name) is { } agreed ? agreed.DifferenceOf(own) : WhyNameIsTaken(map, own)) is { } why)
                 return why;
-        if (map.Groups.Values.FirstOrDefault(group => group.HasMember(node.Id) && !node.Sets.Contains(group.Set)) is { } held)
+        // A release may leave sets out. If it keeps none, a name has probably changed, and the entities would look empty.
+        var keepsSome = map.IsUpgraded && known?.Sets.Intersect(node.Sets).Any(set => set != ClusterMap.PlacementGroup) == true;
+        if (!keepsSome && map.Groups.Values.FirstOrDefault(group => group.HasMember(node.Id) && !node.Sets.Contains(group.Set)) is { } held)
             return $"it holds group {held.Name}, but has no entities with replicas that are named {held.Set}; restore that name";
         if (register.HasRegistered) return null;
         return Stored(map, register).FirstOrDefault(group => IsStray(map, group, node.Id)) is { } foreign
@@ -140,7 +154,7 @@ internal static class MapChanges
             .Aggregate(map.With(WithDepartures(next, group.Members.Except(next.Members), map.Version)), (all, node) => all.With(node));
     }
 
-    private static GroupRecord WithDepartures(GroupRecord group, IEnumerable<NodeId> nodes, long now) => group with
+    public static GroupRecord WithDepartures(GroupRecord group, IEnumerable<NodeId> nodes, long now) => group with
     {
         Departures = group.Departures.SetItems(nodes.Select(node => KeyValuePair.Create(node, new Departure(group.Configuration, now)))),
     };
@@ -167,7 +181,8 @@ internal static class MapChanges
         : map.With(WithDepartures(group, group.Voters, map.Version) with { Stage = GroupStage.Unplaced, Voters = [], Target = [] });
 
     private static ClusterMap? Retarget(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes) =>
-        group.Stage != GroupStage.Established || nodes.IsEmpty ? null : map.With(group with { Target = nodes, NextLeader = NodeId.None });
+        group.Stage != GroupStage.Established || nodes.IsEmpty || (map.IsPaused && !nodes.IsSubsetOf(group.Members)) ? null
+        : map.With(group with { Target = nodes, NextLeader = NodeId.None });
 
     private static ClusterMap? TransferLeader(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes) =>
         nodes.IsSubsetOf(group.Voters) ? map.With(group with { NextLeader = nodes.FirstOrDefault() }) : null;

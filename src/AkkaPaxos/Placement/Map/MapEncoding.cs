@@ -11,6 +11,8 @@ internal static class MapEncoding
     {
         Cluster = map.Cluster,
         Version = map.Version,
+        IsUpgraded = map.IsUpgraded,
+        IsPaused = map.IsPaused,
         Nodes = { map.Nodes.Values.Select(ToProto) },
         Sets = { map.Sets.Values.Select(ToProto) },
         Groups = { map.Groups.Values.Where(group => group.ChangedAt > since).Select(ToProto) },
@@ -19,17 +21,29 @@ internal static class MapEncoding
     public static ClusterMap ToMap(this Proto.Map map) => new(map.Cluster, map.Version,
         map.Nodes.Select(ToRecord).ToImmutableSortedDictionary(node => node.Id, node => node),
         map.Sets.Select(ToSet).ToImmutableSortedDictionary(set => set.Name, set => set, StringComparer.Ordinal),
-        map.Groups.Select(ToRecord).ToImmutableSortedDictionary(group => group.Name, group => group, StringComparer.Ordinal));
+        map.Groups.Select(ToRecord).ToImmutableSortedDictionary(group => group.Name, group => group, StringComparer.Ordinal))
+    {
+        IsUpgraded = map.IsUpgraded,
+        IsPaused = map.IsPaused,
+    };
 
     public static Proto.Node ToProto(this NodeRecord node) =>
         new() { Id = node.Id.Value, Address = node.Address, Zone = node.Zone, Sets = { node.Sets }, IsDraining = node.IsDraining };
 
     public static NodeRecord ToRecord(this Proto.Node node) => new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining);
 
-    public static Proto.Set ToProto(this GroupSet set) =>
-        new() { Name = set.Name, Count = set.Count, Replicas = set.Replicas, StateMachine = set.StateMachine, Origin = (int)set.Origin };
+    public static Proto.Set ToProto(this GroupSet set) => new()
+    {
+        Name = set.Name,
+        Count = set.Count,
+        Replicas = set.Replicas,
+        StateMachine = set.StateMachine,
+        Origin = (int)set.Origin,
+        IsResized = set.IsResized,
+    };
 
-    public static GroupSet ToSet(this Proto.Set set) => new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin);
+    public static GroupSet ToSet(this Proto.Set set) =>
+        new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin) { IsResized = set.IsResized };
 
     public static IEnumerable<int> ToProto(this IEnumerable<NodeId> nodes) => nodes.Select(node => node.Value);
 

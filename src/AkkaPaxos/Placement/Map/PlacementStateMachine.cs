@@ -5,12 +5,17 @@ using Google.Protobuf;
 namespace AkkaPaxos.Placement;
 
 /// <summary>The state machine of the placement group. <see cref="MapChanges"/> has its rules.</summary>
-internal sealed class PlacementStateMachine : IStateMachine
+internal sealed class PlacementStateMachine : IVersionedStateMachine
 {
     private ClusterMap _map = ClusterMap.Empty;
     private ulong? _checksum;
 
     public ulong Checksum => _checksum ??= XxHash3.HashToUInt64(_map.ToProto().ToByteArray());
+
+    public int Version => 2;
+
+    public void Upgrade(int fromVersion, AppliedAt at) =>
+        (_map, _checksum) = (_map with { IsUpgraded = true, Version = _map.Cluster == 0 ? 0 : _map.Version + 1 }, null);
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
     {

@@ -2,7 +2,7 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.Placement;
 
-/// <summary>What Akka.Cluster shows of a node.</summary>
+/// <summary>Whether a node answers.</summary>
 internal enum NodeHealth
 {
     Reachable,
@@ -39,7 +39,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     /// <summary>What an operator has to act on, one line each.</summary>
     public IEnumerable<string> Problems()
     {
-        foreach (var set in map.Sets.Values)
+        foreach (var set in map.UsedSets)
         {
             if (Shortage(set, HostsOf(set)) is { } shortage) yield return shortage;
             var groups = map.GroupsOf(set).ToList();
@@ -55,7 +55,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     private static string Names(List<GroupRecord> groups) =>
         $"group{(groups.Count > 1 ? "s" : "")} {string.Join(", ", groups.Select(group => group.Name))}";
 
-    private static string? Shortage(GroupSet set, List<NodeRecord> hosts)
+    public static string? Shortage(GroupSet set, List<NodeRecord> hosts)
     {
         if (hosts.Count < set.Replicas)
             return $"{set.Name} needs {set.Replicas} replicas, but only {hosts.Count} node{(hosts.Count == 1 ? "" : "s")} can host it; "

@@ -8,15 +8,18 @@ namespace AkkaPaxos.Placement;
 /// <summary>Decides where the groups of each set should be. It has no state, so a new master simply continues.</summary>
 /// <remarks>
 /// It plans all the way to an even spread, always from the fullest node to the emptiest, so no node both gives and takes. Only the moves
-/// that fit the throttle are returned. A group changes one replica at a time.
+/// that fit the throttle are returned. A group changes one replica at a time. Repairs of all sets come before any balancing.
 /// </remarks>
 internal sealed class Planner
 {
     private readonly ClusterMap _map;
     private readonly Func<NodeId, NodeHealth> _health;
     private readonly Capacity _capacity;
+    private readonly NodeFitness _fitness;
     private readonly int _maxMoves;
     private readonly Dictionary<NodeId, int> _moves = []; // in progress, to or from each node
+    private readonly Dictionary<NodeId, long> _incomingBytes = [];
+    private readonly HashSet<NodeId> _awaited = []; // by a repair that the throttle holds back
     private readonly List<Proto.Change> _changes = [];
 
     // These are about the set that is being planned.
@@ -31,18 +34,21 @@ internal sealed class Planner
         public ImmutableSortedSet<NodeId> Kept => From is { } leaving ? Group.Voters.Remove(leaving) : Group.Voters;
     }
 
-    private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, int maxMoves) =>
-        (_map, _health, _capacity, _maxMoves) = (map, health, new Capacity(map, health), maxMoves);
+    private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness fitness, int maxMoves) =>
+        (_map, _health, _capacity, _fitness, _maxMoves) = (map, health, new Capacity(map, health), fitness, maxMoves);
 
     /// <param name="map">The current map.</param>
     /// <param name="health">The health of each node in it.</param>
+    /// <param name="fitness">What the reachable nodes can do.</param>
     /// <param name="maxMoves">The maximum number of moves in progress to or from one node.</param>
-    public static IReadOnlyList<Proto.Change> Plan(ClusterMap map, Func<NodeId, NodeHealth> health, int maxMoves)
+    public static IReadOnlyList<Proto.Change> Plan(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness fitness, int maxMoves)
     {
-        var planner = new Planner(map, health, maxMoves);
-        foreach (var group in map.Groups.Values.Where(group => group.IsMoving && planner._capacity.HasMajority(group)))
+        var planner = new Planner(map, health, fitness, maxMoves);
+        foreach (var group in map.UsedSets.SelectMany(map.GroupsOf).Where(group => group.IsMoving && planner._capacity.HasMajority(group)))
             planner.CountMove(group, group.Target);
-        foreach (var set in map.Sets.Values) planner.Plan(set);
+        var loads = map.UsedSets.ToDictionary(set => set, planner.PlanRepairs);
+        if (!map.IsPaused)
+            foreach (var set in map.UsedSets) planner.PlanBalance(set, loads[set]);
         planner.ForgetLostNodes();
         return planner._changes;
     }
@@ -50,26 +56,51 @@ internal sealed class Planner
     public static Proto.Plan PlanOf(GroupRecord group, IEnumerable<NodeId> nodes) =>
         new() { Group = group.Name, ChangedAt = group.ChangedAt, Nodes = { nodes.ToProto() } };
 
-    private void Plan(GroupSet set)
+    private List<GroupRecord> BeginSet(GroupSet set, Dictionary<NodeId, int> load)
     {
-        var (hosts, groups) = (_capacity.HostsOf(set), _map.GroupsOf(set).ToList());
-        _load = hosts.ToDictionary(node => node.Id, _ => 0);
-        _receivers = [.. hosts.Select(node => node.Id).Where(IsReachable)];
-        _usesZones = Capacity.UsesZones(set, hosts);
+        var hosts = _capacity.HostsOf(set);
+        (_load, _receivers, _usesZones) = (load, [.. hosts.Select(node => node.Id).Where(IsReachable)], Capacity.UsesZones(set, hosts));
+        return [.. _map.GroupsOf(set)];
+    }
+
+    /// <returns>The load of each node after the repairs.</returns>
+    private Dictionary<NodeId, int> PlanRepairs(GroupSet set)
+    {
+        var groups = BeginSet(set, _capacity.HostsOf(set).ToDictionary(node => node.Id, _ => 0));
         foreach (var node in groups.SelectMany(group => group.Target)) AddLoad(node, 1);
 
         // A node that has not registered yet may have data to adopt.
         if (set.Origin != SetOrigin.Adopted && _map.Nodes.Values.All(node => node.IsRegistered || _health(node.Id) == NodeHealth.Lost))
             foreach (var group in groups.Where(group => group.Stage == GroupStage.Unplaced)) Create(group, set.Replicas);
         var movable = groups.FindAll(IsMovable);
-        foreach (var group in movable.Where(group => group.IsMoving)) CancelIfStuck(group);
-        var resting = movable.FindAll(group => !group.IsMoving);
+        foreach (var group in movable.Where(IsStuck)) Cancel(group);
         // Groups that are closest to losing their majority come first.
-        Repair(resting.OrderBy(_capacity.ReachableVoters), set.Replicas);
-        Balance(resting.FindAll(group => group.Voters.All(IsReachable)));
-        if (!groups.Exists(group => group.IsMoving || _planned.Contains(group.Name)))
-            _changes.AddRange(LeaderPlanner.Plan(resting, _receivers));
+        if (!_map.IsPaused) Repair(movable.Where(group => !group.IsMoving).OrderBy(WorkingVoters), set.Replicas);
+        return _load;
     }
+
+    private void PlanBalance(GroupSet set, Dictionary<NodeId, int> load)
+    {
+        var groups = BeginSet(set, load);
+        var movable = groups.FindAll(IsMovable);
+        foreach (var group in movable.Where(group => IsBalancing(group) && _awaited.Overlaps(Participants(group, group.Target))))
+            Cancel(group);
+        if (_awaited.Count > 0) return;
+        var idle = movable.FindAll(group => !group.IsMoving && group.Voters.All(node => _fitness.FaultOf(node, group) is null));
+        Balance(idle.FindAll(group => group.Voters.All(IsReachable)));
+        if (!groups.Exists(group => group.IsMoving || _planned.Contains(group.Name)))
+            _changes.AddRange(LeaderPlanner.Plan(idle, _receivers));
+    }
+
+    private bool Works(NodeId node, GroupRecord group) => IsReachable(node) && _fitness.FaultOf(node, group) is null;
+
+    private int WorkingVoters(GroupRecord group) => group.Voters.Count(node => Works(node, group));
+
+    private bool MustLeave(NodeId node, GroupRecord group) => !_load.ContainsKey(node) || _fitness.Broken.Contains((node, group.Name));
+
+    private bool IsBalancing(GroupRecord group) => group.Target.Count == group.Voters.Count
+        && group.Voters.Except(group.Target) is [var leaving] && IsReachable(leaving) && !MustLeave(leaving, group)
+        && !SharesZone(leaving, group.Voters.Remove(leaving));
 
     private bool IsReachable(NodeId node) => _health(node) == NodeHealth.Reachable;
 
@@ -90,10 +121,12 @@ internal sealed class Planner
         _changes.Add(new() { Create = PlanOf(group, nodes) });
     }
 
-    private void CancelIfStuck(GroupRecord group)
+    private bool IsStuck(GroupRecord group) => group.Target.Except(group.Voters)
+        .Any(node => !_receivers.Contains(node) || group.Departures.ContainsKey(node) || !_fitness.MayReceive(node, group));
+
+    private void Cancel(GroupRecord group)
     {
-        if (group.Target.Except(group.Voters).All(node => _receivers.Contains(node) && !group.Departures.ContainsKey(node))) return;
-        _changes.Add(new() { Retarget = PlanOf(group, group.Voters.Except(group.Departures.Keys)) });
+        if (_planned.Add(group.Name)) _changes.Add(new() { Retarget = PlanOf(group, group.Voters.Except(group.Departures.Keys)) });
     }
 
     // Choosing each receiver by itself can leave an imbalance that would take further moves.
@@ -114,18 +147,19 @@ internal sealed class Planner
         foreach (var step in steps)
         {
             AddLoad(step, -1);
-            Move(step with { To = receivers.GetValueOrDefault(step.Group.Name) });
+            var busy = Move(step with { To = receivers.GetValueOrDefault(step.Group.Name) });
+            if (WorkingVoters(step.Group) < replicas) _awaited.UnionWith(busy);
         }
     }
 
     private Step? RepairOf(GroupRecord group, int replicas)
     {
         var voters = group.Voters;
-        var worstFirst = voters.OrderByDescending(node => (!_load.ContainsKey(node), !IsReachable(node),
+        var worstFirst = voters.OrderByDescending(node => (MustLeave(node, group), !Works(node, group),
             SharesZone(node, voters.Remove(node)), _load.GetValueOrDefault(node), node != group.Leader));
         return voters.Count > replicas ? new Step(group, worstFirst.First(), null)
             : voters.Count < replicas && BestReceiver(group, voters) is { } added ? new Step(group, null, added)
-            : worstFirst.Where(node => !_load.ContainsKey(node) || SharesZone(node, voters.Remove(node)))
+            : worstFirst.Where(node => MustLeave(node, group) || SharesZone(node, voters.Remove(node)))
                 .Select(node => new Step(group, node, BestReceiver(group, voters.Remove(node))))
                 .FirstOrDefault(step => step.To is not null);
     }
@@ -157,19 +191,27 @@ internal sealed class Planner
         .Cast<NodeId?>().FirstOrDefault();
 
     private bool Fits(NodeId node, GroupRecord group, ImmutableSortedSet<NodeId> beside) =>
-        !group.Involves(node) && !beside.Contains(node) && !SharesZone(node, beside);
+        !group.Involves(node) && !beside.Contains(node) && !SharesZone(node, beside) && _fitness.FaultOf(node) is null
+        && _fitness.MayReceive(node, group) && HasRoom(node, group);
+
+    private bool HasRoom(NodeId node, GroupRecord group) =>
+        _fitness.HasRoom(node, _incomingBytes.GetValueOrDefault(node) + _fitness.BytesOf(group));
 
     private bool SharesZone(NodeId node, ImmutableSortedSet<NodeId> others) =>
         _usesZones && _map.Nodes[node].Zone is { Length: > 0 } zone && others.Any(other => _map.Nodes[other].Zone == zone);
 
-    private void Move(Step step)
+    /// <returns>The nodes whose other moves hold this one back.</returns>
+    private List<NodeId> Move(Step step)
     {
         var (group, target) = (step.Group, step.To is { } joining ? step.Kept.Add(joining) : step.Kept);
         AddLoad(step, 1);
         _planned.Add(group.Name);
-        if (Participants(group, target).Any(node => _moves.GetValueOrDefault(node) >= _maxMoves)) return;
+        var busy = Participants(group, target)
+            .Where(node => _moves.GetValueOrDefault(node) >= _maxMoves || (node == step.To && !HasRoom(node, group))).ToList();
+        if (busy.Count > 0) return busy;
         CountMove(group, target);
         _changes.Add(new() { Retarget = PlanOf(group, target) });
+        return [];
     }
 
     private void AddLoad(Step step, int sign)
@@ -189,6 +231,8 @@ internal sealed class Planner
     private void CountMove(GroupRecord group, ImmutableSortedSet<NodeId> target)
     {
         foreach (var node in Participants(group, target)) _moves[node] = _moves.GetValueOrDefault(node) + 1;
+        foreach (var node in target.Except(group.Voters))
+            _incomingBytes[node] = _incomingBytes.GetValueOrDefault(node) + _fitness.BytesOf(group);
     }
 
     private void ForgetLostNodes()

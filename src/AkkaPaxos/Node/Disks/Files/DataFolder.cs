@@ -134,6 +134,22 @@ internal sealed partial class DataFolder : IDisposable
         }
     }
 
+    /// <summary>The node that a folder belongs to; null if there is none, or if the folder is in use or cannot be read.</summary>
+    public static NodeId? FindOwner(string folder)
+    {
+        if (!File.Exists(Path.Combine(folder, LockName))) return null;
+        try
+        {
+            using var locked = new DataFolder(folder, Lock(folder));
+            locked.ReadOwner();
+            return locked.Owner == NodeId.None ? null : locked.Owner;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // Take reports it
+        }
+    }
+
     /// <returns>Whether <see cref="Groups"/> is complete.</returns>
     private bool ReadOwner()
     {
@@ -152,10 +168,6 @@ internal sealed partial class DataFolder : IDisposable
         var mismatch = $"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
             + $"group {string.Join(", ", configured)}";
         if (Owner == NodeId.None) WriteOwner(settings.NodeId, settings.Group);
-        else if (Owner != settings.NodeId && settings.Placed is not null)
-            throw Unusable($"{where} belongs to node {Owner}, and this is node {settings.NodeId} at {settings.Address}: unless "
-                + "akkapaxos.node-id is set, the id is a hash of the address, so restore the node's earlier address or id; keep this "
-                + "directory");
         else if (Owner != settings.NodeId)
             throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of node "
                 + $"{settings.NodeId}; keep this directory, which has the data of node {Owner}");

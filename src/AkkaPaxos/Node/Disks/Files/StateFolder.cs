@@ -15,6 +15,19 @@ internal readonly record struct StateFolder(string Path)
     /// <summary>Where the files that were last found damaged are kept for inspection.</summary>
     public string Damaged => $"{Path}.damaged";
 
+    /// <summary>The size of the files; 0 if there are none, or if they cannot be listed right now.</summary>
+    public long MeasureBytes()
+    {
+        try
+        {
+            return Directory.Exists(Path) ? new DirectoryInfo(Path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(f => f.Length) : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
+
     /// <summary>Moves the files to <see cref="Damaged"/>, replacing an earlier copy there.</summary>
     /// <param name="keepsEarlierCopy">Whether these files are an unfinished rebuild, and so hold less than that copy.</param>
     /// <exception cref="IOException">They cannot be moved.</exception>

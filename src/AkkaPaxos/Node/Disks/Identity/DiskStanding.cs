@@ -140,7 +140,7 @@ internal sealed class DiskStanding
     /// <param name="claim">What the sender says of its disk.</param>
     public bool IsMemberOfTheirs(DiskClaim? claim) =>
         Memory is { IsMember: false } && claim is { Stage: DiskStage.Member }
-            && (claim.Configurations?.Latest ?? claim.Founding)?.Find(Self)?.Address == _settings.Address;
+            && (claim.Configurations?.Latest ?? claim.Founding)?.Find(Self) is { } own && _settings.AddressOf(own) == _settings.Address;
 
     /// <summary>Takes what another member says of its disk.</summary>
     /// <returns>Why that member's votes do not count; where they do, what this disk is to record.</returns>

@@ -8,13 +8,15 @@ using Google.Protobuf;
 
 namespace AkkaPaxos;
 
-/// <summary>Shows which nodes hold the groups that have <c>replicas</c>, and empties nodes. It works on any node of the cluster.</summary>
+/// <summary>Shows which nodes hold the groups that have <c>replicas</c>, and changes that. It works on any node of the cluster.</summary>
 public sealed class PaxosPlacement
 {
     // A node's own status takes a second at most.
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AbsentTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BootstrapTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly ExtendedActorSystem _system;
     private readonly NodePlacement _placement;
@@ -49,12 +51,9 @@ public sealed class PaxosPlacement
         if (Node.Stopped.IsCompletedSuccessfully) throw new NodeFailedException(Node.Stopped.Result.Message);
         if (_system.WhenTerminated.IsCompleted) throw new NodeFailedException("the node's actor system has terminated");
         var (state, self) = (_placement.State, Node.Settings.NodeId);
-        var map = state.Map ?? ClusterMap.Empty;
-        var reachable = PlacementSurvey.ReachableNodes(map, state.Members);
-        bool IsExpected(NodeRecord node) => node.Id == self || reachable.Contains(node.Id) || state.Members.All.IsEmpty;
-        // Groups also serve on a node that is outside the Akka cluster, as a restarted one is while another member is unreachable. An
-        // unregistered node may run a release that lacks the message.
-        var answers = await Task.WhenAll(map.Nodes.Values.Where(node => node.Id == self || reachable.Contains(node.Id) || node.IsRegistered)
+        bool IsExpected(NodeRecord node) => node.Id == self || state.Locations.Answers.ContainsKey(node.Id);
+        // An unregistered node may run a release that lacks the message.
+        var answers = await Task.WhenAll(state.Locations.Nodes.Values.Where(node => IsExpected(node) || node.IsRegistered)
             .Select(async node => (node.Id, Replicas:
                 await InspectAsync(node, IsExpected(node) ? AnswerTimeout : AbsentTimeout, cancellationToken).ConfigureAwait(false))))
             .ConfigureAwait(false);
@@ -94,14 +93,66 @@ public sealed class PaxosPlacement
     /// <exception cref="NodeFailedException">This node has stopped.</exception>
     public Task UndrainAsync(string node, CancellationToken cancellationToken = default) => UndoDrainAsync(node, cancellationToken);
 
+    /// <summary>Bootstraps a new, empty cluster although <c>akkapaxos.placement.bootstrap</c> is off, unless the nodes find one.</summary>
+    /// <param name="cancellationToken">Stops waiting. The cluster may still be bootstrapped.</param>
+    /// <returns>False if this node already belonged to a cluster.</returns>
+    /// <exception cref="OutcomeUnknownException">There is no cluster after 20 seconds. The message has the reason.</exception>
+    public async Task<bool> InitializeAsync(CancellationToken cancellationToken = default)
+    {
+        for (var polls = 0; polls * PollInterval < BootstrapTimeout; polls++)
+        {
+            if (_placement.State.Map is not null) return polls > 0;
+            _placement.AllowBootstrap();
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+        throw new OutcomeUnknownException($"there is no cluster after {BootstrapTimeout.TotalSeconds} s: {_placement.State.Problem}");
+    }
+
+    /// <summary>Starts no more moves, including repairs and drains, until <see cref="ResumeMovesAsync"/>.</summary>
+    /// <param name="cancellationToken">Stops waiting. The change may still be made.</param>
+    /// <exception cref="PlacementRefusedException">Nothing was changed. The message has the reason.</exception>
+    /// <exception cref="OutcomeUnknownException">The placement group stopped answering, and may still make the change.</exception>
+    public Task PauseMovesAsync(CancellationToken cancellationToken = default) =>
+        OperateAsync(new() { Moves = Placement.Proto.Moves.Pause }, cancellationToken);
+
+    /// <summary>Pauses moves, and cancels those in progress, except in groups that have too few voters.</summary>
+    /// <inheritdoc cref="PauseMovesAsync"/>
+    public Task CancelMovesAsync(CancellationToken cancellationToken = default) =>
+        OperateAsync(new() { Moves = Placement.Proto.Moves.Cancel }, cancellationToken);
+
+    /// <summary>Lets groups move again.</summary>
+    /// <inheritdoc cref="PauseMovesAsync"/>
+    public Task ResumeMovesAsync(CancellationToken cancellationToken = default) =>
+        OperateAsync(new() { Moves = Placement.Proto.Moves.Resume }, cancellationToken);
+
+    /// <summary>Changes the number of replicas of an entity type, overriding the settings. The groups follow in the background.</summary>
+    /// <param name="name">The name of the entity type, or <c>paxos-placement</c>.</param>
+    /// <param name="replicas">From 1 to 9; for the placement group 1, 3 or 5.</param>
+    /// <param name="cancellationToken">Stops waiting. The change may still be made.</param>
+    /// <inheritdoc cref="PauseMovesAsync" path="/exception"/>
+    public Task SetReplicasAsync(string name, int replicas, CancellationToken cancellationToken = default) =>
+        OperateAsync(new() { Resize = new() { Set = name, Replicas = replicas } }, cancellationToken);
+
+    /// <summary>Permanently deletes the data of an entity type that no node has any more. The nodes do so in the background.</summary>
+    /// <param name="name">The name of the entity type.</param>
+    /// <param name="cancellationToken">Stops waiting. The data may still be deleted.</param>
+    /// <inheritdoc cref="PauseMovesAsync" path="/exception"/>
+    public Task DropEntitiesAsync(string name, CancellationToken cancellationToken = default) =>
+        OperateAsync(new() { Drop = name }, cancellationToken);
+
     /// <summary>The first step of <see cref="DrainAsync"/>, which does not wait for any move.</summary>
     internal async Task<DrainRecorded> StartDrainAsync(string node, CancellationToken cancellationToken)
     {
         var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
+        if (map.IsPaused) throw new DrainRefusedException($"node {id} cannot be drained: {PlacementReadiness.Paused}");
+        if (map.Sets.Values.Except(map.UsedSets).FirstOrDefault(set => map.GroupsOf(set).Any(group => group.HasMember(id))) is { } unused)
+            throw new DrainRefusedException($"node {id} cannot be drained: it has data of {unused.Name}, which no node runs; deploy a "
+                + $"release with that entity type, or delete it with `akkapaxos placement drop {unused.Name}`");
         // The placement group checks this too, but its state machine cannot know which nodes are reachable.
-        var reachable = PlacementSurvey.ReachableNodes(map, _placement.State.Members);
+        var reachable = _placement.State.Locations.Answers.Keys.ToHashSet();
         if (new Capacity(map, other => reachable.Contains(other) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyNotDrained(id)
-            is not { } refusal) return await ChangeAsync(map, id, new() { Drain = id.Value }, cancellationToken).ConfigureAwait(false);
+            is not { } refusal)
+            return new(id.Value, await ChangeAsync(map, new() { Drain = id.Value }, RefuseDrain, cancellationToken).ConfigureAwait(false));
         var down = map.Nodes.Values.Where(other => other.Id != id && !other.IsDraining && !reachable.Contains(other.Id)).ToList();
         throw new DrainRefusedException(down.Count == 0 ? refusal : $"{refusal} (unreachable: {string.Join(", ", down)})");
     }
@@ -110,7 +161,26 @@ public sealed class PaxosPlacement
     internal async Task<DrainRecorded> UndoDrainAsync(string node, CancellationToken cancellationToken)
     {
         var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
-        return await ChangeAsync(map, id, new() { Undrain = id.Value }, cancellationToken).ConfigureAwait(false);
+        return new(id.Value, await ChangeAsync(map, new() { Undrain = id.Value }, RefuseDrain, cancellationToken).ConfigureAwait(false));
+    }
+
+    private static DrainRefusedException RefuseDrain(string reason) => new(reason);
+
+    private static PlacementRefusedException Refuse(string reason) => new(reason);
+
+    private async Task OperateAsync(Placement.Proto.Change change, CancellationToken cancellationToken)
+    {
+        var map = await ReadForChangeAsync(Refuse, cancellationToken).ConfigureAwait(false);
+        var state = _placement.State;
+        if (MapChanges.WhyRefused(map, change) is { } refusal) throw Refuse(refusal);
+        // Release 6e401e89 stops if the replicas differ from its settings, and deletes no data of a type that it lacks.
+        if (!change.HasMoves && state.Peers.FirstOrDefault(peer => peer.Presence is null) is { } outdated)
+            throw Refuse($"{outdated.Node} runs an earlier release of AkkaPaxos; upgrade it first");
+        // Nodes that miss the change could serve the group again, and its writes would be deleted later.
+        if (change.HasDrop && map.GroupsOf(map.Sets[change.Drop])
+            .FirstOrDefault(group => 2 * group.Voters.Count(state.Locations.Unreachable.Contains) > group.Voters.Count) is { } absent)
+            throw Refuse($"most nodes of group {absent.Name} are unreachable; start them first, with empty disks if theirs are lost");
+        await ChangeAsync(map, change, Refuse, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<LiveReplicas?> InspectAsync(NodeRecord node, TimeSpan timeout, CancellationToken cancellationToken)
@@ -119,7 +189,10 @@ public sealed class PaxosPlacement
             ? _inspector : _system.Provider.ResolveActorRef($"{node.Address}/user/{ReplicaInspector.Name}");
         try
         {
-            return await inspector.Ask<LiveReplicas>(new GetLiveReplicas(), timeout, cancellationToken).ConfigureAwait(false);
+            var live = await inspector.Ask<LiveReplicas>(new GetLiveReplicas(), timeout, cancellationToken).ConfigureAwait(false);
+            // Another node may have taken the address.
+            return (live.Node == NodeId.None || live.Node == node.Id)
+                && (live.Cluster == 0 || live.Cluster == _placement.State.Map?.Cluster) ? live : null;
         }
         catch (AskTimeoutException)
         {
@@ -130,12 +203,11 @@ public sealed class PaxosPlacement
     private async Task<(ClusterMap Map, NodeId Node)> FindAsync(string node, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(node);
-        if (_placement.State is { Map: null } state)
-            throw new DrainRefusedException($"this node has no placement yet: {state.Problem ?? "it is starting"}");
-        var map = await WithinAsync(ReadAsync, cancellationToken).ConfigureAwait(false)
-            ?? throw new DrainRefusedException($"nothing was changed, because the placement group {ClusterMap.PlacementGroup} did not "
-                + $"answer within {ChangeTimeout.TotalSeconds} s; start a majority of its nodes");
-        var found = map.Nodes.Values.FirstOrDefault(host => node == $"{host.Id}" || Is(host.Address) || Is(HostAndPort(host)));
+        var map = await ReadForChangeAsync(RefuseDrain, cancellationToken).ConfigureAwait(false);
+        var matches = map.Nodes.Values.Where(host => node == $"{host.Id}" || Is(host.Address) || Is(HostAndPort(host))).ToList();
+        if (matches.Count > 1)
+            throw RefuseDrain($"nodes {string.Join(" and ", matches.Select(host => host.Id))} were both last at {node}; use an ID");
+        var found = matches.FirstOrDefault();
         return found is not null ? (map, found.Id) : throw new DrainRefusedException($"\"{node}\" is not the ID or host:port of a node "
             + $"that hosts groups; those are {string.Join(", ", map.Nodes.Values.Select(host => $"{host.Id} ({HostAndPort(host)})"))}");
 
@@ -144,17 +216,28 @@ public sealed class PaxosPlacement
         static string HostAndPort(NodeRecord host) => host.Address[(host.Address.IndexOf('@') + 1)..];
     }
 
-    private async Task<DrainRecorded> ChangeAsync(ClusterMap map, NodeId node, Placement.Proto.Change change,
-        CancellationToken cancellationToken) => await WithinAsync(async cancel =>
+    private async Task<ClusterMap> ReadForChangeAsync(Func<string, Exception> refuse, CancellationToken cancellationToken)
+    {
+        if (_placement.State is { Map: null } state) throw refuse($"this node has no placement yet: {state.Problem ?? "it is starting"}");
+        return await WithinAsync(ReadAsync, cancellationToken).ConfigureAwait(false)
+            ?? throw refuse($"nothing was changed, because the placement group {ClusterMap.PlacementGroup} did not answer within "
+                + $"{ChangeTimeout.TotalSeconds} s; start a majority of its nodes");
+    }
+
+    /// <returns>A version of the map that includes the change.</returns>
+    private async Task<long> ChangeAsync(ClusterMap map, Placement.Proto.Change change, Func<string, Exception> refuse,
+        CancellationToken cancellationToken)
+    {
+        var changed = await WithinAsync(async cancel =>
         {
             var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { change } };
             var outcome = await _group.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
-            if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal])
-                throw new DrainRefusedException(refusal);
-            return new DrainRecorded(node.Value, (await ReadAsync(cancel).ConfigureAwait(false)).Version);
-        }, cancellationToken).ConfigureAwait(false)
-        ?? throw new OutcomeUnknownException($"the placement group {ClusterMap.PlacementGroup} stopped answering, and may still record "
-            + $"the change for node {node}; check the status, and try again");
+            if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal]) throw refuse(refusal);
+            return await ReadAsync(cancel).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
+        return changed?.Version ?? throw new OutcomeUnknownException($"the placement group {ClusterMap.PlacementGroup} stopped answering, "
+            + "and may still record the change; check the status, and try again");
+    }
 
     private async Task<ClusterMap> ReadAsync(CancellationToken cancellationToken)
     {

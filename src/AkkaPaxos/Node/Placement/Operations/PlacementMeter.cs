@@ -23,9 +23,13 @@ internal sealed class PlacementMeter : IDisposable
             s => s.Groups.Count(group => group.State == PlacedGroupState.UnderReplicated));
         Gauge("akkapaxos.placement.groups.without_majority", "groups of the cluster in which no majority of the replicas is working",
             s => s.Groups.Count(group => group.State == PlacedGroupState.NoMajority));
+        Gauge("akkapaxos.placement.has_master", "1 if a node plans moves and repairs", s => s.Master == 0 ? 0 : 1, unit: null);
+        Gauge("akkapaxos.placement.paused", "1 if moves and repairs are paused", s => s.IsPaused ? 1 : 0, unit: null);
+        Gauge("akkapaxos.placement.nodes.outside_akka", "reachable nodes that are not in this node's Akka cluster",
+            s => s.Nodes.Count(node => node is { IsReachable: true, IsAkkaMember: false }), "{node}");
 
-        void Gauge(string name, string description, Func<PlacementStatus, long?> read) =>
-            _meter.CreateObservableGauge(name, () => status.Measure(id, read), "{group}", description);
+        void Gauge(string name, string description, Func<PlacementStatus, long?> read, string? unit = "{group}") =>
+            _meter.CreateObservableGauge(name, () => status.Measure(id, read), unit, description);
     }
 
     public void Dispose() => _meter.Dispose();

@@ -10,6 +10,8 @@ namespace AkkaPaxos.Node;
 /// </summary>
 internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement)
 {
+    public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
+
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <returns>Why the node is not ready, and what needs attention although it is; each may be null.</returns>
@@ -17,12 +19,15 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
     {
         if (node.Stopped.IsCompletedSuccessfully) return (node.Stopped.Result.Message, null);
         var state = placement.State;
+        if (state.Refusal is { } refusal) return (refusal, null);
         var needed = node.AllGroups.Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
         // During adoption, placement begins only after the last node has restarted.
         if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
         var results = await Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken))).ConfigureAwait(false);
         return (results.Select(result => result.NotReady).FirstOrDefault(text => text is not null),
-            state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null));
+            state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null)
+            ?? (state.Map?.IsPaused == true ? Paused : null)
+            ?? (state.Members.IsRemoved ? "this node was removed from the Akka cluster; it serves, and rejoins after a restart" : null));
     }
 
     /// <summary>
@@ -31,7 +36,7 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
     /// </summary>
     internal static bool IsNeeded(PlacedGroup group, NodeId self) => group.View is var view && (view.IsUnmanaged
         || (view.Record is { } record && record.Target.Contains(self)
-            && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < group.Set.Replicas))));
+            && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < record.Target.Count))));
 
     // A set that a rolling upgrade adds cannot be created before several nodes have restarted, so one serving group is enough.
     private static string? WhyNoGroupServes(AgentState state) =>

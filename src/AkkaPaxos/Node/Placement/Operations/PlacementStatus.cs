@@ -6,22 +6,36 @@ namespace AkkaPaxos;
 /// <param name="Node">The ID of the node that reports.</param>
 /// <param name="Version">That of the node's copy of the placement. It grows with every change, and is 0 if there is none yet.</param>
 /// <param name="Nodes">The nodes that host groups, ordered by address.</param>
-/// <param name="Routers">The addresses of the Akka cluster's reachable members that lack <c>akkapaxos.placement.role</c>.</param>
+/// <param name="Routers">The addresses of the reachable nodes that lack <c>akkapaxos.placement.role</c>.</param>
 /// <param name="Groups">All placed groups. The last is the placement group, <c>paxos-placement</c>.</param>
 /// <param name="Problems">What needs attention, one line each; empty if all is well.</param>
 public sealed record PlacementStatus(int Node, long Version, IReadOnlyList<PlacedNodeStatus> Nodes, IReadOnlyList<string> Routers,
-    IReadOnlyList<PlacedGroupStatus> Groups, IReadOnlyList<string> Problems);
+    IReadOnlyList<PlacedGroupStatus> Groups, IReadOnlyList<string> Problems)
+{
+    /// <summary>The ID of the node that plans moves and repairs; 0 if there is none.</summary>
+    public int Master { get; init; }
+
+    /// <summary>Whether moves and repairs are paused.</summary>
+    public bool IsPaused { get; init; }
+
+    /// <summary>What is unusual but keeps no group from serving, one line each.</summary>
+    public IReadOnlyList<string> Warnings { get => field ?? []; init; }
+}
 
 /// <summary>A node that hosts groups.</summary>
 /// <param name="Id">Its ID.</param>
 /// <param name="Address">Its Akka address.</param>
 /// <param name="Zone">Its zone; empty if it names none.</param>
 /// <param name="State">Whether it takes groups.</param>
-/// <param name="IsReachable">Whether it has answered, or the Akka cluster lists it as reachable.</param>
+/// <param name="IsReachable">Whether it answers the node that reports.</param>
 /// <param name="Groups">The number of groups of which it is a member, including the placement group.</param>
 /// <param name="Leaders">The number of those that it leads.</param>
 public sealed record PlacedNodeStatus(int Id, string Address, string Zone, PlacedNodeState State, bool IsReachable, int Groups,
-    int Leaders);
+    int Leaders)
+{
+    /// <summary>Whether it is in the Akka cluster of the node that reports. Groups do not depend on that.</summary>
+    public bool IsAkkaMember { get; init; }
+}
 
 /// <summary>Whether a node takes groups.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PlacedNodeState>))]

@@ -20,27 +20,43 @@ internal sealed class PlacementSurvey
     /// <param name="answers">The answers of the nodes that gave one.</param>
     public PlacementSurvey(AgentState state, IReadOnlyDictionary<NodeId, LiveReplicas> answers)
     {
-        (_state, _map, _answers) = (state, state.Map ?? ClusterMap.Empty, answers);
+        (_state, _map, _answers) = (state, (state.Map ?? ClusterMap.Empty) with { Nodes = state.Locations.Nodes }, answers);
         _live = answers.SelectMany(answer => answer.Value.All, (answer, replica) => (answer.Key, replica))
             .ToDictionary(held => (held.Key, held.replica.Group), held => held.replica);
-        _reachable = [.. answers.Keys, .. ReachableNodes(_map, state.Members)];
+        _reachable = [.. answers.Keys, .. state.Locations.Answers.Keys];
         _capacity = new Capacity(_map, node => _reachable.Contains(node) ? NodeHealth.Reachable : NodeHealth.Unreachable);
     }
-
-    /// <summary>The nodes of a map that the Akka cluster lists as reachable.</summary>
-    public static HashSet<NodeId> ReachableNodes(ClusterMap map, ClusterMembers members) => [.. map.Nodes.Values
-        .IntersectBy(members.All.Where(member => member.IsReachable).Select(member => member.Address), node => node.Address)
-        .Select(node => node.Id)];
 
     public PlacementStatus ToStatus(NodeId self)
     {
         List<PlacedGroupStatus> groups =
-            [.. _map.Sets.Values.OrderBy(set => set.Name == ClusterMap.PlacementGroup).SelectMany(_map.GroupsOf).Select(Describe)];
+            [.. _map.UsedSets.OrderBy(set => set.Name == ClusterMap.PlacementGroup).SelectMany(_map.GroupsOf).Select(Describe)];
         List<PlacedNodeStatus> nodes = [.. _map.Nodes.Values.OrderBy(node => node.Address, StringComparer.Ordinal).Select(node =>
             new PlacedNodeStatus(node.Id.Value, node.Address, node.Zone, StateOf(node), _reachable.Contains(node.Id),
-                _map.Groups.Values.Count(group => group.HasMember(node.Id)), groups.Count(group => group.Leader == node.Id.Value)))];
-        var routers = _state.Members.All.Where(member => member is { IsHost: false, IsReachable: true }).Select(member => member.Address);
-        return new(self.Value, _map.Version, nodes, [.. routers.Order(StringComparer.Ordinal)], groups, [.. Problems(groups)]);
+                _map.Groups.Values.Count(group => group.HasMember(node.Id)), groups.Count(group => group.Leader == node.Id.Value))
+            {
+                IsAkkaMember = _state.Members.All.Any(member => member.Address == node.Address),
+            })];
+        var routers = _state.Members.All.Where(member => member is { IsHost: false, IsReachable: true }).Select(member => member.Address)
+            .Union(_state.Peers.Where(peer => peer.Presence?.IsRouter == true).Select(peer => peer.Node.Address));
+        return new(self.Value, _map.Version, nodes, [.. routers.Order(StringComparer.Ordinal)], groups, [.. Problems(groups).Distinct()])
+        {
+            Master = groups.Find(group => group.Name == ClusterMap.PlacementGroup)?.Leader ?? 0,
+            IsPaused = _map.IsPaused,
+            Warnings = [.. Warnings(self, nodes)],
+        };
+    }
+
+    private IEnumerable<string> Warnings(NodeId self, List<PlacedNodeStatus> nodes)
+    {
+        if (_map.IsPaused) yield return PlacementReadiness.Paused;
+        foreach (var set in _map.Sets.Values.Except(_map.UsedSets).Where(set => _map.GroupsOf(set).Any(group => !group.Members.IsEmpty)))
+            yield return $"no node has the entity type {set.Name}, so its data is kept but not repaired or backed up; deploy a "
+                + $"release that has it, or delete it with `akkapaxos placement drop {set.Name}`";
+        if (nodes.FindAll(node => node is { IsReachable: true, IsAkkaMember: false }) is [_, ..] outside)
+            yield return (_state.Members.All.IsEmpty ? $"node {self} is in no Akka cluster"
+                : $"the Akka cluster of node {self} lacks {string.Join(", ", outside.Select(node => $"node {node.Id}"))}")
+                + "; groups are not affected, and a restarted node joins once all members are reachable or removed";
     }
 
     // An unreachable node cannot delete anything, so it is enough that its data is no longer needed.
@@ -84,6 +100,8 @@ internal sealed class PlacementSurvey
     private IEnumerable<string> Problems(List<PlacedGroupStatus> groups)
     {
         if (_state.Problem is { } own) yield return own;
+        if (_state.Refusal is { } refusal) yield return refusal;
+        foreach (var alert in _answers.Values.SelectMany(answer => answer.Alerts).Concat(_state.Alerts)) yield return alert;
         foreach (var problem in _capacity.Problems()) yield return problem;
         // Capacity has named the groups whose nodes are unreachable.
         if (Names(PlacedGroupState.NoMajority, _capacity.HasMajority) is { } broken)

@@ -13,7 +13,17 @@ namespace AkkaPaxos.Node;
 internal sealed record GetLiveReplicas : IPaxosMessage;
 
 /// <summary>The placed groups that run on a node.</summary>
-internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMessage;
+internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMessage
+{
+    /// <summary>The node that answers; none from release 6e401e89.</summary>
+    public NodeId Node { get; init; }
+
+    /// <summary>That of its map; 0 if it is unknown.</summary>
+    public ulong Cluster { get; init; }
+
+    /// <summary>See <see cref="Placement.AgentState.Alerts"/>.</summary>
+    public IReadOnlyList<string> Alerts { get; init; } = [];
+}
 
 /// <summary>One group, as its node sees it.</summary>
 /// <param name="Group">Its name.</param>
@@ -54,7 +64,12 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         var all = await Task.WhenAll(groups.Select(group => group.Status())).ConfigureAwait(false);
         return new([.. all.Select(status => new LiveReplica(status.Group,
             status.Roles.Any(role => role is { Name: "acceptor", IsRunning: true }),
-            status.Peers.Any(peer => peer.NodeId == status.NodeId && peer.Votes), status.Leader, status.SlotOut, status.Problem))]);
+            status.Peers.Any(peer => peer.NodeId == status.NodeId && peer.Votes), status.Leader, status.SlotOut, status.Problem))])
+        {
+            Node = node.Settings.NodeId,
+            Cluster = node.Placement?.State.Map?.Cluster ?? 0,
+            Alerts = node.Placement?.State.Alerts ?? [],
+        };
     }
 }
 
@@ -65,7 +80,8 @@ internal sealed class InspectionCodecs : ICodecs
     [
         Codec.Of<GetLiveReplicas, Proto.GetLiveReplicas>("GetLiveReplicas/1", _ => new(), _ => new()),
         Codec.Of<LiveReplicas, Proto.LiveReplicas>("LiveReplicas/1",
-            m => new() { Replicas = { m.All.Select(ToProto) } }, p => new(p.Replicas.Select(ToReplica).ToArray())),
+            m => new() { Replicas = { m.All.Select(ToProto) }, Node = m.Node.Value, Cluster = m.Cluster, Alerts = { m.Alerts } },
+            p => new(p.Replicas.Select(ToReplica).ToArray()) { Node = new(p.Node), Cluster = p.Cluster, Alerts = p.Alerts.ToArray() }),
     ];
 
     private static Proto.LiveReplica ToProto(LiveReplica m) => new()

@@ -1,0 +1,50 @@
+using System.CommandLine;
+using AkkaPaxos.Gateway;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary><c>akkapaxos init</c> and <c>akkapaxos placement</c>: the changes of <see cref="PaxosPlacement"/>, through endpoints.</summary>
+internal static class PlacementCommands
+{
+    public static Command Init(Terminal terminal) => Posting(terminal, _ => "init", new("init", """
+        Starts a new, empty cluster of nodes with placed groups.
+        Run it once, on any node, if akkapaxos.placement.bootstrap is off. It changes
+        nothing if the nodes belong to a cluster, or can reach one that expects them.
+        """));
+
+    public static Command Create(Terminal terminal)
+    {
+        var name = new Argument<string>("name") { Description = "The entity type's name, without a group's number.", HelpName = "NAME" };
+        var count = new Argument<int>("count") { Description = "The number of replicas of each group.", HelpName = "N" };
+        var cancel = new Option<bool>("--cancel") { Description = "Also cancel the moves in progress." };
+        string NameIn(ParseResult parsed) => Uri.EscapeDataString(parsed.GetRequiredValue(name));
+        return new Command("placement", "Pauses moves, changes replicas and drops entity types.")
+        {
+            Posting(terminal, parsed => $"moves?action={(parsed.GetValue(cancel) ? "cancel" : "pause")}",
+                new("pause", "Starts no more moves, including repairs and drains.") { cancel }),
+            Posting(terminal, _ => "moves?action=resume", new("resume", "Lets groups move again.")),
+            Posting(terminal, parsed => $"replicas?name={NameIn(parsed)}&count={parsed.GetRequiredValue(count)}", new("replicas", """
+                Changes the number of replicas of an entity type.
+                The number overrides the nodes' settings. The name paxos-placement stands for
+                the placement group.
+                """) { name, count }),
+            Posting(terminal, parsed => $"drop?name={NameIn(parsed)}", new("drop", """
+                Permanently deletes the data of an entity type.
+                First deploy a release without that type on every node.
+                """) { name }),
+        };
+    }
+
+    private static Command Posting(Terminal terminal, Func<ParseResult, string> route, Command command)
+    {
+        var options = new EndpointOptions();
+        options.AddTo(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoints = options.Open(parsed);
+            var changed = await endpoints.ForSlowRequest(endpoints.All).WriteJson<PlacementChanged>($"/placement/{route(parsed)}", cancel);
+            terminal.Text.WriteLine(Program.OneLine(changed.Message));
+        });
+        return command;
+    }
+}

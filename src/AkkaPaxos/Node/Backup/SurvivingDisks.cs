@@ -1,0 +1,64 @@
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>The data directories that have survived the loss of a majority. Each group is read from its most advanced replica.</summary>
+internal sealed class SurvivingDisks : IStateSource, IDisposable
+{
+    private readonly List<SurvivingDisk> _disks = [];
+    private readonly List<string> _choices = [];
+
+    /// <inheritdoc cref="SurvivingDisk.Open" path="/exception"/>
+    public SurvivingDisks(IEnumerable<string> folders, NodeSettings node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (var folder in folders.Distinct()) _disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+        // The order of the arguments must not matter, because every node has to derive the same cluster.
+        _disks.Sort((one, other) => one.Owner.CompareTo(other.Owner));
+        Groups = [.. _disks.SelectMany(disk => disk.Groups).Distinct()];
+        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere).Except(Groups)];
+    }
+
+    public string Location => string.Join(" + ", _disks.Select(disk => disk.Location));
+
+    public IReadOnlyList<string> Groups { get; }
+
+    public IReadOnlyList<string> GroupsElsewhere { get; }
+
+    public NodeId? Survivor => _disks[0].Owner;
+
+    public IReadOnlyList<string> Warnings => [.. _disks.SelectMany(disk => disk.Warnings), .. _choices];
+
+    public SourceGroup Read(string group)
+    {
+        var replicas = _disks.Where(disk => disk.Groups.Contains(group)).Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
+        if (replicas.DistinctBy(replica => Placement.PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
+            throw BackupException.Usage($"{one.Location} and {other.Location} have group {group} from different clusters; leave one out");
+        var (location, best) = replicas.MaxBy(replica => ProgressOf(replica.Data));
+        if (_disks.Count > 1)
+            _choices.Add($"group {group} is taken from {location} (surviving replicas: {replicas.Count}); writes that had not reached "
+                + "that node are lost");
+        return best;
+    }
+
+    // Executed slots are certain. Beyond them, the values of a later leader replace those of an earlier one.
+    private static (long Executed, Ballot Ballot, long LastSlot) ProgressOf(SourceGroup replica)
+    {
+        var executed = Math.Max(replica.SnapshotSlot, replica.ExecutedBelow);
+        var (ballot, slot) = replica.Acceptor.Accepted.Page(executed, long.MaxValue).PValues
+            .Select(pvalue => (pvalue.Ballot, pvalue.Slot)).DefaultIfEmpty((Ballot.Bottom, 0)).Max();
+        return (executed, ballot, slot);
+    }
+
+    public void Dispose()
+    {
+        foreach (var disk in _disks) disk.Dispose();
+    }
+}

@@ -1,0 +1,59 @@
+using System.Globalization;
+using System.IO.Hashing;
+using System.Text;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Finds the id of a node that has none in its settings. A node is its data directory, whatever its address.</summary>
+/// <remarks>
+/// A new directory gets a hash of the address, so that a node that has lost its disk returns as the same node. Default directories are
+/// named by the id, and several nodes may keep theirs in one parent.
+/// </remarks>
+internal static class NodeIdentity
+{
+    public const string DefaultParent = "data";
+
+    private const string Prefix = "node-";
+
+    public static NodeId OfAddress(string address) =>
+        new((int)(100_000_000 + (XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address)) % 900_000_000)));
+
+    /// <summary>The id of a node that uses the default data directory.</summary>
+    /// <param name="parent">The parent of default directories.</param>
+    /// <param name="address">The node's address.</param>
+    /// <param name="sets">The names of its groups, which tell its directories from those of another service.</param>
+    public static NodeId InDefaultDirectory(string parent, string address, IReadOnlyList<string> sets)
+    {
+        var (all, hashed) = (DirectoriesIn(parent, sets), OfAddress(address));
+        if (all.Find(found => found.Map?.Nodes.GetValueOrDefault(found.Id)?.Address == address) is { } same) return same.Id;
+        return all is [var only] && DataFolder.FindOwner(only.Path) == only.Id ? only.Id : hashed;
+    }
+
+    /// <summary>A default directory of another node that belongs to a cluster; null if there is none.</summary>
+    public static string? OtherDirectory(string parent, NodeId self, IReadOnlyList<string> sets) =>
+        DirectoriesIn(parent, sets).Find(found => found.Id != self)?.Path;
+
+    private sealed record Found(string Path, NodeId Id, ClusterMap? Map);
+
+    private static List<Found> DirectoriesIn(string parent, IReadOnlyList<string> sets)
+    {
+        List<Found> all = [];
+        foreach (var path in Directory.Exists(parent) ? Directory.GetDirectories(Path.GetFullPath(parent), $"{Prefix}*") : [])
+        {
+            if (!int.TryParse(Path.GetFileName(path)[Prefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out var id))
+                continue;
+            try
+            {
+                if (new MapFile(path).Load() is { } map && sets.Any(set => set != ClusterMap.PlacementGroup && map.Sets.ContainsKey(set)))
+                    all.Add(new(path, new(id), map));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                all.Add(new(path, new(id), null));
+            }
+        }
+        return all;
+    }
+}

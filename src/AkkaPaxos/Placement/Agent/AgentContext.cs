@@ -1,0 +1,53 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>What a node gives its <see cref="PlacementAgent"/>.</summary>
+/// <param name="Self">The node, with the names of its sets.</param>
+/// <param name="IsHost">Whether it holds groups. Otherwise it only routes.</param>
+/// <param name="Settings">The settings.</param>
+/// <param name="Groups">All placed groups that it has configured, including the placement group.</param>
+/// <param name="Members">The addresses in <c>akkapaxos.members</c>. They may have data, so bootstrap waits for them.</param>
+/// <param name="Session">Its session with the placement group.</param>
+/// <param name="Host">The node.</param>
+/// <param name="Held">Runs its groups.</param>
+/// <param name="Draw">Returns a random number.</param>
+/// <param name="Publish">Receives the agent's state after each change.</param>
+internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSettings Settings, IReadOnlyList<PlacedGroup> Groups,
+    IReadOnlyList<string> Members, PaxosSession Session, IPlacementHost Host, HeldGroups Held, Func<ulong> Draw,
+    Action<AgentState> Publish)
+{
+    /// <summary>The addresses through which the node finds its cluster; empty if its actor system has another way.</summary>
+    public required IReadOnlyList<string> Seeds { get; init; }
+
+    /// <summary>Its release of each set's state machine.</summary>
+    public required IReadOnlyDictionary<string, Release> Releases { get; init; }
+
+    /// <summary>A data directory next to its own that may be its earlier one; null if there is none.</summary>
+    public string? UnusedDirectory { get; init; }
+}
+
+/// <summary>What an agent knows.</summary>
+/// <param name="Map">The latest map; null if it has none.</param>
+/// <param name="Members">The members of the Akka cluster.</param>
+/// <param name="Problem">Why the map is missing or may be stale; null if it is current.</param>
+internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, string? Problem)
+{
+    public NodeLocations Locations { get; init; } = NodeLocations.None;
+
+    /// <summary>The other nodes of this cluster that answer, including routers and nodes that have not registered yet.</summary>
+    public IReadOnlyList<Located> Peers { get; init; } = [];
+
+    /// <summary>Whether the placement group has confirmed the map in the last few seconds.</summary>
+    public bool IsCurrent { get; init; }
+
+    /// <summary>Whether this node plans the moves.</summary>
+    public bool IsMaster { get; init; }
+
+    /// <summary>See <see cref="RouteScreening.Refusal"/>.</summary>
+    public string? Refusal { get; init; }
+
+    /// <summary>Problems of the cluster that other nodes may not know of.</summary>
+    public IReadOnlyList<string> Alerts { get; init; } = [];
+}

@@ -1,0 +1,43 @@
+using System.Collections.Immutable;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>
+/// Does for a node's calls what the handshake does for a group's members: it keeps them from nodes of another cluster, and from releases
+/// that would read them differently.
+/// </summary>
+internal sealed class RouteScreening
+{
+    private readonly Dictionary<string, ImmutableSortedSet<NodeId>> _excluded = [];
+
+    /// <param name="map">This node's map.</param>
+    /// <param name="locations">Its nodes.</param>
+    /// <param name="releases">This node's release of each set.</param>
+    /// <param name="supersededBy">See <see cref="BootstrapGuard.SupersededBy"/>.</param>
+    public RouteScreening(ClusterMap map, NodeLocations locations, IReadOnlyDictionary<string, Release> releases, string? supersededBy)
+    {
+        if (supersededBy is not null)
+            Refusal = $"this cluster serves no calls, because it was bootstrapped in place of the older cluster of {supersededBy}; to "
+                + $"return to that one, stop {string.Join(", ", map.Nodes.Values.Select(node => node.Address))}, move their data aside "
+                + "and start them; to keep this one, turn akkapaxos.placement.bootstrap off";
+        foreach (var (set, own) in releases)
+        {
+            ImmutableSortedSet<NodeId> conflicting =
+                [.. locations.Answers.Where(node => node.Value.ReleaseOf(set)?.ConflictsWith(own) == true).Select(node => node.Key)];
+            _excluded[set] = supersededBy is not null && set != ClusterMap.PlacementGroup ? [.. map.Nodes.Keys]
+                : locations.Unreachable.Union(conflicting);
+            if (!conflicting.IsEmpty && map.Groups.Values.FirstOrDefault(group => group.Set == set
+                && 2 * group.Voters.Count(conflicting.Contains) > group.Voters.Count) is { } refused)
+                Refusal ??= $"this node sends no calls to {set}, because its commands or stored types differ from those on node "
+                    + $"{refused.Voters.First(conflicting.Contains)}; raise the version and mark additions with [Since], or roll back";
+        }
+    }
+
+    /// <summary>Why calls of this node cannot succeed until an operator acts; null if they can.</summary>
+    public string? Refusal { get; }
+
+    /// <summary>See <see cref="GroupView.Excluded"/>.</summary>
+    public ImmutableSortedSet<NodeId> ExcludedFrom(string set) => _excluded[set];
+}

@@ -1,0 +1,35 @@
+namespace AkkaPaxos.Placement;
+
+/// <summary>The rules of <see cref="MapChanges"/> for pausing moves, and for resizing and dropping sets.</summary>
+internal static class OperatorChanges
+{
+    private const int MaxReplicas = 9;
+
+    // A group with too few voters keeps its learner, which is usually a voter that has replaced its disk.
+    public static ClusterMap SetMoves(ClusterMap map, Proto.Moves moves) => map.Groups.Values
+        .Where(group => moves == Proto.Moves.Cancel && group.IsMoving && group.Voters.Count >= map.Sets[group.Set].Replicas)
+        .Aggregate(map with { IsPaused = moves != Proto.Moves.Resume }, (next, group) => next.With(group with { Target = group.Voters }));
+
+    public static string? WhyNotResized(ClusterMap map, Proto.Resize resize)
+    {
+        if (map.Sets.GetValueOrDefault(resize.Set) is not { } set) return Unknown(map, resize.Set);
+        if (set.Name == ClusterMap.PlacementGroup && resize.Replicas is not (1 or 3 or 5)) return $"{set.Name} takes 1, 3 or 5 replicas";
+        if (resize.Replicas is < 1 or > MaxReplicas) return $"{set.Name} takes 1 to {MaxReplicas} replicas";
+        return Capacity.Shortage(set with { Replicas = resize.Replicas }, new Capacity(map, _ => NodeHealth.Reachable).HostsOf(set));
+    }
+
+    public static string? WhyNotDropped(ClusterMap map, string set) =>
+        !map.Sets.ContainsKey(set) ? Unknown(map, set)
+        : set == ClusterMap.PlacementGroup ? "the placement group cannot be dropped"
+        : map.Nodes.Values.FirstOrDefault(node => node.Sets.Contains(set)) is { } user
+        ? $"{user} still has the entity type {set}; first deploy a release without it on every node"
+        : null;
+
+    // The records stay, so that a node that returns with old data erases it instead of having it adopted.
+    public static ClusterMap Drop(ClusterMap map, GroupSet set) =>
+        map.GroupsOf(set).Aggregate(map.With(set with { Origin = SetOrigin.Created }), (next, group) => next.With(
+            MapChanges.WithDepartures(new GroupRecord(group.Name, set.Name), group.Members.Union(group.Departures.Keys), map.Version)));
+
+    private static string Unknown(ClusterMap map, string set) =>
+        $"no entity type is named \"{set}\"; the names are {string.Join(", ", map.Sets.Keys)}";
+}

@@ -1,0 +1,68 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>Which reachable nodes can work in which groups, as far as their faults, releases and free space are known.</summary>
+/// <param name="map">The current map.</param>
+/// <param name="answers">The latest answers of the reachable nodes.</param>
+internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers)
+{
+    // A replica keeps its last snapshot while it writes the next.
+    private const int CopiesOnDisk = 2;
+
+    private readonly Dictionary<(NodeId Node, string Group), Proto.ReplicaCondition> _replicas = answers
+        .SelectMany(answer => answer.Value.Presence?.Condition?.Replicas ?? [], (answer, replica) => ((answer.Key, replica.Group), replica))
+        .ToDictionary();
+
+    private readonly Dictionary<(NodeId Node, string Set), Release?> _releases = answers
+        .SelectMany(_ => map.Sets.Keys, (answer, set) => ((answer.Key, set), answer.Value.ReleaseOf(set))).ToDictionary();
+
+    /// <summary>The nodes that get no groups for now, with the reason.</summary>
+    public Dictionary<NodeId, string> Suspended { get; } = [];
+
+    /// <summary>The voters to replace.</summary>
+    public HashSet<(NodeId Node, string Group)> Broken { get; } = [];
+
+    public Proto.ReplicaCondition? ReplicaOf(NodeId node, GroupRecord group) => _replicas.GetValueOrDefault((node, group.Name));
+
+    public string? FaultOf(NodeId node, GroupRecord group) => ReplicaOf(node, group)?.Fault is { Length: > 0 } fault ? fault : null;
+
+    /// <summary>Why a node can start no group; null if it can.</summary>
+    public string? FaultOf(NodeId node) => ConditionOf(node)?.Fault is { Length: > 0 } fault ? fault : null;
+
+    /// <summary>The space that a replica of a group needs.</summary>
+    public long BytesOf(GroupRecord group) => CopiesOnDisk * (group.Voters.Max(node => ReplicaOf(node, group)?.Bytes) ?? 0);
+
+    public bool HasRoom(NodeId node, long bytes) => ConditionOf(node) is not { HasFreeBytes: true } known || known.FreeBytes >= bytes;
+
+    /// <summary>Whether a group may move to a node, if that has room.</summary>
+    public bool MayReceive(NodeId node, GroupRecord group)
+    {
+        if (Suspended.ContainsKey(node) || HasOtherContract(node, group)) return false;
+        // A group is upgraded to the lowest version that its members support.
+        var needed = group.Voters.Min(voter => _releases.GetValueOrDefault((voter, group.Set))?.Version);
+        return !(_releases.GetValueOrDefault((node, group.Set))?.Version < needed);
+    }
+
+    /// <summary>What an operator has to act on, one line per node.</summary>
+    public IEnumerable<string> Problems()
+    {
+        var largestFirst = map.Groups.Values.OrderByDescending(BytesOf).ToList();
+        foreach (var node in map.Nodes.Values.Where(node => !node.IsDraining && answers.ContainsKey(node.Id)))
+        {
+            var others = largestFirst.Where(group => node.Sets.Contains(group.Set) && !group.Involves(node.Id));
+            if (Suspended.TryGetValue(node.Id, out var reason))
+                yield return $"{node} gets no groups for now, because {reason}; fix that and restart it, or drain it";
+            else if (others.FirstOrDefault(group => HasOtherContract(node.Id, group)) is { } other)
+                yield return $"{node} gets no groups of {other.Set}, because its commands or stored types differ; roll its release back";
+            else if (others.FirstOrDefault() is { } largest && !HasRoom(node.Id, BytesOf(largest)))
+                yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk, or drain it";
+        }
+    }
+
+    private Proto.Condition? ConditionOf(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.Condition;
+
+    private bool HasOtherContract(NodeId node, GroupRecord group) => _releases.GetValueOrDefault((node, group.Set)) is { } own
+        && _releases.GetValueOrDefault((group.Leader, group.Set))?.ConflictsWith(own) == true;
+}

@@ -1,0 +1,53 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Tests;
+
+public sealed class NodeIdentityTests : IDisposable
+{
+    private const string NewAddress = "akka://elsewhere";
+
+    private readonly string _parent = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
+
+    public void Dispose() => Directory.Delete(_parent, recursive: true);
+
+    [Fact]
+    public void The_only_default_directory_is_taken_unless_it_is_in_use_or_of_another_service()
+    {
+        var folder = Create(2);
+        Assert.Equal(new NodeId(2), IdAt(NewAddress));
+        Assert.Equal(NodeIdentity.OfAddress(NewAddress), NodeIdentity.InDefaultDirectory(_parent, NewAddress, ["carts"]));
+        using (DataFolder.Take(folder, null)) Assert.Equal(NodeIdentity.OfAddress(NewAddress), IdAt(NewAddress));
+        File.WriteAllText(Path.Combine(folder, MapFile.Name), "damaged");
+        Assert.Equal(new NodeId(2), IdAt(NewAddress));
+    }
+
+    [Fact]
+    public void Of_several_directories_only_the_one_with_the_address_is_taken()
+    {
+        string[] folders = [Create(1), Create(2)];
+        Assert.Equal(new NodeId(2), IdAt("akka://n2"));
+        Assert.Equal(NodeIdentity.OfAddress(NewAddress), IdAt(NewAddress));
+        Assert.Contains(NodeIdentity.OtherDirectory(_parent, IdAt(NewAddress), ["accounts"]), folders);
+    }
+
+    [Fact]
+    public void Clusters_are_ordered_by_their_bootstrap_and_those_of_the_first_release_never_yield()
+    {
+        var now = DateTimeOffset.UtcNow;
+        var (older, newer) = (ClusterId.Create(now, ulong.MaxValue), ClusterId.Create(now.AddSeconds(1), 1));
+        Assert.True(ClusterId.IsOlder(older, newer) && ClusterId.IsOlder(ulong.MaxValue, older));
+        Assert.False(ClusterId.IsOlder(newer, older) || ClusterId.IsOlder(older, ulong.MaxValue) || ClusterId.IsOlder(1, 3));
+    }
+
+    private NodeId IdAt(string address) => NodeIdentity.InDefaultDirectory(_parent, address, ["accounts"]);
+
+    private string Create(int node)
+    {
+        var path = Path.Combine(_parent, $"node-{node}");
+        using (var folder = DataFolder.Take(path, null)) folder.Assign(new NodeId(node), ["accounts-1"]);
+        new MapFile(path).Save(TestMap.Settled(1, 3).Map);
+        return path;
+    }
+}
