@@ -21,11 +21,17 @@ internal sealed class Machine(NodeId id, SimulatedNode node)
     /// <summary>Its Akka address, which changes only while it is down.</summary>
     public string Address { get; set; } = $"akka://{node.Name}";
 
+    /// <summary>Whether its address has belonged to another machine.</summary>
+    public bool HasReusedAddress { get; set; }
+
     /// <summary>Whether its next process runs a release whose commands differ without a new version.</summary>
     public bool HasChangedContract { get; set; }
 
-    /// <summary>Whether it can create no file. Its journal has preallocated space, and keeps working.</summary>
-    public bool IsDiskFull { get; set; }
+    /// <summary>Whether its next process runs a compatible release with a higher version.</summary>
+    public bool HasNewRelease { get; set; }
+
+    /// <summary>Until then it can create no file, and its journal and snapshot writes do not complete.</summary>
+    public TimeSpan DiskFullUntil { get; set; }
 
     /// <summary>The running process; null while it is down or starting.</summary>
     public PlacedNode? Process { get; set; }
@@ -224,7 +230,8 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
         Network.Send(frame);
     }
 
-    public override TimeSpan SyncDelay(SimulatedNode node) => _syncDelay ?? TimeSpan.FromMicroseconds(_random.Next(50, 5000));
+    public override TimeSpan SyncDelay(SimulatedNode node) => this[node.Name].DiskFullUntil > Now ? this[node.Name].DiskFullUntil - Now
+        : _syncDelay ?? TimeSpan.FromMicroseconds(_random.Next(50, 5000));
 
     public override TimeSpan TurnDelay(string path) => Shape.SnapshotDelay > TimeSpan.Zero
         && path.Contains("snapshotter/writer-", StringComparison.Ordinal) ? Shape.SnapshotDelay * _random.NextDouble() : TimeSpan.Zero;

@@ -16,6 +16,7 @@ internal sealed class PlacedNode : IPlacementHost
     /// <summary>The name of its <see cref="NodeRunner"/>, the parent of all its actors.</summary>
     public const string Role = "paxos";
 
+    private const string NoSpace = "No space left on device";
     private const int GroupDepth = 4; // of /user/node/paxos/<group>
 
     private readonly NodeStart _start;
@@ -49,6 +50,8 @@ internal sealed class PlacedNode : IPlacementHost
 
     public bool HasChangedContract { get; }
 
+    private bool IsDiskFull => Cluster.Now < Machine.DiskFullUntil;
+
     public LivePeers LivePeers { get; }
 
     /// <summary>The groups that it runs now.</summary>
@@ -80,7 +83,7 @@ internal sealed class PlacedNode : IPlacementHost
             Seeds = [.. Cluster.Seeds.Select(seed => seed.Address)],
             Releases = new Dictionary<string, Release>
             {
-                [shape.Entities.Name] = new(1, [HasChangedContract ? 2UL : 1UL]),
+                [shape.Entities.Name] = HasChangedContract ? new(1, [2]) : Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]),
                 [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
             },
         }), "agent");
@@ -143,6 +146,7 @@ internal sealed class PlacedNode : IPlacementHost
 
     private void OnPublished(AgentState state)
     {
+        foreach (var group in Held.Keys) _groups[group].Condition = IsDiskFull ? new() { Group = group, Fault = NoSpace } : null;
         if (state.Map is { } map && !ReferenceEquals(map, Map)) Cluster.Observer.OnMap(Machine, Map = map);
     }
 
@@ -154,7 +158,7 @@ internal sealed class PlacedNode : IPlacementHost
     {
         if (!IsAlive) return;
         Cluster.Observer.OnMap(Machine, Map = map);
-        if (Machine.IsDiskFull) throw new IOException("No space left on device");
+        if (IsDiskFull) throw new IOException(NoSpace);
         Machine.SavedMaps.Add(map);
     }
 
@@ -170,7 +174,7 @@ internal sealed class PlacedNode : IPlacementHost
 
     public IActorRef AgentAt(string address) => LinkTo(address, "agent");
 
-    public long? FreeBytes => Machine.IsDiskFull ? 0 : null;
+    public long? FreeBytes => IsDiskFull ? 0 : null;
 
     // Without its map, a node that the cluster has forgotten cannot prove where its data comes from. An operator deletes that data.
     public void Refuse(string reason)

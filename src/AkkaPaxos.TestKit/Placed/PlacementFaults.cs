@@ -26,6 +26,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         ("split-akka", 12, (faults, random) => faults.SplitAkka(random)),
         ("full-disk", 10, (faults, random) => faults.FillDisk(random)),
         ("changed-contract", 10, (faults, random) => faults.ChangeContract(random)),
+        ("mixed-releases", 15, (faults, random) => faults.Upgrade(random)),
+        ("resolver", 20, (faults, random) => faults.DownMinority(random)),
     ];
 
     private readonly HashSet<Machine> _drained = [];
@@ -50,7 +52,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
             });
     }
 
-    /// <summary>Heals the network, and starts every machine that is not dead.</summary>
+    /// <summary>Heals the network, rolls releases back, and starts every machine that is not dead.</summary>
     public void End()
     {
         cluster.Note("the faults end");
@@ -59,8 +61,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         cluster.AkkaCluster.EndFaults();
         foreach (var machine in cluster.Machines)
         {
-            if (machine.HasChangedContract) cluster.Crash(machine);
-            (machine.HasChangedContract, machine.IsDiskFull) = (false, false);
+            if (machine.HasChangedContract || machine.HasNewRelease) cluster.Crash(machine);
+            (machine.HasChangedContract, machine.HasNewRelease) = (false, false);
             cluster.Start(machine);
         }
     }
@@ -146,6 +148,20 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         return true;
     }
 
+    // The application's split brain resolver stops the smaller side of a partition, whichever groups it holds.
+    private bool DownMinority(Random random)
+    {
+        var side = cluster.Running.Select(node => node.Id).OrderBy(_ => random.Next()).Take((cluster.Running.Count() - 1) / 2).ToList();
+        var (stableAfter, downtime) = (Seconds(random, 2), Outage(random));
+        cluster.Network.Cut((from, to) => side.Contains(from) != side.Contains(to), stableAfter + downtime,
+            $"the resolved partition of nodes {string.Join(' ', side)}");
+        cluster.Faults.After(stableAfter, () =>
+        {
+            if (!_hasEnded) side.ForEach(node => cluster.Restart(cluster[node], downtime));
+        });
+        return side.Count > 0;
+    }
+
     // As after a resolver's decision, or a restart of the seed nodes. It outlasts the other faults.
     private bool SplitAkka(Random random)
     {
@@ -164,11 +180,13 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         var machines = cluster.Running.Select(node => node.Machine).Where(machine => machine.SavedMaps is [.., { Version: > 0 }])
             .OrderBy(_ => random.Next()).Take(random.Next(3) == 0 ? int.MaxValue : random.Next(1, 4)).ToList();
         machines.ForEach(cluster.Crash);
-        var addresses = machines.Count > 1 && random.Next(2) == 0 ? machines.Skip(1).Append(machines[0]).Select(m => m.Address).ToList()
+        var swaps = machines.Count > 1 && random.Next(2) == 0;
+        var addresses = swaps ? machines.Skip(1).Append(machines[0]).Select(m => m.Address).ToList()
             : machines.ConvertAll(machine => $"akka://{machine}-{machine.Node.Starts}");
         foreach (var (machine, address) in machines.Zip(addresses))
         {
             cluster.Note($"{machine} gets the address {machine.Address = address}");
+            machine.HasReusedAddress = swaps;
             _moved.Add(machine);
             cluster.Restart(machine, Seconds(random, 1));
         }
@@ -185,6 +203,21 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         cluster.Note($"{router} gets a release with a changed contract");
         router.HasChangedContract = true;
         cluster.Restart(router, TimeSpan.Zero);
+        return true;
+    }
+
+    // The group can then move only to nodes that have the new release too.
+    private bool Upgrade(Random random)
+    {
+        if (OneOf(Map.Groups.Values, random) is not { Members.IsEmpty: false } group) return false;
+        foreach (var machine in group.Members.Select(node => cluster[node]))
+            cluster.Faults.After(Seconds(random, 2), () =>
+            {
+                if (_hasEnded) return;
+                cluster.Note($"{machine} gets a new release");
+                machine.HasNewRelease = true;
+                cluster.Restart(machine, TimeSpan.Zero);
+            });
         return true;
     }
 
@@ -255,10 +288,9 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
 
     private bool FillDisk(Random random)
     {
-        if (Victim(random) is not { } machine) return false;
+        if (Victim(random, machine => machine.DiskFullUntil < cluster.Now) is not { } machine) return false;
         cluster.Note($"the disk of {machine} is full");
-        machine.IsDiskFull = true;
-        cluster.Faults.After(Seconds(random, 8), () => machine.IsDiskFull = false);
+        machine.DiskFullUntil = cluster.Now + Seconds(random, 14);
         return true;
     }
 

@@ -13,7 +13,7 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         new("trusts-stale-placement", "erasure") { Held = (self, groups, host) => new TrustsStalePlacement(self, groups, host) },
         new("recreates-group", "P1") { Group = (name, set) => new RecreatesGroup(name, set) },
         new("ignores-existing-cluster", "P1") { IgnoresProbe = (node, caller) => node.Map is null && !node.HasAkkaMember(caller) },
-        new("needs-akka-membership", "convergence")
+        new("needs-akka-membership", "P2")
         {
             IgnoresProbe = (node, caller) => node.Map is not null && !node.HasAkkaMember(caller),
         },

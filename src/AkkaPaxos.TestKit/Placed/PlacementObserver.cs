@@ -75,11 +75,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
         var group = PlacedNode.GroupOf(frame.Target);
         if (from.Process?.HasChangedContract == true)
             Check("contract", group is null or ClusterMap.PlacementGroup, () => $"{from} calls group {group} with a changed contract");
-        // A request for the former owner of an address may reach a learner, whose vote must then not count.
-        var isMisdirected = frame.Message is MultiPaxos.Accept or MultiPaxos.Prepare && cluster[frame.To] is var to
-            && from.Process?.Held.GetValueOrDefault(group!)?.Settings.Placed!.View.Nodes.Values
-                .Any(node => node.Address == to.Address && node.Id != to.Id) == true;
-        if (!isMisdirected) LogOn(from, group)?.Sent(frame);
+        LogOn(from, group)?.Sent(frame);
     }
 
     public void OnTold(Machine machine, ActorPath receiver, Envelope envelope) =>
@@ -105,6 +101,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
             node => DiskOf(cluster[node], group).Own?.Disk ?? DiskId.None, false, null)
         {
             RunsChangedRelease = _ => false,
+            HasReusedAddress = node => cluster[node].HasReusedAddress,
             Beside = (group, _all),
         });
     }

@@ -98,6 +98,9 @@ internal sealed class ClusterObserver(
     /// <summary>Whether a node runs a release that executes past operations differently.</summary>
     public required Func<string, bool> RunsChangedRelease { get; init; }
 
+    /// <summary>Whether a node has had another's address, and so may get requests that were meant for a voter.</summary>
+    public Func<string, bool>? HasReusedAddress { get; init; }
+
     /// <summary>The number of times that each invariant was checked, which shows an idle run.</summary>
     public IReadOnlyDictionary<string, long> Checks => _checks;
 
@@ -623,7 +626,7 @@ internal sealed class ClusterObserver(
     private void CheckQuorums(PValue pvalue, string to)
     {
         var governing = _members.At(pvalue.Slot);
-        Check("M1", governing.HasVoter(Id(to)),
+        Check("M1", governing.HasVoter(Id(to)) || HasReusedAddress?.Invoke(to) == true,
             () => $"{to} is asked to accept {pvalue.Ballot} in slot {pvalue.Slot}, governed by {governing}");
         var by = _adopted.GetValueOrDefault(pvalue.Ballot) ?? [];
         var acceptors = Counted(governing, by);
