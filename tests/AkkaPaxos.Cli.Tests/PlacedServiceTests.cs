@@ -162,6 +162,27 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         await Settled(4, 1, 2, 3, 4);
     }
 
+    [Fact]
+    public async Task Backup_saves_the_available_groups_beside_the_last_complete_file_and_fails()
+    {
+        await Start([1, 2, 3], "AkkaPaxos:CallTimeout=8s");
+        await Settled(1, 1, 2, 3);
+        var file = Path.Combine(_folder, "backup");
+        await Succeeds(1, $"snapshot save {file}");
+        var complete = await File.ReadAllBytesAsync(file);
+        await Succeeds(1, "placement replicas carts 1");
+        var status = await Until(1, now => now.Groups.SkipLast(1).ToList() is var carts && carts.All(group => group.Replicas.Count == 1)
+            && carts.DistinctBy(group => group.Replicas[0].Node).Count() == 3);
+        var lost = status.Groups.SkipLast(1).Where(group => group.Replicas[0].Node == Id(3)).Select(group => group.Name).ToList();
+        await Stop(3);
+
+        Assert.Contains($"the backup lacks {string.Join(", ", lost)}, so {file} was not written", await Fails(1, $"snapshot save {file}"));
+        Assert.Equal(complete, await File.ReadAllBytesAsync(file));
+        var partial = await PaxosBackup.InspectAsync($"{file}.partial");
+        Assert.Equal(lost, partial.MissingGroups);
+        Assert.Equal(4 - lost.Count, partial.Groups.Count);
+    }
+
     [FactWithBrowser]
     public async Task The_dashboard_shows_nodes_by_groups()
     {

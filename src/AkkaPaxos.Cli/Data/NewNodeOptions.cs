@@ -16,6 +16,18 @@ internal sealed class NewNodeOptions
         HelpName = "NAME",
     };
 
+    private readonly Option<string> _backup = new("--backup")
+    {
+        Description = "An earlier backup, for the groups that the source lacks.",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string[]> _rolledBack = new("--roll-back")
+    {
+        Description = "Take this group from --backup even if the source has it. May be repeated.",
+        HelpName = "NAME",
+    };
+
     private readonly Option<long> _revision = new("--bump-revision")
     {
         Description =
@@ -50,7 +62,7 @@ internal sealed class NewNodeOptions
         Func<string, Akka.Configuration.Config, RestoreOptions, CancellationToken, Task<RestoreResult>> fill, string ownCommand)
     {
         _node.AddTo(command);
-        foreach (var option in (Option[])[_groups, _revision, _markCompacted, _epoch]) command.Add(option);
+        foreach (var option in (Option[])[_groups, _backup, _rolledBack, _revision, _markCompacted, _epoch]) command.Add(option);
         command.Validators.Add(parsed =>
         {
             // Validators run before default values are applied, and the parser reports what is not a number.
@@ -66,6 +78,8 @@ internal sealed class NewNodeOptions
             var options = new RestoreOptions
             {
                 Groups = parsed.GetValue(_groups),
+                Backup = parsed.GetValue(_backup),
+                RolledBackGroups = parsed.GetValue(_rolledBack),
                 RevisionIncrement = parsed.GetValue(_revision),
                 EpochIncrement = parsed.GetValue(_epoch),
                 WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",

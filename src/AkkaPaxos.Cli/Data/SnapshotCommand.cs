@@ -41,6 +41,9 @@ internal static class SnapshotCommand
             acknowledged before the command started. It is consistent per group. It is
             read back and verified before the command succeeds. Only its owner can read
             it.
+
+            If some groups are unavailable, it leaves FILE as it is, saves the others to
+            FILE.partial, and exits with 1.
             """)
         {
             file,
@@ -48,16 +51,33 @@ internal static class SnapshotCommand
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            var (path, from) = (parsed.GetRequiredValue(file), "");
             using var endpoints = endpointOptions.Open(parsed);
-            var backup = await Call(() => BackupFile.CreateAsync(path,
-                async stream => from = await endpoints.Download(await RouteOf(endpoints, cancel), stream, cancel), cancel,
-                warning => terminal.Error.WriteLine($"warning: {warning}")));
-            var contents = backup.Groups is [var only] ? $"state before slot {only.SlotOut}"
-                : $"groups {BackupText.List([.. backup.Groups.Select(group => group.Name)])}";
-            terminal.Text.WriteLine($"saved {Path.GetFullPath(path)}: {contents}, "
-                + $"{BackupText.Number(backup.Groups.Sum(group => group.Bytes))} bytes, from {from}");
-            return 0;
+            var (path, route) = (parsed.GetRequiredValue(file), "");
+            try
+            {
+                await Download(path, async () => route = await RouteOf(endpoints, cancel));
+                return 0;
+            }
+            // Only now, because any endpoint may have had all groups.
+            catch (CliException e) when (route == "/backup" && e.Message.Contains("cannot back up group", StringComparison.Ordinal))
+            {
+                var partial = await Download($"{path}.partial", () => Task.FromResult("/backup?partial=true"));
+                throw new CliException(partial.MissingGroups.Count == 0 ? $"{e.Message}; all groups answer now, so run the command again"
+                    : $"the backup lacks {BackupText.List(partial.MissingGroups)}, so {path} was not written: {e.Message}");
+            }
+
+            async Task<BackupInfo> Download(string to, Func<Task<string>> findRoute)
+            {
+                var from = "";
+                var backup = await Call(() => BackupFile.CreateAsync(to,
+                    async stream => from = await endpoints.Download(await findRoute(), stream, cancel), cancel,
+                    warning => terminal.Error.WriteLine($"warning: {warning}")));
+                var contents = backup is { Groups: [var only], MissingGroups: [] } ? $"state before slot {only.SlotOut}"
+                    : $"groups {BackupText.List([.. backup.Groups.Select(group => group.Name)])}";
+                terminal.Text.WriteLine($"saved {Path.GetFullPath(to)}: {contents}, "
+                    + $"{BackupText.Number(backup.Groups.Sum(group => group.Bytes))} bytes, from {from}");
+                return backup;
+            }
         });
         return command;
     }

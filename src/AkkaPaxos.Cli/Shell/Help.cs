@@ -24,7 +24,8 @@ internal sealed class Help(IReadOnlyList<(string Title, Command[] Commands)> gro
         var isProgram = command == parseResult.RootCommandResult.Command;
         var name = isProgram ? command.Name : $"{parseResult.RootCommandResult.Command.Name} {command.Name}";
         var output = parseResult.InvocationConfiguration.Output;
-        output.WriteLine($"{command.Description}\n\nUsage: {name} COMMAND [options]");
+        var gap = isProgram ? "" : "\n";
+        output.WriteLine($"{command.Description}\n{gap}Usage: {name} COMMAND [options]");
         var width = command.Subcommands.Max(c => c.Name.Length);
         foreach (var (title, commands) in isProgram ? groups : [("Commands", [.. command.Subcommands])])
         {
@@ -32,7 +33,7 @@ internal sealed class Help(IReadOnlyList<(string Title, Command[] Commands)> gro
             foreach (var one in commands)
                 output.WriteLine($"  {one.Name.PadRight(width)}  {one.Description!.Split('\n')[0].TrimEnd('\r')}");
         }
-        output.WriteLine($"\nSee also {name} COMMAND --help{(isProgram ? ", akkapaxos --version and akkapaxos completion" : "")}.");
+        output.WriteLine($"{gap}See also {name} COMMAND --help{(isProgram ? ", akkapaxos --version and akkapaxos completion" : "")}.");
         return 0;
     }
 }

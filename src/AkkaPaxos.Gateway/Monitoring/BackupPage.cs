@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace AkkaPaxos.Gateway.Monitoring;
 
 /// <summary>
-/// <c>GET /backup[?group=NAME]</c>: streams a <see cref="PaxosBackup"/>. A node sends one at a time, because each keeps overwritten
-/// values in memory.
+/// <c>GET /backup[?group=NAME][&amp;partial=true]</c>: streams a <see cref="PaxosBackup"/>. A node sends one at a time, because each keeps
+/// overwritten values in memory.
 /// </summary>
 internal sealed class BackupPage
 {
@@ -27,8 +27,11 @@ internal sealed class BackupPage
         try
         {
             context.Response.ContentType = "application/octet-stream";
-            await new BackupWriter(context.Response.Body, BackupConsistency.Linearizable, context.RequestAborted)
-                .WriteAsync(anyGroup.Node, [.. context.Request.Query["group"].OfType<string>()]);
+            var writer = new BackupWriter(context.Response.Body, BackupConsistency.Linearizable, context.RequestAborted)
+            {
+                AllowsPartial = context.Request.Query["partial"] == "true",
+            };
+            await writer.WriteAsync(anyGroup.Node, [.. context.Request.Query["group"].OfType<string>()]);
         }
         catch (Exception e) when (context.Response.HasStarted)
         {

@@ -38,6 +38,9 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
                     options = options with { OtherDirectories = [.. options.OtherDirectories ?? [], value] };
                     break;
                 case "--group": options = options with { Groups = [.. options.Groups ?? [], value] }; break;
+                case "--backup" when options.Backup is not null: throw Wrong("--backup takes only one file");
+                case "--backup": options = options with { Backup = value }; break;
+                case "--roll-back": options = options with { RolledBackGroups = [.. options.RolledBackGroups ?? [], value] }; break;
                 case "--bump-epoch": options = options with { EpochIncrement = Number(key, value) }; break;
                 case "--bump-revision": options = options with { RevisionIncrement = Number(key, value) }; break;
                 // The configuration would accept and ignore a misspelled option, or one of the akkapaxos program.
@@ -59,7 +62,7 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
         value is not null && !key.StartsWith('-') && (key.Contains(':') || source is not null || name is null or "recover");
 
     private static bool IsMistake(string key) =>
-        key is "--from" or "--groups" or "--data-directory" || key.StartsWith("--bump", StringComparison.OrdinalIgnoreCase);
+        key is "--from" or "--groups" or "--rollback" or "--data-directory" || key.StartsWith("--bump", StringComparison.OrdinalIgnoreCase);
 
     private static long Number(string key, string value) =>
         long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number

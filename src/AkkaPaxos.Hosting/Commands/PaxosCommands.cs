@@ -27,6 +27,8 @@ public static class PaxosCommands
 
         Options of restore and recover:
           --group NAME        Only this group; the others start empty. May be repeated.
+          --backup FILE       An earlier backup, for the groups that the source lacks.
+          --roll-back NAME    Takes this group from --backup even if the source has it. May be repeated.
           --bump-epoch N      Skips the epochs of N elections (default 1000000). Use a larger N if a
                               cluster has already been started from the same state.
           --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).

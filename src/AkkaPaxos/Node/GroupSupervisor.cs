@@ -85,6 +85,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private sealed record HandedOver(string Reason);
 
+    private readonly DiskSample _fileBytes = new();
     private readonly Paxos _paxos;
     private readonly PaxosNode _node;
     private readonly PaxosSettings _settings;
@@ -571,7 +572,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         {
             Group = _settings.Group,
             Fault = LocalFault() ?? "",
-            Bytes = _health.StateBytes + StateFolder.MeasureBytes(),
+            Bytes = _health.StateBytes + (_fileBytes.Read(StateFolder.MeasureBytes) ?? 0),
             Fetched = _health.FetchedPages,
         };
         CheckMembers();

@@ -17,7 +17,6 @@ public sealed class PaxosSettings
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
     private const long AroundAMessage = 64 << 10;
     private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
-    private const int MaxReplicas = 9;
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private static readonly Lazy<KnownKeys> Known = new(() => new KnownKeys(DefaultConfig(), "akkapaxos"));
     private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher", "admission"];
@@ -143,7 +142,8 @@ public sealed class PaxosSettings
                 $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
         if (Protocol.LeaderPriority != 1) throw Wrong("leader.priority", ": the placement spreads the leaders; remove the setting");
         return new PlacedGroup(Group,
-            new GroupSet(name, part == 0 ? 0 : section.Whole("count"), section.Whole("replicas", max: MaxReplicas), StateMachineName));
+            new GroupSet(name, part == 0 ? 0 : section.Whole("count"), section.Whole("replicas", max: GroupSet.MaxReplicas),
+                StateMachineName));
     }
 
     // Akka reads this key too, and knows fewer units. HoconFile rewrites the others, but a host's own configuration bypasses it.

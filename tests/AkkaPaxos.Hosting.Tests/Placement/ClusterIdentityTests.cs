@@ -46,6 +46,27 @@ public class ClusterIdentityTests
     }
 
     [Fact, Trait("Circle", "outer")]
+    public async Task Stale_copy_at_a_new_address_forms_no_majority_while_the_original_is_down()
+    {
+        await using var cluster = new PlacedCluster { Groups = 2 };
+        await cluster.StartAll(1, 2, 3);
+        await cluster.SpreadOver(1, 2, 3);
+        await cluster.Stop(3);
+        SurvivingDisk.Copy(new DirectoryInfo(cluster.DataDirectory(3)), cluster.DataDirectory(4), default);
+        await cluster.Stop(2);
+        await cluster.Start(3);
+        await _load.Round(cluster[3]);
+        await cluster.Stop(3);
+
+        await cluster.Start(4);
+        await cluster.Logged("older copy");
+        await Assert.ThrowsAnyAsync<PaxosException>(() => cluster[4].Services.GetRequiredService<IReplicatedEntities<Account>>()["a"]
+            .QueryAsync(new GetDeposits(), new() { Timeout = TimeSpan.FromSeconds(3) }));
+        await cluster.Start(2);
+        await _load.Verify(cluster[2]);
+    }
+
+    [Fact, Trait("Circle", "outer")]
     public async Task Wiped_seeds_join_the_old_cluster_and_one_that_they_formed_meanwhile_stops_serving()
     {
         await using var cluster = new PlacedCluster();

@@ -103,6 +103,14 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         Assert.Equal(4, recovered.Warnings.Count(warning => warning.Contains(" is taken from ")));
         nodes = [.. configs.Select(Start)];
         Assert.All(await Totals(nodes[2]), total => Assert.Equal(8, total));
+        await Task.WhenAll(nodes.Select(Kill));
+
+        // Only the group that node 1 lacks goes back to the backup.
+        configs = Placed("fifth", 3, Accounts(4));
+        recovered = await PaxosBackup.RecoverAsync(Data("recovered-1"), configs[0], new() { Backup = BackupPath });
+        Assert.StartsWith($"group {erased.Name} ", Assert.Single(recovered.Warnings, warning => warning.Contains(" is taken from ")));
+        nodes = [.. configs.Select(Start)];
+        Assert.Equal([5, 7], (await Totals(nodes[2])).Distinct().Order());
     }
 
     [Theory]
@@ -167,4 +175,5 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         Assert.StartsWith("akkapaxos.placement.bootstrap is off", Assert.Single(result.Warnings));
         Assert.False(File.Exists(Path.Combine(folder, MapFile.Name)));
     }
+
 }

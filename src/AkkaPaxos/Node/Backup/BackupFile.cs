@@ -35,7 +35,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     public IReadOnlyList<string> Groups => [.. Info.Groups.Select(group => group.Name)];
 
-    public IReadOnlyList<string> GroupsElsewhere => [];
+    public IReadOnlyList<string> GroupsElsewhere => Info.MissingGroups;
 
     public NodeId? Survivor => null;
 
@@ -203,7 +203,10 @@ internal sealed class BackupFile : IStateSource, IDisposable
             if (!_offsets.TryAdd(groups[^1].Name, offset)) throw new BackupException($"{_path} has group {groups[^1].Name} twice");
         }
         Info = new BackupInfo(groups, header is { PossiblyStale: false } ? BackupConsistency.Linearizable : BackupConsistency.PossiblyStale,
-            header?.Created);
+            header?.Created)
+        {
+            MissingGroups = header?.Missing ?? [],
+        };
     }
 
     /// <returns>Null for a bare state stream.</returns>

@@ -23,6 +23,9 @@ internal sealed partial record BackupHeader(int Format)
 
     public IReadOnlyList<Entry>? Groups { get; init; }
 
+    /// <summary>The groups that could not be saved; null if the backup is complete.</summary>
+    public IReadOnlyList<string>? Missing { get; init; }
+
     /// <summary>The only group, in <see cref="SingleGroupFormat"/>.</summary>
     public string? Group { get; init; }
 

@@ -14,7 +14,11 @@ public enum BackupConsistency
 /// <param name="Groups">The groups, in the order of the file.</param>
 /// <param name="Consistency">Which writes it includes. The bytes of <c>Paxos.Snapshot</c> count as possibly stale.</param>
 /// <param name="Created">When it was saved; null for a snapshot of one group, which does not record that.</param>
-public sealed record BackupInfo(IReadOnlyList<BackupGroupInfo> Groups, BackupConsistency Consistency, DateTimeOffset? Created);
+public sealed record BackupInfo(IReadOnlyList<BackupGroupInfo> Groups, BackupConsistency Consistency, DateTimeOffset? Created)
+{
+    /// <summary>The groups that <see cref="PaxosBackup.SaveAvailableAsync"/> had to leave out; empty in a complete backup.</summary>
+    public IReadOnlyList<string> MissingGroups { get; init; } = [];
+}
 
 /// <summary>One group in a backup.</summary>
 /// <param name="Name">The group's name; empty if the file does not record it.</param>

@@ -16,23 +16,42 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
     private readonly XxHash128 _hash = new();
 
+    /// <summary>Whether to leave out the groups that fail their barrier, unless all of them do.</summary>
+    public bool AllowsPartial { get; init; }
+
     /// <summary>Writes the named groups, or all groups of a node and all placed groups of its cluster.</summary>
     public async Task<BackupInfo> WriteAsync(PaxosNode node, IReadOnlyCollection<string>? names)
     {
-        var groups = Select([.. Configured(node), .. OnlyInPlacement(node)], names);
-        await Task.WhenAll(groups.Select(group => group.PassBarrierAsync())).ConfigureAwait(false);
+        var selected = Select([.. Configured(node), .. OnlyInPlacement(node)], names);
+        var groups = await PassBarriersAsync(selected).ConfigureAwait(false);
+        List<string> missing = [.. selected.Except(groups).Select(group => group.Group.Name)];
         var header = new BackupHeader(BackupHeader.CurrentFormat)
         {
             Created = DateTimeOffset.UtcNow,
             PossiblyStale = consistency == BackupConsistency.PossiblyStale,
             Groups = [.. groups.Select(group => group.Group)],
+            Missing = missing.Count > 0 ? missing : null,
         };
         await WriteAsync(header.ToLine()).ConfigureAwait(false);
         var saved = new List<BackupGroupInfo>();
         foreach (var group in groups) saved.Add(await WriteGroupAsync(group).ConfigureAwait(false));
         await WriteAsync(_hash.GetCurrentHash()).ConfigureAwait(false);
         await destination.FlushAsync(cancellationToken).ConfigureAwait(false);
-        return new BackupInfo(saved, consistency, header.Created);
+        return new BackupInfo(saved, consistency, header.Created) { MissingGroups = header.Missing ?? [] };
+    }
+
+    private async Task<List<IGroupReader>> PassBarriersAsync(List<IGroupReader> groups)
+    {
+        var barriers = groups.ConvertAll(group => group.PassBarrierAsync());
+        try
+        {
+            await Task.WhenAll(barriers).ConfigureAwait(false);
+            return groups;
+        }
+        catch (BackupException) when (AllowsPartial && barriers.Exists(barrier => barrier.IsCompletedSuccessfully))
+        {
+            return [.. groups.Where((_, index) => barriers[index].IsCompletedSuccessfully)];
+        }
     }
 
     // A restored cluster places its groups afresh, so the placement group is left out.

@@ -12,7 +12,7 @@ internal interface IStateSource
     /// <summary>The groups that have data here. The name is empty if the source has one group and does not record which.</summary>
     IReadOnlyList<string> Groups { get; }
 
-    /// <summary>The placed groups of the old cluster that a disk has no usable replica of; empty for a backup.</summary>
+    /// <summary>The placed groups that a disk has no usable replica of, or the groups that a partial backup has left out.</summary>
     IReadOnlyList<string> GroupsElsewhere { get; }
 
     /// <summary>The node whose disk this is, or the lowest of several; null for a backup.</summary>

@@ -41,6 +41,20 @@ public static class PaxosBackup
             cancellationToken);
 
     /// <summary>
+    /// Streams a backup of the groups that have a majority, and names the others in <see cref="BackupInfo.MissingGroups"/>. A restore takes
+    /// those from <see cref="RestoreOptions.Backup"/>, so keep the last complete backup.
+    /// </summary>
+    /// <param name="system">The actor system of a running node.</param>
+    /// <param name="destination">Receives the backup. It is only written asynchronously, and is left open.</param>
+    /// <param name="cancellationToken">Stops the backup.</param>
+    /// <exception cref="BackupException">No group answered in time, or one failed while it was being saved.</exception>
+    public static Task<BackupInfo> SaveAvailableAsync(ActorSystem system, Stream destination, CancellationToken cancellationToken = default)
+    {
+        var writer = new BackupWriter(destination, BackupConsistency.Linearizable, cancellationToken) { AllowsPartial = true };
+        return Task.Run(() => writer.WriteAsync(PaxosNode.Of(system), null), cancellationToken);
+    }
+
+    /// <summary>
     /// Saves a backup to a file that only its owner can read. An existing file is replaced once the new one is synced and verified; if
     /// it has groups that the new one lacks, it is kept with the suffix <c>.previous</c>.
     /// </summary>

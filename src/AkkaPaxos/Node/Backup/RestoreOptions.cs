@@ -19,6 +19,12 @@ public sealed record RestoreOptions
     /// <summary>For a recovery, the data directories of the other surviving nodes. Each group is taken from the most advanced.</summary>
     public IReadOnlyCollection<string>? OtherDirectories { get; init; }
 
+    /// <summary>An earlier backup file. It supplies the groups that have no surviving replica, or that a partial backup lacks.</summary>
+    public string? Backup { get; init; }
+
+    /// <summary>The groups to take from <see cref="Backup"/> even if the source has them. They lose their later writes.</summary>
+    public IReadOnlyCollection<string>? RolledBackGroups { get; init; }
+
     /// <summary>
     /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
     /// if a cluster has already been started from the same state.

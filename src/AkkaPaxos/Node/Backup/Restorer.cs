@@ -21,6 +21,7 @@ internal sealed class Restorer
         if (options.EpochIncrement < 1) throw BackupException.Usage("--bump-epoch must be at least 1");
         if (options.RevisionIncrement is < 0 or > long.MaxValue / 2)
             throw BackupException.Usage("--bump-revision must be a non-negative number below 2^62");
+        if (options is { Backup: null, RolledBackGroups.Count: > 0 }) throw BackupException.Usage("--roll-back needs --backup FILE");
         (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
         InitialPlacement.RequireNodeId(_config);
         Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
@@ -34,6 +35,17 @@ internal sealed class Restorer
     public NodeSettings Node { get; }
 
     public RestoreResult Run(IStateSource source)
+    {
+        if (_options.Backup is null) return Fill(source);
+        using var backup = BackupFile.Open(_options.Backup, _cancellationToken);
+        var named = Named(_options.RolledBackGroups ?? []).ConvertAll(group => group.Group);
+        if (named.Except(backup.Groups).ToList() is [_, ..] absent)
+            throw BackupException.Usage($"{backup.Location} lacks {Plural(absent)}: use another file for --backup");
+        var missing = Wanted().Select(group => group.Group).Except(source.Groups);
+        return Fill(new CombinedSource(source, backup, [.. backup.Groups.Intersect(missing.Concat(named))]));
+    }
+
+    private RestoreResult Fill(IStateSource source)
     {
         var plan = Match(source);
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
@@ -118,6 +130,9 @@ internal sealed class Restorer
     private List<(string Name, PaxosSettings Group)> Match(IStateSource source)
     {
         var wanted = Wanted();
+        if (source.Survivor is null && source.GroupsElsewhere.Intersect(wanted.Select(group => group.Group)).ToList() is [_, ..] unsaved)
+            throw new BackupException($"{source.Location} is a partial backup without {Plural(unsaved)}: add --backup with an earlier "
+                + "file that has the missing data, or restore only other groups with --group");
         foreach (var set in wanted.Select(group => group.PartOf).OfType<string>().Distinct()) RequireWholeSet(source, set, wanted);
         var plan = wanted.Where(group => source.Groups.Contains(group.Group)).Select(group => (Name: group.Group, Group: group)).ToList();
         // A new cluster may rename a group, if it is clear which one is meant.
@@ -153,7 +168,7 @@ internal sealed class Restorer
     {
         if (source.GroupsElsewhere.Where(name => PartNumber(name, set) is not null).ToList() is [_, ..] elsewhere)
             throw new BackupException($"{source.Location} has no current replica of {Plural(elsewhere)}, because {set} is spread over "
-                + "several nodes; keep the directory, and repeat --from for every surviving disk, restore a backup, or recover only "
+                + "several nodes; keep the directory, and repeat --from for every surviving disk, add --backup FILE, or recover only "
                 + "other groups with --group");
         var groups = _groups.FindAll(group => group.PartOf == set);
         if (groups[0].Placed is null) return;
@@ -166,9 +181,10 @@ internal sealed class Restorer
                 ? $", or set akkapaxos.groups.{set}.count to {saved.Count} if the old cluster had that many" : ""));
     }
 
-    private List<PaxosSettings> Wanted()
+    private List<PaxosSettings> Wanted() => _options.Groups is { Count: > 0 } names ? Named(names) : [.. _groups];
+
+    private List<PaxosSettings> Named(IReadOnlyCollection<string> names)
     {
-        if (_options.Groups is not { Count: > 0 } names) return [.. _groups];
         if (names.FirstOrDefault(name => !_groups.Any(group => group.Group == name || group.PartOf == name)) is { } unknown)
             throw BackupException.Usage($"the configuration has no group \"{unknown}\": it has {Names(_groups)}");
         return [.. _groups.Where(group => names.Any(name => group.Group == name || group.PartOf == name))];

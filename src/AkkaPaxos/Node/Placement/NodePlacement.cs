@@ -18,6 +18,7 @@ internal sealed class NodePlacement : IPlacementHost
     private readonly IActorRef _supervisor;
     private readonly MapFile? _file;
     private readonly IActorRef _agent;
+    private readonly DiskSample _freeBytes = new();
     private volatile AgentState _state = Starting;
 
     public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor)
@@ -65,22 +66,7 @@ internal sealed class NodePlacement : IPlacementHost
     /// <summary>Whether <see cref="State"/> has the saved map, if there is one.</summary>
     public bool HasStarted => !ReferenceEquals(_state, Starting);
 
-    public long? FreeBytes
-    {
-        get
-        {
-            try
-            {
-                // With other plugins, the data may be on another disk.
-                return _file is null || !File.Exists(Path.Combine(_node.Settings.Shared.DataDirectory, "snapshots.db")) ? null
-                    : new DriveInfo(Path.GetFullPath(_node.Settings.Shared.DataDirectory)).AvailableFreeSpace;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-            {
-                return null;
-            }
-        }
-    }
+    public long? FreeBytes => _freeBytes.Read(MeasureFreeBytes);
 
     /// <summary>Lets the nodes bootstrap a cluster during the next seconds.</summary>
     public void AllowBootstrap() => _agent.Tell(new AllowBootstrap(), ActorRefs.NoSender);
@@ -119,4 +105,18 @@ internal sealed class NodePlacement : IPlacementHost
     public IActorRef BackupSourceAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{BackupSource.Name}");
 
     public void Refuse(string reason) => _node.Stop(new NodeFailedException($"the cluster refused this node: {reason}"));
+
+    private long? MeasureFreeBytes()
+    {
+        try
+        {
+            // With other plugins, the data may be on another disk.
+            return _file is null || !File.Exists(Path.Combine(_node.Settings.Shared.DataDirectory, "snapshots.db")) ? null
+                : new DriveInfo(Path.GetFullPath(_node.Settings.Shared.DataDirectory)).AvailableFreeSpace;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return null;
+        }
+    }
 }

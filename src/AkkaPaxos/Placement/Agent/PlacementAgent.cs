@@ -12,8 +12,8 @@ namespace AkkaPaxos.Placement;
 /// <see cref="HeldGroups"/>, and it submits the node's registration, its leaders' reports and, on the master, the plans.
 /// </summary>
 /// <remarks>
-/// No call waits for the agent, so groups keep serving while the placement group has no majority. The agent then asks its
-/// <see cref="NodeContacts"/> for a newer map, which is also how a new node finds the placement group.
+/// Calls need only the agent's saved map and its probes, so groups keep serving while the placement group has no majority. The agent then
+/// asks its <see cref="NodeContacts"/> for a newer map, which is also how a new node finds the placement group.
 /// </remarks>
 internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWithTimers
 {

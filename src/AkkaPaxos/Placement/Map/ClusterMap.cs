@@ -77,6 +77,8 @@ internal enum SetOrigin
 /// <param name="Origin">Where the groups come from.</param>
 internal sealed record GroupSet(string Name, int Count, int Replicas, string StateMachine, SetOrigin Origin = SetOrigin.Undecided)
 {
+    public const int MaxReplicas = 9;
+
     /// <summary>Whether an operator has changed <see cref="Replicas"/>, which then overrides the nodes' settings.</summary>
     public bool IsResized { get; init; }
 

@@ -3,8 +3,6 @@ namespace AkkaPaxos.Placement;
 /// <summary>The rules of <see cref="MapChanges"/> for pausing moves, and for resizing and dropping sets.</summary>
 internal static class OperatorChanges
 {
-    private const int MaxReplicas = 9;
-
     // A group with too few voters keeps its learner, which is usually a voter that has replaced its disk.
     public static ClusterMap SetMoves(ClusterMap map, Proto.Moves moves) => map.Groups.Values
         .Where(group => moves == Proto.Moves.Cancel && group.IsMoving && group.Voters.Count >= map.Sets[group.Set].Replicas)
@@ -14,7 +12,7 @@ internal static class OperatorChanges
     {
         if (map.Sets.GetValueOrDefault(resize.Set) is not { } set) return Unknown(map, resize.Set);
         if (set.Name == ClusterMap.PlacementGroup && resize.Replicas is not (1 or 3 or 5)) return $"{set.Name} takes 1, 3 or 5 replicas";
-        if (resize.Replicas is < 1 or > MaxReplicas) return $"{set.Name} takes 1 to {MaxReplicas} replicas";
+        if (resize.Replicas is < 1 or > GroupSet.MaxReplicas) return $"{set.Name} takes 1 to {GroupSet.MaxReplicas} replicas";
         return Capacity.Shortage(set with { Replicas = resize.Replicas }, new Capacity(map, _ => NodeHealth.Reachable).HostsOf(set));
     }
 

@@ -15,8 +15,8 @@ internal readonly record struct StateFolder(string Path)
     /// <summary>Where the files that were last found damaged are kept for inspection.</summary>
     public string Damaged => $"{Path}.damaged";
 
-    /// <summary>The size of the files; 0 if there are none, or if they cannot be listed right now.</summary>
-    public long MeasureBytes()
+    /// <summary>The size of the files; null if they cannot be listed right now.</summary>
+    public long? MeasureBytes()
     {
         try
         {
@@ -24,7 +24,7 @@ internal readonly record struct StateFolder(string Path)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return 0;
+            return null;
         }
     }
 
