@@ -61,8 +61,9 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         cluster.AkkaCluster.EndFaults();
         foreach (var machine in cluster.Machines)
         {
-            if (machine.HasChangedContract || machine.HasNewRelease) cluster.Crash(machine);
-            (machine.HasChangedContract, machine.HasNewRelease) = (false, false);
+            // Without a restart, a node whose disk was full may get no groups for minutes.
+            if (machine.HasChangedContract || machine.HasNewRelease || machine.DiskFullUntil > TimeSpan.Zero) cluster.Crash(machine);
+            (machine.HasChangedContract, machine.HasNewRelease, machine.DiskFullUntil) = (false, false, TimeSpan.Zero);
             cluster.Start(machine);
         }
     }
