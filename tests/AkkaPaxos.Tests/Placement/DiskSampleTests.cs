@@ -1,6 +1,6 @@
 using AkkaPaxos.Node;
 
-namespace AkkaPaxos.Tests.Placement;
+namespace AkkaPaxos.Tests;
 
 public sealed class DiskSampleTests
 {

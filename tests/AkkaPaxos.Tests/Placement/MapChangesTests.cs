@@ -236,4 +236,18 @@ public sealed class MapChangesTests
         Assert.Equal(unknown, map.Apply(new() { Resize = new() { Set = "accounts", Replicas = 1 } }));
         Assert.Equal(unknown, map.Apply(new() { Moves = default }));
     }
+
+    [Fact]
+    public void Removed_type_can_be_dropped_once_the_lost_node_that_still_has_it_is_draining()
+    {
+        var map = TestMap.Settled(1, 3).Map with { IsUpgraded = true };
+        Assert.NotNull(MapChanges.WhyRefused(map, new() { Drain = 3 }));
+        foreach (var node in map.Nodes.Values.Take(2)) map = map.With(node with { Sets = ["others"] });
+        Assert.EndsWith("drain those that are lost", MapChanges.WhyRefused(map, new() { Drop = "accounts" }));
+
+        map = MapChanges.Apply(map, TestMap.Cluster, new() { Drain = 3 }).Map;
+        map = MapChanges.Apply(map, TestMap.Cluster, new() { Drop = "accounts" }).Map;
+
+        Assert.Equal([1, 2, 3], TestMap.Ids(map.Groups["accounts-1"].Departures.Keys));
+    }
 }

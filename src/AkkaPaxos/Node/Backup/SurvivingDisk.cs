@@ -135,6 +135,7 @@ internal sealed class SurvivingDisk : IDisposable
         if ((_owner = folder.Owner) != NodeId.None) return folder.Groups;
         throw Directory.GetDirectories(Location, "node-*") is [var inner, ..]
             ? BackupException.Usage($"--from: {Location} is not a node's data directory; did you mean {inner}?")
+            : Directory.GetFileSystemEntries(Location) is [] ? new BackupException($"--from: {Location} is empty; check its path and mount")
             : new BackupException($"cannot tell which node owned {Location}: node.lock is missing; create it with the text "
                 + "\"node N of group G\"");
     }

@@ -13,7 +13,8 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
     {
         try
         {
-            foreach (var folder in folders.Distinct()) _disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
+            foreach (var folder in folders.DistinctBy(path => path == "" ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))))
+                _disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
         }
         catch
         {

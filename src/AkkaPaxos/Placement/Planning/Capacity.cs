@@ -32,6 +32,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     /// <summary>Why some groups of a node would have nowhere to go; null if all have.</summary>
     public string? WhyNotDrained(NodeId node) => map.Sets.Values
         .Where(set => map.GroupsOf(set).Any(group => group.HasMember(node) || group.Target.Contains(node)))
+        .Where(set => !(map.IsUpgraded && IsRemoved(set)))
         .OrderBy(set => set.Name == ClusterMap.PlacementGroup)
         .Select(set => Shortage(set, HostsOf(set).FindAll(other => other.Id != node && health(other.Id) == NodeHealth.Reachable)))
         .OfType<string>().Select(shortage => $"node {node} cannot be drained: without it, {shortage}").FirstOrDefault();
@@ -50,6 +51,13 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
             if (set.Origin == SetOrigin.Adopted && groups.FindAll(group => group.Stage == GroupStage.Unplaced) is [_, ..] missing)
                 yield return $"no leader has reported for {Names(missing)} since placement was enabled; start the nodes that have the data";
         }
+    }
+
+    // A lost node never gets the release that leaves a set out, and must be drained before the set can be dropped.
+    private bool IsRemoved(GroupSet set)
+    {
+        var holders = map.GroupsOf(set).SelectMany(group => group.Members).Distinct().Select(node => map.Nodes[node]).ToList();
+        return 2 * holders.Count(node => node.IsRegistered && !node.Sets.Contains(set.Name)) > holders.Count;
     }
 
     private static string Names(List<GroupRecord> groups) =>

@@ -20,6 +20,8 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         if (node.Stopped.IsCompletedSuccessfully) return (node.Stopped.Result.Message, null);
         var state = placement.State;
         if (state.Refusal is { } refusal) return (refusal, null);
+        if (placement.IsHost && state.Map is { } map && WhyPredecessorIsNeeded(map, state.Locations, node.Settings.NodeId) is { } lost)
+            return (lost, null);
         var needed = node.AllGroups.Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
         // During adoption, placement begins only after the last node has restarted.
         if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
@@ -37,6 +39,14 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
     internal static bool IsNeeded(PlacedGroup group, NodeId self) => group.View is var view && (view.IsUnmanaged
         || (view.Record is { } record && record.Target.Contains(self)
             && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < record.Target.Count))));
+
+    /// <summary>A node that has moved and then loses its disk returns with a new id, while its groups still count on the old one.</summary>
+    internal static string? WhyPredecessorIsNeeded(ClusterMap map, NodeLocations locations, NodeId self) => locations.Displaced
+        .Where(old => NodeIdentity.OfAddress(locations.Nodes[old].Address) == self
+            && map.UsedSets.SelectMany(map.GroupsOf).Any(group => group.Voters.Contains(old)))
+        .Select(old => $"this node has taken the address of node {old}, whose groups lack a replica; start that node with its data, or "
+            + $"run `akkapaxos drain {old}` if that is lost")
+        .FirstOrDefault();
 
     // A set that a rolling upgrade adds cannot be created before several nodes have restarted, so one serving group is enough.
     private static string? WhyNoGroupServes(AgentState state) =>
