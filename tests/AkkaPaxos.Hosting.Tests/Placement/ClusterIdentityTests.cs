@@ -79,6 +79,8 @@ public class ClusterIdentityTests
         await cluster.Stop(4);
         await WipeSeeds();
         await cluster.SpreadOver(1, 2, 3);
+        await cluster.Stop(1, 2, 3);
+        foreach (var node in (int[])[1, 2, 3]) await cluster.Start(node, "AkkaPaxos:Placement:Bootstrap=false"); // as after `init`
         await cluster.Start(4);
         await cluster.Logged("this cluster serves no calls");
         await cluster.Logged("belongs to a newer cluster");

@@ -62,10 +62,13 @@ internal sealed class BootstrapGuard(AgentContext context, TimeSpan startedAt)
     }
 
     /// <summary>The address of a node of an older cluster whose place this node's cluster has taken; null if there is none.</summary>
-    /// <remarks>A restore and <c>akkapaxos init</c> are an operator's decisions, so a leftover node does not stop such a cluster.</remarks>
+    /// <remarks>
+    /// A restored cluster is not empty, so a leftover node does not stop it. Without seed nodes, the probe may be from an unrelated cluster
+    /// whose address has been reused, and so does not overrule <c>akkapaxos init</c>.
+    /// </remarks>
     public string? SupersededBy(ClusterMap? map, TimeSpan now) =>
-        map is null || !context.Settings.MayBootstrap || map.Sets.Values.Any(set => set.Origin == SetOrigin.Adopted) ? null
+        map is null || map.Sets.Values.Any(set => set.Origin == SetOrigin.Adopted) ? null
         : _probes.Where(probe => ClusterId.IsOlder(probe.Key, map.Cluster) && now - probe.Value.At < ProbeLifetime)
             .Select(probe => probe.Value.Caller)
-            .FirstOrDefault(caller => caller.Relation == Relation.Seed || context.Seeds.Count == 0)?.Address;
+            .FirstOrDefault(caller => caller.Relation == Relation.Seed || context is { Seeds.Count: 0, Settings.MayBootstrap: true })?.Address;
 }

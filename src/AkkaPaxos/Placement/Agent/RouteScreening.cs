@@ -21,7 +21,7 @@ internal sealed class RouteScreening
         if (supersededBy is not null)
             Refusal = $"this cluster serves no calls, because it was bootstrapped in place of the older cluster of {supersededBy}; to "
                 + $"return to that one, stop {string.Join(", ", map.Nodes.Values.Select(node => node.Address))}, move their data aside "
-                + "and start them; to keep this one, turn akkapaxos.placement.bootstrap off";
+                + "and start them; to keep this one, disconnect the older cluster's nodes";
         foreach (var (set, own) in releases)
         {
             ImmutableSortedSet<NodeId> conflicting =
