@@ -13,6 +13,8 @@ internal sealed class NetworkNamespaces(int size, bool isIPv6 = false) : NodeNam
     private const int CutRule = 10;
 
     private readonly HashSet<(int From, int To)> _cuts = [];
+    private readonly Dictionary<int, string> _changedAddresses = [];
+    private int _changes;
 
     /// <summary>The address at which nodes reach this process.</summary>
     public string Here => Address(254);
@@ -20,7 +22,7 @@ internal sealed class NetworkNamespaces(int size, bool isIPv6 = false) : NodeNam
     /// <summary>Drops what <paramref name="from"/> sends to <paramref name="to"/>, one way.</summary>
     public void CutOneWay(LocalNode from, LocalNode to)
     {
-        if (_cuts.Add((from.Id, to.Id))) Ip($"-n {Namespace(to.Id)} rule add pref {CutRule} from {Address(from.Id)} blackhole");
+        if (_cuts.Add((from.Id, to.Id))) Ip($"-n {Namespace(to.Id)} rule add pref {CutRule} from {AddressOf(from.Id)} blackhole");
     }
 
     /// <summary>Drops what two nodes send each other.</summary>
@@ -39,9 +41,21 @@ internal sealed class NetworkNamespaces(int size, bool isIPv6 = false) : NodeNam
     /// <summary>Ends every cut.</summary>
     public void Heal()
     {
-        foreach (var (from, to) in _cuts) Ip($"-n {Namespace(to)} rule del pref {CutRule} from {Address(from)} blackhole");
+        foreach (var (from, to) in _cuts) Ip($"-n {Namespace(to)} rule del pref {CutRule} from {AddressOf(from)} blackhole");
         _cuts.Clear();
     }
+
+    /// <summary>Replaces a stopped node's IPv4 address with one that was never used. No link may be cut.</summary>
+    public LocalHost ChangeAddress(LocalNode node)
+    {
+        var address = Address(Hosts.Count + ++_changes);
+        Ip($"-n {Namespace(node.Id)} addr del {AddressOf(node.Id)}/24 dev eth0");
+        Ip($"-n {Namespace(node.Id)} addr add {address}/24 dev eth0");
+        _changedAddresses[node.Id] = address;
+        return node.Host with { Address = address };
+    }
+
+    private string AddressOf(int node) => _changedAddresses.GetValueOrDefault(node, Address(node));
 
     /// <summary>Why namespaces cannot be made here; null where they can.</summary>
     public static string? WhyNotPermitted()

@@ -1,0 +1,94 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using AkkaPaxos.Cli;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>An instance of the Bank sample in a network namespace. It keeps its number, directory and log if its address changes.</summary>
+internal sealed class BankNode(int number, LocalHost host, string folder, string program) : IDisposable
+{
+    private const int AkkaPort = 4053;
+    private const int HttpPort = 8080;
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(15) };
+    private LocalNodeProcess? _child;
+
+    public LocalNode Local { get; private set; } = At(number, host, Directory.CreateDirectory(folder).FullName);
+
+    /// <summary>The exit code if the process has exited by itself; otherwise null.</summary>
+    public int? UnexpectedExitCode => _child?.Process is { HasExited: true } process ? process.ExitCode : null;
+
+    private string Data => Path.Combine(Local.Folder, "data");
+
+    /// <summary>Builds the sample and returns its assembly, unless AKKAPAXOS_BANK names one, such as a precompiled Bank.dll.</summary>
+    public static async Task<string> BuildAsync()
+    {
+        if (Environment.GetEnvironmentVariable("AKKAPAXOS_BANK") is { Length: > 0 } named) return named;
+        var (code, output) = await Programs.Run(Repository.Folder, ["scripts/build", "samples/Bank/Bank.csproj"]);
+        Assert.True(code == 0, output);
+        return Repository.PathOf("samples", "Bank", "bin", "Release", "net10.0", "Bank.dll");
+    }
+
+    public void Start(IEnumerable<BankNode> seeds, TimeSpan repairAfter) => _child = new LocalNodeProcess(
+    [
+        .. Local.Host.CommandPrefix, "dotnet", program, $"--contentRoot={Path.GetDirectoryName(program)}",
+        $"--urls=http://{Local.Endpoint}", $"--Akka:Remote:DotNetty:Tcp:Hostname={Local.Host.Address}",
+        $"--Akka:Remote:DotNetty:Tcp:Port={AkkaPort}", .. seeds.Select((seed, i) => $"--Akka:Cluster:SeedNodes:{i}={seed.Local.Address}"),
+        $"--AkkaPaxos:DataDirectory={Data}", $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s",
+        "--AkkaPaxos:JournalLog:SegmentBytes=4MiB",
+    ], Local.LogFile);
+
+    /// <summary>Sends SIGKILL or SIGTERM, and waits for the process to exit.</summary>
+    public async Task StopAsync(string signal, TimeSpan timeout)
+    {
+        Assert.True(UnexpectedExitCode is null, $"Node {this} exited by itself with code {UnexpectedExitCode}.");
+        using var kill = Process.Start("kill", [$"-{signal}", $"{_child!.Process.Id}"]);
+        Assert.True(await Task.Run(() => _child.Process.WaitForExit(timeout)), $"Node {this} did not exit after SIG{signal}.");
+        EndProcess();
+    }
+
+    public void Wipe() => Directory.Delete(Data, recursive: true);
+
+    public void MoveTo(LocalHost newHost)
+    {
+        using var old = Local;
+        Local = At(old.Id, newHost, old.Folder);
+    }
+
+    /// <summary>Sends one request with the admin token. If it gets no response, the body is the reason.</summary>
+    public async Task<(bool IsSuccess, string Body)> SendAsync(HttpMethod method, string path)
+    {
+        try
+        {
+            // HttpClient may resend a request whose pooled connection has closed, which would look like a duplicated deposit.
+            using var request = new HttpRequestMessage(method, $"http://{Local.Endpoint}{path}") { Headers = { ConnectionClose = true } };
+            if (method == HttpMethod.Post) request.Content = new StringContent("");
+            request.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync(Path.Combine(Data, "admin.token")));
+            using var response = await _http.SendAsync(request);
+            return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException or IOException or SocketException)
+        {
+            return (false, e.Message);
+        }
+    }
+
+    public override string ToString() => $"{Local.Id}";
+
+    public void Dispose()
+    {
+        EndProcess();
+        Local.Dispose();
+        _http.Dispose();
+    }
+
+    private static LocalNode At(int number, LocalHost host, string folder) => new(number, host, AkkaPort, HttpPort, folder, new());
+
+    private void EndProcess()
+    {
+        using var process = _child?.Process;
+        process?.Kill();
+        _child?.WaitForExit();
+        _child = null;
+    }
+}
