@@ -12,6 +12,8 @@ builder.AddPaxos().AddEntities<Account>(options => { options.Groups = 32; option
 var app = builder.Build();
 app.UsePaxosExceptionHandler();
 app.MapPaxos();
+app.MapHealthChecks("/readyz");
+app.MapHealthChecks("/livez", new() { Predicate = _ => false });
 app.MapPost("/accounts/{id}/deposits",
     (IReplicatedEntities<Account> accounts, string id, long number, decimal amount, CancellationToken aborted) =>
         accounts[id].SubmitAsync(new Deposit(number, amount), aborted));

@@ -35,6 +35,10 @@ install_tools() {
     micromamba create -y -q -p "$PWD/.build/kubernetes" -c conda-forge kubernetes-server=1.34.3 >/dev/null 2>&1 \
       || cannot_install "Kubernetes' API server" "the tests with it"
   fi
+  if command -v micromamba >/dev/null && [[ ! -x .build/helm/bin/helm ]]; then
+    micromamba create -y -q -p "$PWD/.build/helm" -c conda-forge kubernetes-helm=4.2.0 >/dev/null 2>&1 \
+      || cannot_install Helm "the tests of the charts"
+  fi
 }
 
 # Starts a PostgreSQL server in a temporary directory, unless AKKAPAXOS_POSTGRES names one.

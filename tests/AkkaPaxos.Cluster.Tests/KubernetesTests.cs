@@ -28,7 +28,7 @@ public sealed class FactWithKubernetesAttribute : FactAttribute
 /// node that leads is killed.
 /// </summary>
 [Trait("Circle", "outer")]
-public sealed class KubernetesTests : RealProcesses
+public sealed class KubernetesTests : KubernetesProcesses
 {
     private const string Maps = "/api/v1/namespaces/default/configmaps";
     private const string Secrets = "/api/v1/namespaces/default/secrets";
@@ -182,38 +182,6 @@ public sealed class KubernetesTests : RealProcesses
         return output;
     }
 
-    private async Task WithServer(LocalCluster cluster, Func<HttpClient, Task> use, params string[] options)
-    {
-        using var server = Start(cluster, out var address, options);
-        try
-        {
-            using var http = Client(address);
-            foreach (var path in (string[])["/readyz", "/api/v1/namespaces/default"])
-                await Until(() => $"{path} does not answer:\n{File.ReadAllText(LogFile)}", () => Answers(http, path));
-            await use(http);
-        }
-        finally
-        {
-            server.Kill();
-            server.WaitForExit();
-        }
-    }
-
-    private static async Task<bool> Answers(HttpClient http, string path)
-    {
-        try
-        {
-            using var answer = await http.GetAsync(path);
-            return answer.IsSuccessStatusCode;
-        }
-        catch (HttpRequestException)
-        {
-            return false; // it is starting
-        }
-    }
-
-    private string LogFile => Path.Combine(Folder, "kube-apiserver.log");
-
     private static IEnumerable<string> Names(int count) => Enumerable.Range(1, count).Select(i => $"map-{i:00}");
 
     private static async Task<List<string>> List(HttpClient http, int limit)
@@ -251,37 +219,4 @@ public sealed class KubernetesTests : RealProcesses
     }
 
     private static string Name(JsonNode? item) => (string)item!["metadata"]!["name"]!;
-
-    private static HttpClient Client(string address)
-    {
-        // Its certificate is its own.
-        var handler = new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } };
-        return new(handler)
-        {
-            BaseAddress = new(address),
-            DefaultRequestHeaders = { Authorization = new AuthenticationHeaderValue("Bearer", "secret") }
-        };
-    }
-
-    private Process Start(LocalCluster cluster, out string address, params string[] options)
-    {
-        using (var key = RSA.Create(2048))
-        {
-            File.WriteAllText(Path.Combine(Folder, "key"), key.ExportRSAPrivateKeyPem());
-            File.WriteAllText(Path.Combine(Folder, "key.pub"), key.ExportSubjectPublicKeyInfoPem());
-        }
-        File.WriteAllText(Path.Combine(Folder, "tokens"), "secret,admin,1,\"system:masters\"\n");
-        var port = Ports.Free();
-        address = $"https://127.0.0.1:{port}";
-        return Process.Start(new ProcessStartInfo("/bin/sh",
-        [
-            "-c", $"exec \"$0\" \"$@\" > {LogFile} 2>&1", FactWithKubernetesAttribute.Program,
-            $"--etcd-servers={string.Join(',', cluster.Nodes.Select(n => $"http://{n.Endpoint}"))}",
-            "--authorization-mode=AlwaysAllow", $"--token-auth-file={Folder}/tokens",
-            "--bind-address=127.0.0.1", $"--secure-port={port}", "--advertise-address=192.0.2.1",
-            $"--cert-dir={Folder}/certificates", "--service-cluster-ip-range=10.0.0.0/24",
-            $"--service-account-key-file={Folder}/key.pub", $"--service-account-signing-key-file={Folder}/key",
-            "--service-account-issuer=https://kubernetes.default.svc", .. options,
-        ]))!;
-    }
 }

@@ -1,0 +1,12 @@
+{{- if and .Values.init .Release.IsInstall (eq (include "service.volumes" .) "0") }}
+# Not a post-install hook: `helm install --wait` runs those after the pods are ready, and readiness needs this Job.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-init
+spec:
+  # It fails until three pods are running.
+  backoffLimit: 15
+  template:
+    {{- include "service.adminPod" (list . "akkapaxos" "init") | nindent 4 }}
+{{- end }}

@@ -1,0 +1,102 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using AkkaPaxos.Cli;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>Replaces the kubelet: runs pods 0 to 3 of a rendered chart, each with its own network, DNS name and volume.</summary>
+internal sealed class ChartPods : IDisposable
+{
+    private const int Count = 4;
+
+    private readonly NetworkNamespaces _network = new(Count);
+    private readonly Dictionary<int, Process> _processes = [];
+    private readonly ILookup<string, JsonNode> _objects;
+    private readonly JsonArray _containers;
+    private readonly string _folder;
+    private readonly string _name;
+
+    public ChartPods(string folder, ILookup<string, JsonNode> objects)
+    {
+        var set = objects["StatefulSet"].Single();
+        (_folder, _objects, _name) = (folder, objects, $"{set["metadata"]!["name"]}");
+        _containers = ContainersOf(set);
+        Assert.Equal("Parallel", $"{set["spec"]!["podManagementPolicy"]}");
+        var peers = objects["Service"].Single(service => $"{service["metadata"]!["name"]}" == $"{set["spec"]!["serviceName"]}");
+        Assert.True((bool)peers["spec"]!["publishNotReadyAddresses"]!);
+        File.WriteAllText($"{folder}/nsswitch.conf", "hosts: files\n");
+        File.WriteAllLines($"{folder}/hosts", _network.Hosts
+            .Select((host, pod) => $"{host.Address} {_name}-{pod}.{peers["metadata"]!["name"]}.default.svc").Append("127.0.0.1 localhost"));
+        var program = LocalNodeProcess.CommandOf(Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") ?? AppContext.BaseDirectory);
+        Directory.CreateDirectory($"{folder}/bin");
+        File.WriteAllText($"{folder}/bin/akkapaxos", $"#!/bin/sh\nexec '{string.Join("' '", program)}' \"$@\"\n");
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode($"{folder}/bin/akkapaxos", UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    }
+
+    public string Log(int pod) => File.ReadAllText($"{_folder}/pod-{pod}.log");
+
+    public string ProbeUrl(int pod, string probe) =>
+        Url(pod, $"{_containers[0]![probe]!["httpGet"]!["port"]}", $"{_containers[0]![probe]!["httpGet"]!["path"]}");
+
+    public string Url(int pod, string portName, string path)
+    {
+        var port = _containers[0]!["ports"]!.AsArray().Single(one => $"{one!["name"]}" == portName)!;
+        return $"http://{_network.Hosts[pod].Address}:{port["containerPort"]}{path}";
+    }
+
+    public void Start(int pod, params string[] entryPoint)
+    {
+        Directory.CreateDirectory($"{_folder}/pod-{pod}/akkapaxos");
+        var line = Inside(pod, _containers[0]!,
+            ["sh", "-c", $"exec \"$@\" >> {_folder}/pod-{pod}.log 2>&1", "sh", .. entryPoint, .. ArgumentsOf(_containers[0]!)]);
+        _processes[pod] = Process.Start(line[0], line[1..]);
+    }
+
+    public async Task Stop(int pod)
+    {
+        using var process = _processes[pod];
+        await Programs.Run(_folder, ["kill", "-TERM", $"{process.Id}"]);
+        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+    }
+
+    /// <summary>Runs a Job's <c>kubectl exec POD -c CONTAINER -- COMMAND</c>.</summary>
+    public Task<(int Code, string Output)> Run(JsonNode job) =>
+        ArgumentsOf(ContainersOf(job)[0]!) is ["exec", var pod, "-c", var container, "--", .. var command]
+            ? Exec(Enumerable.Range(0, Count).Single(index => pod == $"{_name}-{index}"), container, command)
+            : throw new ArgumentException("the Job does not run kubectl exec", nameof(job));
+
+    public Task<(int Code, string Output)> Exec(int pod, string container, params string[] command) =>
+        Programs.Run(_folder, Inside(pod, _containers.Single(one => $"{one!["name"]}" == container)!, command));
+
+    public void Dispose()
+    {
+        _network.Dispose();
+        foreach (var process in _processes.Values) process.Dispose();
+    }
+
+    private static JsonArray ContainersOf(JsonNode workload) => workload["spec"]!["template"]!["spec"]!["containers"]!.AsArray();
+
+    private static string[] ArgumentsOf(JsonNode container) => container["args"]?.AsArray().Select(word => $"{word}").ToArray() ?? [];
+
+    private string[] Inside(int pod, JsonNode container, string[] command) =>
+    [
+        .. _network.Hosts[pod].CommandPrefix, "unshare", "--mount", "sh", "-c",
+        $"mount --bind {_folder}/hosts /etc/hosts && mount --bind {_folder}/nsswitch.conf /etc/nsswitch.conf "
+            + $"&& mount --bind {_folder}/pod-{pod} /var/lib && PATH={_folder}/bin:$PATH && exec env \"$@\"",
+        "sh", .. container["env"]!.AsArray().Select(variable => $"{variable!["name"]}={ValueOf(variable, pod)}"), .. command,
+    ];
+
+    private string ValueOf(JsonNode variable, int pod)
+    {
+        if (variable["valueFrom"] is not { } source)
+            return $"{variable["value"]}".Replace("$(POD_NAME)", $"{_name}-{pod}", StringComparison.Ordinal);
+        if (source["configMapKeyRef"] is { } entry) return $"{_objects["ConfigMap"].Single()["data"]![$"{entry["key"]}"]}";
+        return $"{source["fieldRef"]!["fieldPath"]}" switch
+        {
+            "metadata.name" => $"{_name}-{pod}",
+            "metadata.labels['apps.kubernetes.io/pod-index']" => $"{pod}",
+            "metadata.labels['topology.kubernetes.io/zone']" => $"zone-{pod % 3}",
+            var field => throw new NotSupportedException(field),
+        };
+    }
+}

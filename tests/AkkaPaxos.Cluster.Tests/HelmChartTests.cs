@@ -1,0 +1,171 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text.Json.Nodes;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>A fact that needs Helm, Kubernetes' API server and network namespaces.</summary>
+internal sealed class FactWithHelmAttribute : FactAttribute
+{
+    public FactWithHelmAttribute() => Skip = File.Exists(Program)
+        ? new FactWithKubernetesAttribute().Skip ?? new FactWhereNamespacesArePermittedAttribute().Skip
+        : "there is no helm: micromamba create -p .build/helm -c conda-forge kubernetes-helm";
+
+    public static string Program { get; } = Repository.PathOf(".build/helm/bin/helm");
+}
+
+/// <summary>Installs the charts of deploy/helm on a real API server, and runs their pods and Jobs as <see cref="ChartPods"/>.</summary>
+[Collection(Alone.Name)]
+[Trait("Circle", "outer")]
+public sealed class HelmChartTests : KubernetesProcesses
+{
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
+
+    [FactWithHelm]
+    public Task Store_serves_and_refuses_an_unconfirmed_change_of_replicas() => WithApi(async api =>
+    {
+        using (var pods = new ChartPods(Folder, await Deploy(api, "store", "replicas=3")))
+        {
+            for (var pod = 1; pod <= 3; pod++) pods.Start(pod, "akkapaxos");
+            for (var pod = 1; pod <= 3; pod++) await Passes(pods, pod, "readinessProbe");
+            await Succeeds(pods.Exec(1, "node", "akkapaxos", "put", "greeting", "hello"));
+            Assert.Contains("hello", await Succeeds(pods.Exec(3, "node", "akkapaxos", "get", "greeting")));
+        }
+        Assert.Contains("set membersChanged=3-to-1", (await Upgrade("store", "replicas=1")).Output);
+        await Deploy(api, "store", "replicas=4,membersChanged=3-to-4");
+        Assert.Contains("set membersChanged=4-to-3", (await Upgrade("store", "replicas=3,membersChanged=3-to-4")).Output);
+    });
+
+    [FactWithHelm]
+    public Task Service_runs_no_Job_on_a_restart_or_a_reinstall_over_kept_volumes() => WithApi(async api =>
+    {
+        Assert.Single((await Deploy(api, "service", "replicas=4"))["Job"]);
+        Assert.Empty((await Deploy(api, "service", "replicas=4,image=next"))["Job"]);
+        for (var pod = 0; pod < 4; pod++)
+            await Apply(api, $$"""
+                apiVersion: v1
+                kind: PersistentVolumeClaim
+                metadata:
+                  name: data-service-{{pod}}
+                spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 8Gi } } }
+                """);
+        await Succeeds(Helm("uninstall", "service"));
+        Assert.Contains("4 volumes were kept", (await Upgrade("service", "replicas=3")).Output);
+        Assert.Empty((await Deploy(api, "service", "replicas=4"))["Job"]);
+    });
+
+    [FactWithHelm]
+    public Task Service_is_initialized_drained_and_scaled_out_over_the_drained_volume() => WithApi(async api =>
+    {
+        var output = Repository.PathOf("samples/Bank/bin/Release/net10.0");
+        string[] bank = ["dotnet", $"{output}/Bank.dll", $"--contentRoot={output}"];
+        var installed = await Deploy(api, "service", "replicas=3");
+        var scaleOut = (await Deploy(api, "service", "replicas=4"))["Job"].Single();
+        var scaleIn = (await Deploy(api, "service", "replicas=3,admin.drainTimeout=90s"))["Job"].Single();
+        using var pods = new ChartPods(Folder, installed);
+        for (var pod = 0; pod < 3; pod++) pods.Start(pod, bank);
+        for (var pod = 0; pod < 3; pod++) await Passes(pods, pod, "livenessProbe");
+        Assert.Equal(1, (await pods.Run(scaleIn)).Code); // there is no cluster yet
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusOf(HttpMethod.Post, pods.Url(0, "http", "/paxos/placement/init")));
+        await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(installed["Job"].Single())).Code == 0);
+        for (var pod = 0; pod < 3; pod++) await Passes(pods, pod, "readinessProbe");
+        Assert.Equal(HttpStatusCode.OK, await StatusOf(HttpMethod.Post, pods.Url(1, "http", "/accounts/a/deposits?number=1&amount=742")));
+
+        await ScaleOut();
+        Assert.Contains("is drained", await Succeeds(pods.Run(scaleIn)));
+        await pods.Stop(3);
+        await ScaleOut();
+        Assert.Contains("742", await Http.GetStringAsync(pods.Url(3, "http", "/accounts/a")));
+
+        async Task ScaleOut()
+        {
+            await Succeeds(pods.Run(scaleOut));
+            pods.Start(3, bank);
+            await Passes(pods, 3, "readinessProbe");
+            await Until(() => $"pod 3 gets no group: {pods.Log(3)}", () => HoldsGroups(pods, 3));
+        }
+    });
+
+    private async Task<bool> HoldsGroups(ChartPods pods, int pod)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, pods.Url(0, "http", "/paxos/placement"));
+        request.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync($"{Folder}/pod-0/akkapaxos/data/admin.token"));
+        using var response = await Http.SendAsync(request);
+        var status = JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
+        var node = status["nodes"]!.AsArray().SingleOrDefault(n => $"{n!["address"]}".Contains($"-{pod}.", StringComparison.Ordinal));
+        return node is not null && $"{node["zone"]}" == $"zone-{pod % 3}" && status["groups"]!.AsArray()
+            .SelectMany(group => group!["replicas"]!.AsArray()).Any(replica => $"{replica!["node"]}" == $"{node["id"]}");
+    }
+
+    private async Task WithApi(Func<HttpClient, Task> use)
+    {
+        using var cluster = Cluster(1);
+        cluster.StartAll();
+        await IsHealthy(await cluster.WaitForLeader(Patience));
+        await WithServer(cluster, async api =>
+        {
+            await File.WriteAllTextAsync($"{Folder}/kubeconfig", $$"""
+                clusters: [{ name: test, cluster: { server: "{{api.BaseAddress}}", insecure-skip-tls-verify: true } }]
+                users: [{ name: test, user: { token: secret } }]
+                contexts: [{ name: test, context: { cluster: test, user: test, namespace: default } }]
+                current-context: test
+                """);
+            await use(api);
+        });
+    }
+
+    // An empty environment keeps a developer's HELM_KUBE* variables from selecting another cluster.
+    private Task<(int Code, string Output)> Helm(params string[] arguments) => Programs.Run(Folder,
+        ["env", "-i", $"HOME={Folder}", FactWithHelmAttribute.Program, $"--kubeconfig={Folder}/kubeconfig", .. arguments]);
+
+    // No controller would complete a hook's Job, so the tests run it.
+    private Task<(int Code, string Output)> Upgrade(string chart, string values) => Helm("upgrade", "--install", chart,
+        Repository.PathOf($"deploy/helm/{chart}"), "--no-hooks", "--output=json", $"--set=image=app,admin.image=cli,zones=true,{values}");
+
+    /// <summary>Installs or upgrades a chart, and returns its objects and hooks by kind, after strict validation.</summary>
+    private async Task<ILookup<string, JsonNode>> Deploy(HttpClient api, string chart, string values)
+    {
+        var release = JsonNode.Parse((await Succeeds(Upgrade(chart, values))).Split('\n').Single(line => line.StartsWith('{')))!;
+        var hooks = release["hooks"]?.AsArray().Select(hook => $"{hook!["manifest"]}") ?? [];
+        var manifests = $"{release["manifest"]}".Split("\n---\n").Concat(hooks);
+        return (await Task.WhenAll(manifests.Select(yaml => Apply(api, yaml, "&dryRun=All")))).ToLookup(item => $"{item["kind"]}");
+    }
+
+    private static async Task<JsonNode> Apply(HttpClient api, string yaml, string options = "")
+    {
+        var (version, kind) = (Field("apiVersion: "), Field("kind: ").ToLowerInvariant());
+        var path = $"/{(version == "v1" ? "api" : "apis")}/{version}/namespaces/default/{(kind[^1] == 'y' ? $"{kind[..^1]}ie" : kind)}s";
+        using var content = new StringContent(yaml, new MediaTypeHeaderValue("application/apply-patch+yaml"));
+        using var response =
+            await api.PatchAsync($"{path}/{Field("  name: ")}?fieldManager=test&force=true&fieldValidation=Strict{options}", content);
+        var body = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, body);
+        return JsonNode.Parse(body)!;
+
+        string Field(string key) => yaml.Split('\n').First(line => line.StartsWith(key, StringComparison.Ordinal))[key.Length..];
+    }
+
+    private static async Task<string> Succeeds(Task<(int Code, string Output)> command)
+    {
+        var (code, output) = await command;
+        Assert.True(code == 0, output);
+        return output;
+    }
+
+    private static Task Passes(ChartPods pods, int pod, string probe) => Until(() => $"pod {pod} fails its {probe}: {pods.Log(pod)}",
+        async () => await StatusOf(HttpMethod.Get, pods.ProbeUrl(pod, probe)) == HttpStatusCode.OK);
+
+    private static async Task<HttpStatusCode?> StatusOf(HttpMethod method, string url)
+    {
+        try
+        {
+            using var request = new HttpRequestMessage(method, url);
+            using var response = await Http.SendAsync(request);
+            return response.StatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return null; // the pod is starting
+        }
+    }
+}
