@@ -37,7 +37,7 @@ public class ClusterIdentityTests
         await cluster.StartAll(1, 2, 3);
         await _load.Round(cluster[1]);
         await cluster.Stop(3);
-        SurvivingDisk.Copy(new DirectoryInfo(cluster.DataDirectory(3)), cluster.DataDirectory(4), default);
+        await CopyWhenClosed(cluster.DataDirectory(3), cluster.DataDirectory(4));
         await cluster.Start(3);
         await cluster.Start(4);
         Assert.Contains($"which is running at akka.tcp://akkapaxos@{cluster.HostAndPort(3)}", await cluster.Logged("the host is stopping"));
@@ -52,7 +52,7 @@ public class ClusterIdentityTests
         await cluster.StartAll(1, 2, 3);
         await cluster.SpreadOver(1, 2, 3);
         await cluster.Stop(3);
-        SurvivingDisk.Copy(new DirectoryInfo(cluster.DataDirectory(3)), cluster.DataDirectory(4), default);
+        await CopyWhenClosed(cluster.DataDirectory(3), cluster.DataDirectory(4));
         await cluster.Stop(2);
         await cluster.Start(3);
         await _load.Round(cluster[3]);
@@ -87,6 +87,8 @@ public class ClusterIdentityTests
         await Task.WhenAll(cluster.Running.Select(node => Assert.ThrowsAnyAsync<PaxosException>(() => cluster[node].Services
             .GetRequiredService<IReplicatedEntities<Account>>()["a"]
             .QueryAsync(new GetDeposits(), new() { Timeout = TimeSpan.FromSeconds(2) }))));
+        Assert.Contains("in place of the older cluster", (await Assert.ThrowsAsync<BackupException>(() =>
+            PaxosBackup.SaveAsync(cluster[1].Services.GetRequiredService<ActorSystem>(), Stream.Null))).Message);
         Assert.False(cluster.IsStopping(4));
         Assert.Equal(old, cluster.Map(4)!.Cluster);
         Assert.Empty(Directory.GetDirectories(cluster.DataDirectory(4), "set-aside-*"));
@@ -138,5 +140,12 @@ public class ClusterIdentityTests
         Assert.Equal(isManaged, AkkaMembership.IsManaged(system.Settings.Config));
         Assert.Equal(isManaged ? 0 : 3, Akka.Cluster.Cluster.Get(system).Settings.SeedNodes.Count);
         Assert.Equal(3, AkkaMembership.SeedsIn(system.Settings.Config).Count);
+    }
+
+    // A node closes its files shortly after its host has stopped.
+    private static async Task CopyWhenClosed(string from, string to)
+    {
+        await Eventually.Holds(() => Record.Exception(() => DataFolder.LockForReading(from)!.Dispose()) is null);
+        SurvivingDisk.Copy(new DirectoryInfo(from), to, default);
     }
 }

@@ -22,6 +22,9 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
     /// <summary>Writes the named groups, or all groups of a node and all placed groups of its cluster.</summary>
     public async Task<BackupInfo> WriteAsync(PaxosNode node, IReadOnlyCollection<string>? names)
     {
+        // A scheduled backup of a superseded cluster would replace the real one's with an empty state.
+        if (node.Placement?.State.Refusal is { } refusal)
+            throw new BackupException($"node {node.Settings.NodeId} saves no backup: {refusal}");
         var selected = Select([.. Configured(node), .. OnlyInPlacement(node)], names);
         var groups = await PassBarriersAsync(selected).ConfigureAwait(false);
         List<string> missing = [.. selected.Except(groups).Select(group => group.Group.Name)];
