@@ -60,8 +60,9 @@ public sealed partial class QuietLogTests : RealProcesses
             foreach (var peer in cluster.Nodes)
                 Assert.All(SaysOf(node, peer).Zip(SaysOf(node, peer).Skip(1)),
                     pair => Assert.True(pair.Item2 - pair.Item1 > TimeSpan.FromSeconds(59)));
-            // Who it is, where, on which addresses, who leads, ready; and who led since.
-            Assert.InRange(lines.Count(line => !IsAboutPeer(line)), 5, 12);
+            // That line and later changes of leader. A slow start has more lines before it, because it reports what it waits for.
+            var sinceReady = lines.SkipWhile(line => !line.EndsWith($"node {node.Id} is ready", StringComparison.Ordinal));
+            Assert.InRange(sinceReady.Count(line => !IsAboutPeer(line)), 1, 8);
         }
     }
 
