@@ -70,5 +70,6 @@ internal sealed class BootstrapGuard(AgentContext context, TimeSpan startedAt)
         map is null || map.Sets.Values.Any(set => set.Origin == SetOrigin.Adopted) ? null
         : _probes.Where(probe => ClusterId.IsOlder(probe.Key, map.Cluster) && now - probe.Value.At < ProbeLifetime)
             .Select(probe => probe.Value.Caller)
-            .FirstOrDefault(caller => caller.Relation == Relation.Seed || context is { Seeds.Count: 0, Settings.MayBootstrap: true })?.Address;
+            .FirstOrDefault(caller => caller.Relation == Relation.Seed
+                || context is { Seeds.Count: 0, Settings.MayBootstrap: true })?.Address;
 }
