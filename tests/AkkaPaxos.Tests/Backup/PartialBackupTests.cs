@@ -29,6 +29,21 @@ public sealed class PartialBackupTests : RestoreTestBase
             PaxosBackup.RecoverAsync(Data("old-1"), config, new() { Backup = backup, RolledBackGroups = [group] });
     }
 
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    public async Task Earlier_backup_with_another_number_of_groups_is_refused(int saved, int configured)
+    {
+        var other = Start(Cluster("other", 1, Group<ListMachine>("a", $"count = {saved}"))[0]);
+        await PaxosBackup.SaveToFileAsync(other, BackupPath, cancellationToken: Soon);
+        var config = Cluster("new", 1, Group<ListMachine>("a", $"count = {configured}"))[0];
+
+        var error = await Refusal(PaxosBackup.RestoreAsync(BackupPath, config, new() { Backup = BackupPath, RolledBackGroups = ["a-1"] }));
+
+        Assert.Contains($"but a has {configured} groups, so its entities may belong to other groups", error);
+        Assert.False(Directory.Exists(Data("new-1")));
+    }
+
     [Fact]
     public async Task Partial_backup_names_the_group_without_a_majority_and_needs_an_earlier_backup_for_it()
     {

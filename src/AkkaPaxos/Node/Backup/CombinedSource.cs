@@ -17,7 +17,7 @@ internal sealed class CombinedSource(IStateSource latest, BackupFile backup, IRe
     public NodeId? Survivor => latest.Survivor;
 
     public IReadOnlyList<string> Warnings => taken.Count == 0
-        ? [.. latest.Warnings, $"{backup.Location} is not used, because no group is missing or named by --roll-back"]
+        ? [.. latest.Warnings, $"{backup.Location} is not used, because none of its groups is missing or named by --roll-back"]
         : [.. latest.Warnings, .. backup.Warnings, .. taken.Select(group =>
             $"group {group} is taken from {backup.Location}; its writes after {backup.Info.Created?.ToString("u") ?? "that"} are lost")];
 

@@ -42,7 +42,19 @@ internal sealed class Restorer
         if (named.Except(backup.Groups).ToList() is [_, ..] absent)
             throw BackupException.Usage($"{backup.Location} lacks {Plural(absent)}: use another file for --backup");
         var missing = Wanted().Select(group => group.Group).Except(source.Groups);
-        return Fill(new CombinedSource(source, backup, [.. backup.Groups.Intersect(missing.Concat(named))]));
+        List<string> taken = [.. backup.Groups.Intersect(missing.Concat(named))];
+        foreach (var set in Named(taken).Select(group => group.PartOf).OfType<string>().Distinct()) RequireSameCount(backup, set);
+        return Fill(new CombinedSource(source, backup, taken));
+    }
+
+    // The number of groups decides which one an entity belongs to, so a group of the same name would hold other entities.
+    private void RequireSameCount(BackupFile backup, string set)
+    {
+        var count = _groups.Count(group => group.PartOf == set);
+        List<string> listed = [.. backup.Groups.Concat(backup.GroupsElsewhere).Where(name => PartNumber(name, set) is not null)];
+        if (listed.Count != count || listed.Exists(name => PartNumber(name, set) > count))
+            throw BackupException.Usage($"{backup.Location} has {Plural(listed)}, but {set} has {count} groups, so its entities may "
+                + $"belong to other groups: give --backup a backup of all of {set} from this cluster");
     }
 
     private RestoreResult Fill(IStateSource source)
