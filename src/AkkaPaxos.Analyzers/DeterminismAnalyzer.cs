@@ -16,7 +16,7 @@ public sealed class DeterminismAnalyzer : DiagnosticAnalyzer
     public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics { get; } =
     [
         Rules.Clock, Rules.Guid, Rules.Random, Rules.InputOutput, Rules.Threads, Rules.Configuration, Rules.Hash, Rules.State, Rules.Order,
-        Rules.LostWrite,
+        Rules.LostWrite, Rules.Culture,
     ];
 
     /// <inheritdoc/>

@@ -8,6 +8,7 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
 {
     private readonly Telemetry _telemetry = new(source);
     private readonly CapturedValues _captured = new(source);
+    private readonly ReplicatedCopies _copies = new(source);
     private readonly HashSet<ISymbol> _entered = new(SymbolEqualityComparer.Default);
     private readonly HashSet<ISymbol> _storedTypes = new(SymbolEqualityComparer.Default);
     private readonly HashSet<(SyntaxNode Code, HandlerKind Kind, bool IsThisShared, string SharedParameters)> _visited = [];
@@ -107,9 +108,10 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
 
     private void CheckDeterminism(IOperation operation, Frame frame)
     {
-        if (ReplicatedCopies.ChangedBy(operation) is { } copy) Report(Rules.LostWrite, copy, Quote(copy));
+        if (_copies.ChangedBy(operation) is { } copy) Report(Rules.LostWrite, copy, Quote(copy));
         if (HashOrder.ObservedBy(operation) is { } collection && !_telemetry.IsOnlyRecorded(operation))
             Report(Rules.Order, collection, Quote(collection));
+        if (CultureOrder.IsUsedBy(operation)) ReportUnlessRecorded(Rules.Culture, operation, Quote(operation));
         if (LocalTimeZone.IsAssumedBy(operation))
             ReportUnlessRecorded(Rules.Clock, operation,
                 operation is IConversionOperation { IsImplicit: true } ? $"{Quote(operation)} as a DateTimeOffset" : Quote(operation));

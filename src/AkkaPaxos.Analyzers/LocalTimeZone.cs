@@ -30,19 +30,9 @@ internal static class LocalTimeZone
             ? !HasParameter(method, "DateTimeKind")
             : method.Name.StartsWith("Add", StringComparison.Ordinal) && IsUnspecified(owner),
         IBinaryOperation arithmetic => IsUnspecified(arithmetic.LeftOperand),
-        ILocalReferenceOperation local => IsUnspecified(OnlyValueOf(local)),
+        ILocalReferenceOperation local => IsUnspecified(local.OnlyValue()),
         _ => false,
     };
-
-    // The declaration must end before the use, because code that does not compile can define a variable by itself.
-    private static IOperation? OnlyValueOf(ILocalReferenceOperation use)
-    {
-        var code = use.Ancestors().Last().Descendants().ToList();
-        return code.Any(other => other.Symbol().IsSame(use.Local) && other.AssignedValue() is not null) ? null
-            : code.OfType<IVariableDeclaratorOperation>()
-                .FirstOrDefault(found => found.Symbol.IsSame(use.Local) && found.Syntax.Span.End <= use.Syntax.SpanStart)
-                ?.Initializer?.Value;
-    }
 
     private static bool HasParameter(IMethodSymbol method, string type) => method.Parameters.Any(parameter => parameter.Type.Name == type);
 }

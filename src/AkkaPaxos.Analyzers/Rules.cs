@@ -33,10 +33,14 @@ internal static class Rules
         + "Use a replicated collection (Value, Map or Queue), or a variable inside the handler.");
 
     public static readonly DiagnosticDescriptor Order = Rule("PAXOS009", "Command depends on the order of hash codes",
-        "A command of {1} uses the order of {0}, which can differ between processes. Sort the items, or use a sorted collection.");
+        "A command of {1} uses the order of {0}, which can differ between processes. Sort the items, with an ordinal comparer.");
 
     public static readonly DiagnosticDescriptor LostWrite = Rule("PAXOS010", "Command changes a copy that is never saved",
         "A command of {1} changes {0}, which is a copy, so the change is lost. Read it into a variable, change that, and assign it back.");
+
+    public static readonly DiagnosticDescriptor Culture = Rule("PAXOS011", "Command compares strings by culture",
+        "A command of {1} uses {0}, which compares strings differently on a node with another version of ICU, or none. "
+        + "Pass StringComparer.Ordinal or StringComparison.Ordinal, or use a replicated map.");
 
     private static DiagnosticDescriptor Rule(string id, string title, string message) =>
         new(id, title, message, "Determinism", DiagnosticSeverity.Warning, isEnabledByDefault: true);

@@ -116,4 +116,15 @@ internal static class Symbols
             value is ITupleOperation values ? values.Elements.ElementAtOrDefault(tuple.Elements.IndexOf(target)) : value,
         _ => null,
     };
+
+    /// <summary>The initializer of a variable that is never assigned again; otherwise null.</summary>
+    /// <remarks>The declaration must end before the use, because code that does not compile can define a variable by itself.</remarks>
+    public static IOperation? OnlyValue(this ILocalReferenceOperation use)
+    {
+        var code = use.Ancestors().Last().Descendants().ToList();
+        return code.Any(other => other.Symbol().IsSame(use.Local) && other.AssignedValue() is not null) ? null
+            : code.OfType<IVariableDeclaratorOperation>()
+                .FirstOrDefault(found => found.Symbol.IsSame(use.Local) && found.Syntax.Span.End <= use.Syntax.SpanStart)
+                ?.Initializer?.Value;
+    }
 }
