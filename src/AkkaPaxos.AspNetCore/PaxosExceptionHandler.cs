@@ -10,7 +10,8 @@ namespace AkkaPaxos.Hosting;
 public static class PaxosExceptionHandler
 {
     /// <summary>
-    /// Answers a request whose handler throws a <see cref="PaxosException"/> with status 503 and problem details (RFC 9457). Their member
+    /// Answers a request whose handler throws a <see cref="PaxosException"/> with problem details (RFC 9457). The status is 422 for a
+    /// <see cref="HandlerException"/>, 409 for a refused command, and 503 if a retry through another node may succeed. The member
     /// <c>outcomeUnknown</c> is <see cref="PaxosException.IsOutcomeUnknown"/>. Other exceptions pass through.
     /// </summary>
     /// <remarks>
@@ -43,8 +44,14 @@ public static class PaxosExceptionHandler
     {
         Dictionary<string, object?> members = new() { ["outcomeUnknown"] = failure.IsOutcomeUnknown };
         if (showsReason) members["reason"] = failure.Message;
+        var status = failure switch
+        {
+            HandlerException => StatusCodes.Status422UnprocessableEntity,
+            CommandRefusedException { IsTemporary: false } => StatusCodes.Status409Conflict,
+            _ => StatusCodes.Status503ServiceUnavailable,
+        };
         // The handler may have made other calls before, so the text speaks only of the one that failed.
-        return Results.Problem(statusCode: StatusCodes.Status503ServiceUnavailable, extensions: members, detail: failure.IsOutcomeUnknown
+        return Results.Problem(statusCode: status, extensions: members, detail: failure.IsOutcomeUnknown
             ? "The operation may or may not have been executed. Retry it only if it is idempotent."
             : "The operation was not executed.");
     }

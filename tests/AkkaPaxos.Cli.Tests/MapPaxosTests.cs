@@ -143,13 +143,16 @@ public sealed class MapPaxosTests : WebServiceTestBase
     }
 
     [Fact]
-    public async Task A_PaxosException_becomes_a_503_that_says_whether_the_outcome_is_unknown()
+    public async Task A_PaxosException_becomes_a_503_with_its_outcome_unless_the_command_was_rejected()
     {
         await using var app = Empty();
         app.UsePaxosExceptionHandler();
         app.MapGet("/unknown", string () => throw new OutcomeUnknownException("at 10.0.0.1"));
         app.MapGet("/refused", string () => throw new OverloadedException("at 10.0.0.1"));
-        app.MapGet("/other", string () => throw new InvalidOperationException());
+        app.MapGet("/422", string () => throw new HandlerException("SoldOut", ""));
+        app.MapGet("/409", string () => throw new CommandRefusedException(""));
+        app.MapGet("/503", string () => throw new CommandRefusedException("") { IsTemporary = true });
+        app.MapGet("/500", string () => throw new InvalidOperationException());
         Assert.Contains("call builder.AddPaxos()", Assert.Throws<InvalidOperationException>(() => app.MapPaxos()).Message);
         await app.StartAsync();
         foreach (var (path, isUnknown) in ((string, bool)[])[("/unknown", true), ("/refused", false)])
@@ -160,8 +163,11 @@ public sealed class MapPaxosTests : WebServiceTestBase
                 (response.StatusCode, response.Content.Headers.ContentType?.MediaType, (bool)JsonNode.Parse(body)!["outcomeUnknown"]!));
             Assert.DoesNotContain("10.0.0.1", body);
         }
-        using var other = await Http.GetAsync($"{app.Urls.Single()}/other");
-        Assert.Equal(HttpStatusCode.InternalServerError, other.StatusCode);
+        foreach (var status in (int[])[422, 409, 503, 500])
+        {
+            using var response = await Http.GetAsync($"{app.Urls.Single()}/{status}");
+            Assert.Equal(status, (int)response.StatusCode);
+        }
 
         static WebApplication Empty()
         {

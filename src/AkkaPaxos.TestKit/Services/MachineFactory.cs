@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using AkkaPaxos.Typed;
 
@@ -8,6 +9,7 @@ internal sealed class MachineFactory
 {
     private readonly Func<ReplicatedStateMachine> _create;
     private readonly ConditionalWeakTable<ReplicatedStateMachine, object?> _created = [];
+    private readonly ConcurrentDictionary<string, bool> _unsavedChanges = [];
 
     /// <exception cref="ArgumentException">The factory does not return new instances.</exception>
     public MachineFactory(Func<ReplicatedStateMachine> create)
@@ -24,6 +26,17 @@ internal sealed class MachineFactory
 
     public bool IsOnDisk { get; }
 
-    public ReplicatedStateMachine Create() => _create() is { } machine && _created.TryAdd(machine, null) ? machine
-        : throw new ArgumentException("the factory must return a new state machine on every call, as in () => new Seats(...)");
+    /// <summary>The warning about a handler that has changed a copy without saving it; null if there was none.</summary>
+    public string? UnsavedChange => _unsavedChanges.Keys.Min(StringComparer.Ordinal);
+
+    public ReplicatedStateMachine Create()
+    {
+        if (_create() is not { } machine || !_created.TryAdd(machine, null))
+            throw new ArgumentException("the factory must return a new state machine on every call, as in () => new Seats(...)");
+        machine.Executor.UnsavedChanges.Warn = problem =>
+        {
+            if (_unsavedChanges.TryAdd(problem, true)) Console.Error.WriteLine($"warning: {problem}");
+        };
+        return machine;
+    }
 }

@@ -18,6 +18,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
 
+    public string? SlowCall => Inner.SlowCall;
+
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);

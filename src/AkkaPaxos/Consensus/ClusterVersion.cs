@@ -10,6 +10,9 @@ internal enum ProtocolVersion
 
     /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
     Stamps = 3,
+
+    /// <summary>The first revision of the rules by which typed state machines execute commands.</summary>
+    TypedRevision = 4,
 }
 
 /// <summary>
@@ -21,7 +24,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.Stamps;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.TypedRevision;
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
@@ -32,6 +35,9 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether the group may go idle. An older node would take the rare heartbeats for a failure, and start an election.</summary>
     public bool HasIdleMode => IsAtLeast(ProtocolVersion.Stamps);
+
+    /// <summary>Whether a typed state machine may switch to the revised rules.</summary>
+    public bool HasTypedRevision => IsAtLeast(ProtocolVersion.TypedRevision);
 
     /// <summary>Records the highest version that a node supports, from its latest hello.</summary>
     public void SetSupported(NodeId node, ProtocolVersion version) =>

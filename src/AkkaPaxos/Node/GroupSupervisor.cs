@@ -100,6 +100,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly TickSource _ticks;
     private GroupState _state;
     private bool _isQuiescent;
+    private string? _loggedSlowCall;
     private NodeFailedException? _whyStopped;
     private readonly List<(IActorRef Asker, object Reply)> _awaitingStop = [];
     private HoldGroup? _nextHold; // it arrived while the roles were stopping
@@ -562,6 +563,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
         if (_roles.Find(r => r.Name == "acceptor")?.HasReadJournal != false) _skips.MarkJournalRead();
         ResumeIfSkipped();
+        LogSlowCall();
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
         ReportWhetherServed();
         _servedChecks = _gate.Admissibility.OthersSuffice ? _servedChecks + 1 : 0;
@@ -580,6 +582,13 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
         else if (_settings.Recovers && _fetchableChecks >= ChecksUntilConfirmed && MayRun
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
+    }
+
+    private void LogSlowCall()
+    {
+        var call = _health.SlowCall;
+        if (call is not null && call != _loggedSlowCall) _log.Warning("in group {0}, {1}", _settings.Group, call);
+        _loggedSlowCall = call;
     }
 
     // A removed node stops only once the others no longer need its data: see DiskGate.IsDismissed.
@@ -635,7 +644,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     // Nothing runs without the disk, so its problem comes before those of the roles.
     private string? Problem() => _whyStopped?.Message ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
-        ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null);
+        ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null) ?? _health.SlowCall;
 
     // Unlike Problem, this leaves out recovery from disk and waiting for other nodes.
     private string? LocalFault() => _whyStopped?.Message ?? ReplicaProblem() ?? AllRoles

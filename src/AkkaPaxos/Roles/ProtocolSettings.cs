@@ -42,6 +42,7 @@ public sealed record ProtocolSettings
         SnapshotBytes = section.Size("snapshot.bytes");
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
         VerifyReplay = section.Switch("verify-replay");
+        VerifyValues = section.Switch("verify-values");
         Sessions = section.Whole("sessions");
         Trace = section.Whole("trace-slots", min: 0) > 0;
         if (LeaderTimeoutFactor <= 1) throw section.Wrong("leader.timeout-factor", "more than 1");
@@ -133,6 +134,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Whether a restarted replica stops if replaying the log produces other answers or another state than before.</summary>
     internal bool VerifyReplay { get; init; }
+
+    /// <summary>Whether the typed calls and upgrades that this node submits fail if a value would not read back as written.</summary>
+    internal bool VerifyValues { get; init; }
 
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }

@@ -23,6 +23,15 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The <see cref="Command.Client"/> of upgrade records, whose sequence is the target version.</summary>
     public const long Client = -1;
 
+    /// <summary>The record that sets <see cref="IsRevised"/>. Release 6e401e89 takes it for a version that it lacks, and stops.</summary>
+    public static Command RevisionRecord { get; } = new(Client, 1L << 32, 0, default);
+
+    /// <summary>
+    /// Whether a typed state machine follows the current rules, which verify values and encode them alike on every machine. Until all
+    /// members support them, and when it replays older slots, it must reproduce the states and results of release 6e401e89.
+    /// </summary>
+    public bool IsRevised { get; private set; }
+
     /// <summary>The highest version that the state machine supports.</summary>
     public int Supported { get; } = SupportedBy(application);
 
@@ -40,21 +49,24 @@ internal sealed class GroupVersion(IStateMachine application)
         machine is IVersionedStateMachine versioned ? Math.Max(1, versioned.Version) : 1;
 
     /// <summary>The record that upgrades the group to a version.</summary>
-    public static Command RecordOf(int target) => new(Client, target, 0, default);
+    public static Command RecordOf(int target, bool verifiesValues = false) =>
+        new(Client, target, 0, verifiesValues ? new byte[] { 1 } : []);
 
     /// <summary>Whether executing an upgrade record would change nothing.</summary>
-    public bool Covers(Command record) => record.Sequence <= Attempted;
+    public bool Covers(Command record) => record.Sequence == RevisionRecord.Sequence ? IsRevised : record.Sequence <= Attempted;
 
     /// <summary>Executes an upgrade record.</summary>
     /// <exception cref="UnsupportedVersionException">The state machine does not support its target.</exception>
     public void Execute(Command record, AppliedAt at)
     {
+        IsRevised |= record.Sequence == RevisionRecord.Sequence;
         if (Covers(record)) return;
         var target = (int)Math.Min(record.Sequence, int.MaxValue);
         if (target > Supported) throw new UnsupportedVersionException(target, Supported);
         try
         {
-            ((IVersionedStateMachine)application).Upgrade(Current, at with { Version = target });
+            var upgraded = at with { Version = target, VerifiesUpgrade = !record.Operation.IsEmpty };
+            ((IVersionedStateMachine)application).Upgrade(Current, upgraded);
             (Current, Failure) = (target, null);
         }
         catch (UpgradeRolledBackException e)
@@ -66,6 +78,7 @@ internal sealed class GroupVersion(IStateMachine application)
 
     public void Save(Proto.State state)
     {
+        state.IsRevised = IsRevised;
         if (Attempted == 1) return;
         (state.MachineVersion, state.AttemptedVersion, state.UpgradeFailure) = (Current, Attempted, Failure?.Message ?? "");
     }
@@ -75,6 +88,7 @@ internal sealed class GroupVersion(IStateMachine application)
     {
         if (state.MachineVersion > Supported) throw new UnsupportedVersionException(state.MachineVersion, Supported);
         (Current, Attempted) = (Math.Max(1, state.MachineVersion), Math.Max(1, state.AttemptedVersion));
+        IsRevised = state.IsRevised;
         Failure = Attempted > Current ? new UpgradeRolledBackException(state.UpgradeFailure, null) : null;
     }
 }

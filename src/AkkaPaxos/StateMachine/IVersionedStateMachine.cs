@@ -32,4 +32,7 @@ internal interface IHasContract : IVersionedStateMachine
 
     /// <summary>Why this release would misread the state that it has just loaded; null if it would not.</summary>
     string? WhyUnreadable();
+
+    /// <summary>Names the command or query that has been running for seconds; null if there is none. Any thread may read it.</summary>
+    string? SlowCall => null;
 }

@@ -14,6 +14,7 @@ public class ReplicatedState
     internal const int Version = 4;
     // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it.
     private const int ExtendedVersion = 5;
+    private const int RevisedVersion = 6;
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
@@ -104,6 +105,7 @@ public class ReplicatedState
         sum = Mix(sum, (ulong)_sessions.Evicted);
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
+        if (GroupVersion.IsRevised) sum = Mix(sum, RevisedVersion);
         if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
@@ -156,7 +158,7 @@ public class ReplicatedState
         {
             if (commands[i].Client != GroupVersion.Client) continue;
             GroupVersion.Execute(commands[i], _at);
-            _at = _at with { Version = GroupVersion.Current };
+            _at = _at with { Version = GroupVersion.Current, IsRevised = GroupVersion.IsRevised };
             if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
         }
     }
@@ -335,7 +337,8 @@ public class ReplicatedState
         var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
-            Version = GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version,
+            Version = GroupVersion.IsRevised ? RevisedVersion
+                : GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version,
             SlotOut = SlotOut,
             Checksum = checksum,
             StableChecksum = digest.State,
@@ -388,14 +391,18 @@ public class ReplicatedState
         {
             throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
-        if (state.Version is not (Version or ExtendedVersion) || state.SlotOut < 1)
+        if (state.Version is < Version or > RevisedVersion || state.SlotOut < 1)
             throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
-                + $"version {Version} and {ExtendedVersion}");
+                + $"version {Version} to {RevisedVersion}");
         GroupVersion.Restore(state);
         Skips.Restore(state);
         _sessions.Restore(state);
         SlotOut = state.SlotOut;
-        _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs)) { Version = GroupVersion.Current };
+        _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs))
+        {
+            Version = GroupVersion.Current,
+            IsRevised = GroupVersion.IsRevised,
+        };
         // A state without configurations is of the members that founded the cluster.
         if (state.Configurations.Count > 0)
         {

@@ -7,6 +7,6 @@ public interface ICommand;
 /// <typeparam name="TResult">The result.</typeparam>
 public interface ICommand<TResult> : ICommand;
 
-/// <summary>A request that reads a <see cref="ReplicatedStateMachine"/>. It is not logged, and runs only on the calling node.</summary>
+/// <summary>A request that reads a <see cref="ReplicatedStateMachine"/>. It is not logged, and runs on one replica.</summary>
 /// <typeparam name="TResult">The result.</typeparam>
 public interface IQuery<TResult>;

@@ -25,5 +25,5 @@ public class QueryContext
     /// <summary>The id of the <see cref="ReplicatedEntity"/>; empty in any other state machine.</summary>
     public string EntityId => Transaction.Entity;
 
-    private protected Transaction Transaction { get; }
+    internal Transaction Transaction { get; }
 }

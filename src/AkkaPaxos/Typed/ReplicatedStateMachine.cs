@@ -51,7 +51,7 @@ public abstract class ReplicatedStateMachine
     protected ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1, int? until = null) where TKey : notnull
     {
         var keys = KeyCodec.For(typeof(TKey));
-        return new(Declare(name, since, until, $"map by {keys.Shape}", typeof(TValue)), keys);
+        return new(Declare(name, since, until, $"map by {keys.Shape}", typeof(TValue), typeof(TKey)), keys);
     }
 
     /// <summary>Declares a first-in, first-out queue.</summary>
@@ -61,16 +61,16 @@ public abstract class ReplicatedStateMachine
     protected ReplicatedQueue<T> Queue<T>(string name, int since = 1, int? until = null) =>
         new(Declare(name, since, until, "queue", typeof(T)));
 
-    private CollectionRows Declare(string name, int since, int? until, string kind, Type values) =>
-        Executor.AddCollection(name, Contract.AddCollection(name, new VersionRange(since, until ?? long.MaxValue), kind, values));
+    private CollectionRows Declare(string name, int since, int? until, string kind, Type values, Type? keys = null) =>
+        Executor.AddCollection(name, Contract.AddCollection(name, new VersionRange(since, until ?? long.MaxValue), kind, values, keys));
 
     /// <summary>Registers the handler of a command with a result.</summary>
     protected void Command<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler) where TCommand : ICommand<TResult> =>
-        Contract.Add(Handler.OfCommand(handler, Contract.Serializer));
+        Contract.Add(Handler.OfCommand(handler, Contract.Codec));
 
     /// <summary>Registers the handler of a command without a result.</summary>
     protected void Command<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand =>
-        Contract.Add(Handler.OfCommand(handler, Contract.Serializer));
+        Contract.Add(Handler.OfCommand(handler, Contract.Codec));
 
     /// <summary>Registers the handler of a query.</summary>
     protected void Query<TQuery, TResult>(Func<TQuery, TResult> handler) where TQuery : IQuery<TResult>
@@ -81,7 +81,7 @@ public abstract class ReplicatedStateMachine
 
     /// <summary>Registers the handler of a query that needs the log's time or slot.</summary>
     protected void Query<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler) where TQuery : IQuery<TResult> =>
-        Contract.Add(Handler.OfQuery(handler, Contract.Serializer));
+        Contract.Add(Handler.OfQuery(handler, Contract.Codec));
 
     /// <summary>
     /// Registers a step that converts the state to a version. It runs once, when every member supports that version; in a
@@ -90,6 +90,15 @@ public abstract class ReplicatedStateMachine
     /// <param name="version">The version, from 2.</param>
     /// <param name="step">The conversion.</param>
     protected void OnUpgrade(int version, Action<CommandContext> step) => Contract.AddUpgrade(version, step);
+
+    /// <summary>
+    /// Registers the conversion of pending timers to a version, which runs before that version's <see cref="OnUpgrade"/> step. If a version
+    /// replaces a property of a pending timer's command, the upgrade fails without one.
+    /// </summary>
+    /// <param name="version">The version, from 2.</param>
+    /// <param name="convert">Receives a timer's command, with its removed properties, and returns the one to execute instead.</param>
+    protected void OnUpgradeTimer<TCommand>(int version, Func<TCommand, ICommand> convert) where TCommand : ICommand =>
+        Contract.AddTimerUpgrade(version, convert);
 
     int IVersionedStateMachine.Version => Contract.Version;
 
@@ -102,6 +111,8 @@ public abstract class ReplicatedStateMachine
     ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
 
     string? IHasContract.WhyUnreadable() => Executor.WhyUnreadable();
+
+    string? IHasContract.SlowCall => Executor.SlowCall;
 
     void IVersionedStateMachine.Upgrade(int fromVersion, AppliedAt at) => Executor.Upgrade(fromVersion, at);
 

@@ -28,7 +28,7 @@ public sealed class RecordedLogTests : IDisposable
 
     [Fact]
     public void The_file_has_a_readable_line_for_each_command() => Assert.Matches("""
-        ^{"slot":2,"epoch":1,"time":"1970-01-02T00:00:00.000Z","version":1,"command":"Deposit","content":{"Amount":2},"result":3,"checksum":
+        ^{"slot":2,"epoch":1,"time":"1970-01-02T00:00:00.000Z","version":1,"command":"Deposit","content":{"Amount":2},.*"result":3,"check
         """, File.ReadAllLines(_path)[3]);
 
     [Fact]

@@ -143,4 +143,38 @@ public sealed class SimulatorTests
             Query<Balance, int>(_ => _balance);
         }
     }
+
+    private sealed record Join : ICommand;
+
+    [Since(2)]
+    private sealed record Draw : ICommand<Guid>;
+
+    private sealed class Careless : ReplicatedStateMachine
+    {
+        public Careless(StringComparer comparer) : base(version: 2)
+        {
+            var names = Value<HashSet<string>>("names");
+            Command<Join>((_, _) => (names.Value ??= new(comparer)).Add("ann"));
+            Command<Draw, Guid>((_, context) => context.NewGuid());
+        }
+    }
+
+    [Fact]
+    public void Value_that_would_not_read_back_and_an_unsaved_change_are_caught()
+    {
+        Assert.Contains("would lose its comparer", FailureWith(StringComparer.OrdinalIgnoreCase, Short));
+        Assert.Contains("the change is lost", FailureWith(StringComparer.Ordinal, Short with { FailOnUnsavedChange = true }));
+
+        static string FailureWith(StringComparer comparer, SimulatorOptions options) => Assert.Throws<SimulationFailedException>(
+            () => Simulator.Run(() => new Careless(comparer), _ => new Join(), options)).Message;
+    }
+
+    [Fact]
+    public void Saved_log_replays_the_random_values_of_a_versioned_command()
+    {
+        var path = Path.GetTempFileName();
+        Simulator.Run(() => new Careless(StringComparer.Ordinal), _ => new Draw(), Short).Save(path);
+        RecordedLog.Load(path).Replay(() => new Careless(StringComparer.Ordinal), state => Assert.Equal(2, state.Version));
+        File.Delete(path);
+    }
 }

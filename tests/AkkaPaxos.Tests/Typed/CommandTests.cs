@@ -1,6 +1,7 @@
 using System.Globalization;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.StateMachine;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Tests.Typed;
 
@@ -213,5 +214,36 @@ public sealed class CommandTests
         Assert.Throws<FormatException>(() => other.Run(_ => throw new FormatException("another wording"), once));
         Assert.Throws<FormatException>(() => _driver.Run(_ => _total.Value = 1, once));
         Assert.Equal(other.Raw.Checksum, _driver.Raw.Checksum);
+    }
+
+    [Fact]
+    public void Type_of_a_kept_exception_survives_a_snapshot_but_is_not_in_the_checksum()
+    {
+        var (once, other) = (new CommandOptions { IdempotencyKey = "k" }, new Driver<Open>(new Open()));
+        Assert.Throws<SoldOutException>(() => _driver.Run(_ => throw new SoldOutException(), once));
+        Assert.Throws<FormatException>(() => other.Run(_ => throw new FormatException(), once));
+        var restored = _driver.RestoredInto(new Open());
+        Assert.Equal(other.Raw.Checksum, restored.Raw.Checksum);
+        Assert.Equal("sold out", Assert.Throws<SoldOutException>(() => restored.Run(_ => { }, once)).Message);
+        foreach (var driver in new[] { other, restored })
+        {
+            driver.Wait(once.IdempotencyKeyLifetime);
+            driver.Run(_ => { }, new() { IdempotencyKey = "next" });
+        }
+        Assert.Equal(other.Snapshot(), restored.Snapshot());
+    }
+
+    private sealed class SoldOutException() : Exception("sold out");
+
+    [Fact]
+    public void Command_of_a_master_is_refused_after_one_of_a_later_master()
+    {
+        Assert.Equal([0, 0, 0, 7, 0], new long[] { 5, 7, 7, 5, 0 }.Select(epoch =>
+        {
+            var call = AkkaPaxos.Typed.Proto.Call.Parser.ParseFrom(_driver.Encode(new Add(1)));
+            call.MasterEpoch = epoch;
+            return _driver.Parse(_driver.Apply(call.ToByteArray())).MasterEpoch;
+        }).ToList());
+        AssertTotal(4);
     }
 }

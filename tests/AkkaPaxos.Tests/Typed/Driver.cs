@@ -6,15 +6,16 @@ using Calls = AkkaPaxos.Typed.Proto;
 namespace AkkaPaxos.Tests.Typed;
 
 /// <summary>Calls a typed state machine as a replica would, one command per slot.</summary>
-internal sealed class Driver<T>(T machine) where T : ReplicatedStateMachine
+internal sealed class Driver<T>(T machine, bool verifiesValues = true) where T : ReplicatedStateMachine
 {
-    private readonly CallCodec _codec = new(machine.Contract);
+    private readonly CallCodec _codec = new(machine.Contract, verifiesValues);
 
     public T Machine => machine;
 
     public IStateMachine Raw => machine;
 
-    public AppliedAt At { get; set; } = new(0, 1, new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    public AppliedAt At { get; set; } =
+        new(0, 1, new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero)) { IsRevised = true, VerifiesUpgrade = verifiesValues };
 
     public string Entity { get; set; } = "";
 
@@ -29,7 +30,10 @@ internal sealed class Driver<T>(T machine) where T : ReplicatedStateMachine
 
     public void Submit(ICommand command, CommandOptions? options = null) => CallCodec.Succeeded(Parse(Apply(Encode(command, options))));
 
-    public TResult Query<TResult>(IQuery<TResult> query) => _codec.Result<TResult>(Parse(Raw.Query(Addressed(_codec.Query(query)), At)));
+    public TResult Query<TResult>(IQuery<TResult> query) => QueryAt(this, query);
+
+    public TResult QueryAt<TOther, TResult>(Driver<TOther> replica, IQuery<TResult> query) where TOther : ReplicatedStateMachine =>
+        _codec.Result<TResult>(Parse(replica.Raw.Query(Addressed(_codec.Query(query)), replica.At)));
 
     public void Upgrade(int version) => ((IVersionedStateMachine)machine).Upgrade(At.Version, At = At with { Version = version });
 
@@ -54,7 +58,7 @@ internal sealed class Driver<T>(T machine) where T : ReplicatedStateMachine
         return call.ToByteArray();
     }
 
-    private static Calls.Reply Parse(ReadOnlyMemory<byte> reply) => Calls.Reply.Parser.ParseFrom(reply.Span);
+    public Calls.Reply Parse(ReadOnlyMemory<byte> reply) => Calls.Reply.Parser.ParseFrom(reply.Span);
 }
 
 /// <summary>A state machine that a test declares inline, and whose handlers run the test's own code.</summary>
@@ -85,6 +89,11 @@ internal class Open : ReplicatedStateMachine
     public ReplicatedQueue<T> Queue<T>(string name) => base.Queue<T>(name);
 
     public void Handle<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand => Command(handler);
+
+    public void Answer<TQuery, TResult>(Func<TQuery, TResult> handler) where TQuery : IQuery<TResult> => Query(handler);
+
+    public void ConvertTimers<TCommand>(int version, Func<TCommand, ICommand> convert) where TCommand : ICommand =>
+        OnUpgradeTimer(version, convert);
 
     public new void OnUpgrade(int version, Action<CommandContext> step) => base.OnUpgrade(version, step);
 }

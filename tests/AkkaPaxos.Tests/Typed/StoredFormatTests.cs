@@ -95,4 +95,72 @@ public sealed class StoredFormatTests
         _first.Run(context => context.CancelTimer("reminder"));
         _first.RestoredInto(With<Order>());
     }
+
+    [JsonConverter(typeof(JsonStringEnumConverter))]
+    private enum Misspelled { Payed }
+
+    [JsonConverter(typeof(JsonStringEnumConverter))]
+    private enum Respelled { [WireName("Payed")] Paid }
+
+    [JsonConverter(typeof(JsonStringEnumConverter))]
+    private enum Mapped { [WireName("Payed"), JsonStringEnumMemberName("Payed")] Paid }
+
+    private sealed record Reusing(Status Status, [Since(2)] int Cents, [Since(3)] int Euros);
+
+    private sealed record Demanding(int Euros, Status Status)
+    {
+        public required string Note { get; init; }
+    }
+
+    // Returns the entry as the second release reads it, or why that refuses the state.
+    private static string Change<TKey, TValue, TNewKey, TNewValue>(TKey key, TValue value) where TKey : notnull where TNewKey : notnull
+    {
+        var (first, second, read) = (new Driver<Open>(new Open()), new Open(), "");
+        var (before, after) = (first.Machine.Map<TKey, TValue>("map"), second.Map<TNewKey, TNewValue>("map"));
+        // As written by release 6e401e89. Any later command adds the details.
+        first.At = first.At with { IsRevised = false };
+        first.Run(_ => before[key] = value);
+        first.At = first.At with { IsRevised = true };
+        first.Run(_ => { });
+        return Record.Exception(() => first.RestoredInto(second).Look(_ => read = $"{after.Single()}"))?.Message ?? read;
+    }
+
+    [Fact]
+    public void Change_of_a_detail_is_refused_or_reads_what_was_written()
+    {
+        Assert.Contains("\"key: Paid = 1\"", Change<Status, int, Shifted, int>(Status.Paid, 1));
+        Assert.Contains("\"key.Item2: Paid = 1\"", Change<(int, Status), int, (int, Shifted), int>((1, Status.Paid), 1));
+        Assert.Contains("key: up to Int64", Change<long, int, int, int>(1, 1));
+        Assert.Contains("$: up to Int64", Change<int, long, int, int>(1, 1));
+        Assert.Contains("may be negative", Change<int, int, int, ulong>(1, 1));
+        Assert.Contains("may be null", Change<int, int?, int, int>(1, 1));
+        Assert.Contains("tuple of 2", Change<int, (int, int), int, (int, int, int)>(1, (1, 2)));
+        Assert.Contains("written as \"Payed\"", Change<int, Misspelled, int, Respelled>(1, default));
+        Assert.Equal("[1, Paid]", Change<int, Misspelled, long, Mapped>(1, default));
+        Assert.Equal("[Settled, 1]", Change<Status, uint, Extended, long?>(Status.Paid, 1));
+        Assert.StartsWith("[1, Demanding { Euros = 5,", Change<int, Order, int, Demanding>(1, new(5, Status.Paid)));
+    }
+
+    [Fact]
+    public void Name_of_a_removed_property_cannot_be_used_again()
+    {
+        var upgraded = _first.RestoredInto(With<Migrating>(version: 2));
+        upgraded.Upgrade(2);
+        Assert.Contains("before \"$.Euros\" was removed",
+            Assert.Throws<UnsupportedVersionException>(() => upgraded.RestoredInto(With<Reusing>(version: 3))).Message);
+    }
+
+    [Fact]
+    public void Widening_an_integer_changes_neither_contract_nor_checksum()
+    {
+        Assert.Equal(After(1), After(1L));
+
+        static (ulong, ulong) After<T>(T value)
+        {
+            var driver = new Driver<Open>(new Open());
+            var stored = driver.Machine.Value<T>("number");
+            driver.Run(_ => stored.Value = value);
+            return (driver.Machine.Contract.HashAt(1), driver.Raw.Checksum);
+        }
+    }
 }

@@ -64,6 +64,9 @@ public sealed class TypedNodeTests : GroupsTestBase
         IReplicated<Sum>[] sums = [.. nodes.Select(SumOf)];
         var once = new CommandOptions { IdempotencyKey = "request" };
         Assert.Equal(new[] { 1, 1, 1 }, await Task.WhenAll(sums.Select(sum => sum.SubmitAsync(new Deposit(1), once))));
+        var strict = once with { RefuseReusedKey = true };
+        Assert.Equal((1, 1), (await sums[0].SubmitAsync(new Deposit(2), once), await sums[0].SubmitAsync(new Deposit(1), strict)));
+        await Assert.ThrowsAsync<CommandRefusedException>(() => sums[0].SubmitAsync(new Deposit(2), strict));
         await Assert.ThrowsAsync<ArgumentException>(() => sums[1].SubmitAsync(new Deposit(-5)));
         Assert.InRange(await sums[2].QueryAsync(new Now()), DateTimeOffset.UtcNow - InTime, DateTimeOffset.UtcNow);
 
@@ -126,5 +129,41 @@ public sealed class TypedNodeTests : GroupsTestBase
             await accounts["3"].QueryAsync(new Total(), new() { Consistency = ReadConsistency.Local }) == 103);
         Assert.Equal(4, await accounts["4"].QueryAsync(new Total()));
         Assert.Contains("is an entity", Assert.ThrowsAny<ConfigurationException>(() => Replicated.Get<Account>(group)).Message);
+    }
+
+    [Fact]
+    public async Task Epoch_of_the_master_fences_the_entities_of_every_group()
+    {
+        var node = Start(1, 1, Group(typeof(Account), "count = 2, call-timeout = 60s, leader { timeout = 1s, read-lease = 800ms }"));
+        var (accounts, master, epoch) = (Replicated.GetEntities<Account>(node, "g"), Paxos.Get(node, "g-1").Master, 0L);
+        await Eventually.Holds(() => (epoch = master.Epoch) > 0);
+        foreach (var account in Enumerable.Range(1, 8).Select(id => accounts[$"{id}"]))
+        {
+            await Assert.ThrowsAsync<EpochOverException>(() => account.SubmitAsync(new Deposit(1), new() { Epoch = epoch + 1 }));
+            Assert.Equal(1, await account.SubmitAsync(new Deposit(1), new() { Epoch = epoch }));
+        }
+        await using var log = Paxos.Get(node, "g-2").Log.ReadAsync(1, Soon).GetAsyncEnumerator();
+        Assert.True(await log.MoveNextAsync());
+        Assert.Equal(epoch, AkkaPaxos.Typed.Proto.Call.Parser.ParseFrom(log.Current.Operation.Span).MasterEpoch);
+    }
+
+    public sealed class Blocking : ReplicatedEntity
+    {
+        public static readonly ManualResetEventSlim Gate = new();
+
+        public Blocking() => Command<Deposit, int>((_, _) => Gate.Wait(TimeSpan.FromMinutes(1)) ? 1 : 0);
+    }
+
+    [Fact]
+    public async Task Status_names_a_handler_that_blocks_its_replica()
+    {
+        var node = Start(1, 1, Group(typeof(Blocking), "count = 1, call-timeout = 60s"));
+        var call = Replicated.GetEntities<Blocking>(node, "g")["ann"].SubmitAsync(new Deposit(1));
+        var (group, problem) = (Paxos.GetAll(node)[0], "");
+        await Eventually.Holds(async () => (problem = $"{(await group.Status()).Problem}").Contains("Deposit"));
+        Blocking.Gate.Set();
+        Assert.Matches("^command Deposit in slot \\d+ has been running for more than 5 s on entity \"ann\"", problem);
+        Assert.Equal(1, await call);
+        await Eventually.Holds(async () => (await group.Status()).Problem is null);
     }
 }

@@ -65,7 +65,7 @@ public sealed class VersionTests
             Assert.Equal(_old.Snapshot(), _new.Snapshot());
         }
         var read = _new.Query(new Release2.Get())!;
-        Assert.Equal((-1, "none"), (read.Born, read.Tags.Single()));
+        Assert.Equal((31, -1, "none"), (read.Age, read.Born, read.Tags.Single()));
         Assert.Equal(ContractOf(_old.Machine, 1), ContractOf(_new.Machine, 1));
         Assert.NotEqual(ContractOf(_new.Machine, 1), ContractOf(_new.Machine, 2));
     }

@@ -68,6 +68,10 @@ internal static class LogFile
             if (call.Groups > 0) json.WriteNumber("groups", call.Groups);
             json.WriteString("command", call.Name);
             WriteBytes(json, "content", call.Content);
+            // Every field of a call is needed, because its bytes seed context.Random.
+            if (call.Version > 0) json.WriteNumber("callerVersion", call.Version);
+            if (call.Since > 0) json.WriteNumber("since", call.Since);
+            if (call.Until > 0) json.WriteNumber("until", call.Until);
             if (call.IdempotencyKey.Length > 0)
             {
                 json.WriteString("idempotencyKey", call.IdempotencyKey);
@@ -79,6 +83,8 @@ internal static class LogFile
                 json.WriteString("due", TimeText(DateTimeOffset.FromUnixTimeMilliseconds(call.DueMs)));
             }
         }
+        if (entry.At.IsRevised) json.WriteNumber("revision", 1);
+        if (entry.Call?.Verify ?? entry.At.VerifiesUpgrade) json.WriteBoolean("verified", true);
         WriteBytes(json, "result", entry.Reply.Result);
         if (entry.Reply.Status == Status.Threw) json.WriteString("threw", entry.Reply.ExceptionType.Split(',')[0]);
         if (entry.Reply.Status == Status.Refused) json.WriteString("refused", entry.Reply.Message);
@@ -166,13 +172,18 @@ internal static class LogFile
         var at = new AppliedAt(line.Number("slot", min: previous?.At.Slot ?? 1), line.Number("epoch"), line.Time("time"))
         {
             Version = line.Version("version"),
+            IsRevised = line.Has("revision") && line.Number("revision", max: 1) == 1,
+            VerifiesUpgrade = line.Has("upgradeFrom") && line.Has("verified"),
         };
         var reply = line.Has("threw") ? new Reply { Status = Status.Threw, ExceptionType = line.Text("threw") }
             : line.Has("refused") ? new Reply { Status = Status.Refused, Message = line.Text("refused") }
             : new Reply { Result = line.Bytes("result") };
         if (line.Has("upgradeFrom"))
             return new RecordedEntry(at, Call: null, reply, line.Hash("checksum")) { FromVersion = line.Version("upgradeFrom") };
-        var call = new Call { Name = line.Text("command"), Content = line.Bytes("content") };
+        var call = new Call { Name = line.Text("command"), Content = line.Bytes("content"), Verify = line.Has("verified") };
+        if (line.Has("callerVersion")) call.Version = line.Version("callerVersion");
+        if (line.Has("since")) call.Since = line.Version("since");
+        if (line.Has("until")) call.Until = line.Version("until");
         if (line.Has("entity")) call.Entity = line.Text("entity");
         if (line.Has("groups")) call.Groups = (int)line.Number("groups", max: int.MaxValue);
         if (line.Has("idempotencyKey"))

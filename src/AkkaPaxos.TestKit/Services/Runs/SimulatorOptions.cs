@@ -27,6 +27,11 @@ public sealed record SimulatorOptions
     /// </summary>
     public int? UpgradeFrom { get; init; }
 
+    /// <summary>
+    /// Whether the run fails if a handler changes a value that it has read, and does not assign it back. By default that prints a warning.
+    /// </summary>
+    public bool FailOnUnsavedChange { get; init; }
+
     /// <summary>Returns the faults for a seed. The default is <see cref="SimulationSettings.Swarm"/>, a random subset.</summary>
     public Func<int, SimulationSettings> Faults { get; init; } = SimulationSettings.Swarm;
 }

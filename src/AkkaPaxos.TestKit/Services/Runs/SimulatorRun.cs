@@ -107,6 +107,7 @@ internal sealed class SimulatorRun : IDisposable
     private void ThrowIfFailed()
     {
         var problem = _check.Problem ?? _cluster.Violations.Select(violation => $"{violation}".ReplaceLineEndings(" ")).FirstOrDefault();
+        if (_options.FailOnUnsavedChange) problem ??= _release.UnsavedChange;
         if (problem is not null) throw new SimulationFailedException(_seed, problem);
     }
 }

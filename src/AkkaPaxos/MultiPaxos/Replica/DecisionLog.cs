@@ -298,6 +298,7 @@ internal sealed class DecisionLog
     public void Resume()
     {
         Uncaptured = 0;
+        _context.Health.TypedMachine.SetTarget(State.Application as IHasContract);
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.
         foreach (var old in _decided.Keys.Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList())
             Forget(old);

@@ -17,7 +17,7 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
     private int _logged = 1;
 
     /// <summary>Whether an upgrade is imminent, so that client calls wait for it.</summary>
-    public bool IsAwaited => Target().Version > Version.Attempted;
+    public bool IsAwaited => Target().Version > Version.Attempted || (IsRevisionDue && log.State.IsUnused);
 
     /// <summary>Why the group is not at the version of this release, if an upgrade failed; otherwise null.</summary>
     public string? Warning => Version.Failure is { } failure && Version.Supported >= Version.Attempted
@@ -27,7 +27,10 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
 
     private GroupVersion Version => log.State.GroupVersion;
 
-    /// <summary>Queues the upgrade record if it is due, and logs the outcome of earlier ones.</summary>
+    private bool IsRevisionDue =>
+        !Version.IsRevised && log.State.Application is IHasContract && context.Membership.Version.HasTypedRevision;
+
+    /// <summary>Queues the upgrade records that are due, and logs the outcome of earlier ones.</summary>
     /// <param name="isRecovering">Whether the replica is still recovering its state.</param>
     /// <returns>Whether there is a record to propose.</returns>
     public bool SubmitIfDue(bool isRecovering)
@@ -36,8 +39,11 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         if (isRecovering || log.IsReplaying || log.Doubt is not null) return false;
         context.Versions?.MarkRunning();
         if (_logged < Version.Attempted) LogOutcome();
-        if (!leadership.IsLed || Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return false;
-        requests.Add(GroupVersion.RecordOf(target), ActorRefs.Nobody, default);
+        if (!leadership.IsLed) return false;
+        var isRevising = IsRevisionDue;
+        if (isRevising) requests.Add(GroupVersion.RevisionRecord, ActorRefs.Nobody, default);
+        if (Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return isRevising;
+        requests.Add(GroupVersion.RecordOf(target, context.Settings.VerifyValues), ActorRefs.Nobody, default);
         return true;
     }
 

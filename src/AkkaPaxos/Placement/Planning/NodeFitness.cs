@@ -40,9 +40,12 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     public bool MayReceive(NodeId node, GroupRecord group)
     {
         if (Suspended.ContainsKey(node) || HasOtherContract(node, group)) return false;
-        // A group is upgraded to the lowest version that its members support.
-        var needed = group.Voters.Min(voter => _releases.GetValueOrDefault((voter, group.Set))?.Version);
-        return !(_releases.GetValueOrDefault((node, group.Set))?.Version < needed);
+        // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
+        return !IsOlder(group.Set) && !IsOlder(ClusterMap.PlacementGroup);
+
+        bool IsOlder(string set) => VersionOf(node, set) < group.Voters.Min(voter => VersionOf(voter, set));
+
+        int? VersionOf(NodeId id, string set) => _releases.GetValueOrDefault((id, set))?.Version;
     }
 
     /// <summary>What an operator has to act on, one line per node.</summary>

@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace AkkaPaxos.Typed;
 
 /// <summary>The caller's side of the wire format: typed messages to operations, and replies to results or exceptions.</summary>
-internal sealed class CallCodec(Contract contract)
+internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
 {
     private const int MaxKeyLength = 1024;
 
@@ -13,7 +13,7 @@ internal sealed class CallCodec(Contract contract)
     public Proto.Call Command(ICommand command, CommandOptions? options)
     {
         ArgumentNullException.ThrowIfNull(command);
-        var call = CallOf(command, contract.Version);
+        var call = CallOf(contract.HandlerOf(command), command, contract.Version);
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyLength, "options.IdempotencyKey.Length");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);
@@ -22,33 +22,42 @@ internal sealed class CallCodec(Contract contract)
     }
 
     /// <exception cref="ArgumentException">The query has no handler.</exception>
-    public Proto.Call Query<TResult>(IQuery<TResult> query) =>
-        CallOf(query ?? throw new ArgumentNullException(nameof(query)), int.MaxValue);
+    public Proto.Call Query<TResult>(IQuery<TResult> query)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var handler = contract.HandlerOf(query);
+        var call = CallOf(handler, query, int.MaxValue);
+        if (!handler.IsCommand) contract.QueryFormatOf(handler).AddTo(call);
+        return call;
+    }
 
     /// <summary>Decodes the result of a reply, or throws its exception.</summary>
     public TResult Result<TResult>(Proto.Reply reply) =>
-        contract.Serializer.Deserialize<TResult>(Succeeded(reply).Result.Span, int.MaxValue);
+        contract.Codec.Decode<TResult>(Succeeded(reply).Result.Span, CodecRules.AllVersions);
 
     /// <summary>Returns a reply, or throws its exception.</summary>
     public static Proto.Reply Succeeded(Proto.Reply reply) => reply.Status == Proto.Status.Ok ? reply : throw Replies.ExceptionOf(reply);
 
     /// <summary>Decodes an operation that took effect, as its handler saw it.</summary>
+    /// <exception cref="LogTruncatedException">An earlier release archived it, and this one would misread it.</exception>
     public LoggedCommand Logged(LoggedOperation logged)
     {
         var call = Proto.Call.Parser.ParseFrom(logged.Operation.Span);
-        var command = (ICommand)contract.Find(call.Name)!.Decode(call.Content.Span, logged.At.Version);
+        if (contract.Find(call.Name) is not { } handler
+            || (call is { Verify: true, Version: > 0 } && logged.At.IsRevised && contract.Codec.IsJson
+                && OutdatedCommands.Includes(handler, call, logged.At)))
+            throw new LogTruncatedException(logged.At.Slot, logged.At.Slot + 1);
+        var command = (ICommand)handler.DecodeCommand(call, logged.At);
         return new LoggedCommand(logged.At, call.Entity, command, logged.EndsSlot);
     }
 
-    private Proto.Call CallOf(object message, int version)
+    private Proto.Call CallOf(Handler handler, object message, int version) => new()
     {
-        var handler = contract.HandlerOf(message);
-        return new Proto.Call
-        {
-            Name = handler.Name,
-            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(message, version)),
-            Since = handler.Versions.Since > 1 ? handler.Versions.Since : 0,
-            Until = handler.Versions.Until <= int.MaxValue ? (int)handler.Versions.Until : 0,
-        };
-    }
+        Name = handler.Name,
+        Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(message, new CodecRules(1, version, Verifies: verifiesValues))),
+        Since = handler.Versions.Since > 1 ? handler.Versions.Since : 0,
+        Until = handler.Versions.Until <= int.MaxValue ? (int)handler.Versions.Until : 0,
+        Version = contract.Version,
+        Verify = verifiesValues,
+    };
 }

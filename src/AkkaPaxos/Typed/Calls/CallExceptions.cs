@@ -10,10 +10,14 @@ public sealed class DeadlineExceededException(string message, bool isOutcomeUnkn
 }
 
 /// <summary>
-/// A command was not executed: the group's version does not have it, or its idempotency key belongs to another type of command.
+/// A call was not executed: the group's version or release does not have it, or its idempotency key belongs to another command.
 /// </summary>
 /// <param name="message">The reason.</param>
-public sealed class CommandRefusedException(string message) : PaxosException(message);
+public sealed class CommandRefusedException(string message) : PaxosException(message)
+{
+    /// <summary>Whether a node with another release could make the call now.</summary>
+    internal bool IsTemporary { get; init; }
+}
 
 /// <summary>
 /// A handler threw an exception that cannot be recreated from its message, and its changes were rolled back. Callers get any other

@@ -5,9 +5,16 @@ public sealed record CommandOptions
 {
     /// <summary>
     /// A unique name for the request, such as an HTTP Idempotency-Key header; null or empty for none. A repetition through any node is not
-    /// executed, and gets the first outcome, even if its properties differ.
+    /// executed, and gets the first outcome, and a warning is logged if its properties differ. All callers share the keys, so prefix an
+    /// untrusted one with the caller's id.
     /// </summary>
     public string? IdempotencyKey { get; init; }
+
+    /// <summary>
+    /// Whether a command fails with <see cref="CommandRefusedException"/> if its idempotency key was used with other properties. Leave it
+    /// off if a retry may differ, for example in a timestamp.
+    /// </summary>
+    public bool RefuseReusedKey { get; init; }
 
     /// <summary>The minimum time for which the key and its result stay in the replicated state. The default is one hour.</summary>
     public TimeSpan IdempotencyKeyLifetime { get; init; } = TimeSpan.FromHours(1);
@@ -17,7 +24,7 @@ public sealed record CommandOptions
 
     /// <summary>
     /// Executes the command only in this epoch, such as a master's; null for any. After a change of leader the call fails with
-    /// <see cref="Node.EpochOverException"/>.
+    /// <see cref="Node.EpochOverException"/>. Entities with a master service take its epoch, whichever group they are in.
     /// </summary>
     public long? Epoch { get; init; }
 }

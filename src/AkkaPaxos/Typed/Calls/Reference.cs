@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Akka.Event;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -28,12 +29,16 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 
     public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
         codec.Result<TResult>(await SendAsync(codec.Query(query), options?.Timeout, options?.Consistency ?? ReadConsistency.Linearizable,
-            epoch: null, cancellationToken).ConfigureAwait(false));
+            options: null, cancellationToken).ConfigureAwait(false));
 
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
 
     /// <summary>Completes a call's address, and returns its group.</summary>
     protected abstract ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken);
+
+    /// <summary>Returns the epoch that the group must have, or null if the call carries it as a fencing token instead.</summary>
+    protected virtual ValueTask<long?> FenceAsync(Proto.Call call, Paxos group, long epoch, CancellationToken cancellationToken) =>
+        new(epoch);
 
     /// <summary>Throws if a reply says that the call went to the wrong group.</summary>
     protected virtual void VerifyRoute(Proto.Reply reply)
@@ -41,10 +46,10 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
     }
 
     private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
-        SendAsync(codec.Command(command, options), options?.Timeout, read: null, options?.Epoch, cancellationToken);
+        SendAsync(codec.Command(command, options), options?.Timeout, read: null, options, cancellationToken);
 
     private async Task<Proto.Reply> SendAsync(
-        Proto.Call call, TimeSpan? timeout, ReadConsistency? read, long? epoch, CancellationToken cancellationToken)
+        Proto.Call call, TimeSpan? timeout, ReadConsistency? read, CommandOptions? options, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -53,12 +58,15 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
         try
         {
             var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
+            var epoch = options?.Epoch is { } given ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
             isCommandSent = read is null;
             var pending = !isCommandSent ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
                 : epoch is { } required ? group.Submit(call.ToByteArray(), required, deadline.Token)
                 : group.Submit(call.ToByteArray(), deadline.Token);
             var reply = Proto.Reply.Parser.ParseFrom((await pending.ConfigureAwait(false)).Span);
             VerifyRoute(reply);
+            if (reply.MasterEpoch > 0) throw new EpochOverException(call.MasterEpoch, reply.MasterEpoch);
+            if (reply.KeyReused) ReportReusedKey(call, group, options);
             return reply;
         }
         catch (OperationCanceledException e)
@@ -70,6 +78,14 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
                 + (isCommandSent ? " and may still be executed" : "")
                 + "; check that a majority of the nodes is running and reachable", isCommandSent);
         }
+    }
+
+    private static void ReportReusedKey(Proto.Call call, Paxos group, CommandOptions? options)
+    {
+        var problem = $"idempotency key \"{call.IdempotencyKey}\" was already used for a {call.Name} with other properties";
+        if (options is { RefuseReusedKey: true }) throw new CommandRefusedException($"{problem}; use a new key");
+        group.Logger.Warning("{0}, whose result is returned; scope keys by caller, and set RefuseReusedKey",
+            problem.ReplaceLineEndings(" "));
     }
 }
 
@@ -130,6 +146,17 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
             var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
             (call.Entity, call.Groups) = (id, entities.AgreedCount);
             return group;
+        }
+
+        // The entities' master leads their first group, whose epochs mean nothing in the others. So the first group confirms that the epoch
+        // is current, and the entity's group refuses the command if one of a later master has overtaken it.
+        protected override async ValueTask<long?> FenceAsync(Proto.Call call, Paxos group, long epoch, CancellationToken cancellationToken)
+        {
+            var first = entities.Groups[0];
+            if (!first.MasterLease.IsWanted || group.MasterLease.IsWanted) return epoch;
+            await first.Submit(new Proto.Call { Groups = call.Groups }.ToByteArray(), epoch, cancellationToken).ConfigureAwait(false);
+            call.MasterEpoch = epoch;
+            return null;
         }
 
         protected override void VerifyRoute(Proto.Reply reply)

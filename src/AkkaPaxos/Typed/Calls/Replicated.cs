@@ -15,7 +15,7 @@ public static class Replicated
     {
         var contract = ContractOf<TStateMachine>(group);
         if (contract.IsEntity) throw group.Settings.Wrong("state-machine", $": {contract.Machine} is an entity; use IReplicatedEntities");
-        return new StateMachineReference<TStateMachine>(new CallCodec(contract), group);
+        return new StateMachineReference<TStateMachine>(new CallCodec(contract, group.Settings.Protocol.VerifyValues), group);
     }
 
     /// <summary>The entities of the groups <c>akkapaxos.groups.NAME</c>, which have a <c>count</c>.</summary>
@@ -25,7 +25,8 @@ public static class Replicated
     public static IReplicatedEntities<TEntity> GetEntities<TEntity>(ActorSystem system, string name) where TEntity : ReplicatedEntity
     {
         var entities = PaxosEntities.Get(system, name);
-        return new EntityReferences<TEntity>(new CallCodec(ContractOf<TEntity>(entities.Groups[0])), entities);
+        var first = entities.Groups[0];
+        return new EntityReferences<TEntity>(new CallCodec(ContractOf<TEntity>(first), first.Settings.Protocol.VerifyValues), entities);
     }
 
     private static Contract ContractOf<TStateMachine>(Paxos group) where TStateMachine : ReplicatedStateMachine =>

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Typed;
 /// and exists only while the collection has content.
 /// </summary>
 internal sealed class CollectionRows(
-    Transaction transaction, StoredFormats formats, IStateSerializer serializer, string name, Format format)
+    Transaction transaction, StoredFormats formats, ValueCodec codec, UnsavedChanges unsaved, string name, Format format)
 {
     private readonly byte[] _name = Keys.Text(name);
     private (byte[]? EntityKey, byte[] HeaderKey) _cached = (null, []);
@@ -35,6 +35,7 @@ internal sealed class CollectionRows(
     /// <summary>Stores a value, or deletes the row if the value is empty. Returns the previous value.</summary>
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
+        unsaved.OnWrite(name);
         if (value.IsEmpty) return transaction.Replace(KeyOf(key), value);
         if (!format.Versions.Contains(transaction.At.Version))
             throw new InvalidOperationException($"{format.Subject} does not exist at the group's version {transaction.At.Version}; check "
@@ -58,11 +59,19 @@ internal sealed class CollectionRows(
     }
 
     // A row's value is never empty, so a leading 0 is added to an empty value, and to one that starts with 0.
-    public byte[] Encode<T>(T value) =>
-        serializer.Serialize(value, transaction.At.Version) is var bytes && bytes is [not 0, ..] ? bytes : [0, .. bytes];
+    public byte[] Encode<T>(T value)
+    {
+        var bytes = codec.Encode(value, transaction.Rules, isStored: true);
+        if (unsaved.Warn is not null && value is not null) unsaved.OnSave(value);
+        return bytes is [not 0, ..] ? bytes : [0, .. bytes];
+    }
 
-    public T Decode<T>(ReadOnlyMemory<byte> row) =>
-        serializer.Deserialize<T>(row.Span[0] == 0 ? row.Span[1..] : row.Span, transaction.At.Version);
+    public T Decode<T>(ReadOnlyMemory<byte> row)
+    {
+        var value = codec.Decode<T>(row.Span[0] == 0 ? row.Span[1..] : row.Span, transaction.Rules.WithRemoved);
+        if (unsaved.Warn is not null && !transaction.IsReadOnly) unsaved.OnRead(name, value, transaction.Rules);
+        return value;
+    }
 
     private byte[] KeyOf(ReadOnlySpan<byte> key)
     {

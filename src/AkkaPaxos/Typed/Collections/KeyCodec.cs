@@ -32,6 +32,13 @@ internal sealed record KeyCodec(string Shape, Func<object, byte[]> Write, KeyCod
         object Cast(object number) => type.IsEnum ? Enum.ToObject(type, number) : Convert.ChangeType(number, type, invariant);
     }
 
+    /// <summary>What <see cref="Shape"/> leaves out: the members of enums, and the ranges of integers.</summary>
+    public static IEnumerable<string> Details(Type type, int version) =>
+        from line in JsonStateSerializer.Default.Describe(type, version)
+            .Concat(JsonStateSerializer.Default.ShapeAt(version).DetailsOf(type))
+        where !line.Contains(JsonShape.EnumName, StringComparison.Ordinal)
+        select $"key{line[1..]}";
+
     private static KeyCodec Numeric(string shape, Func<object, long> toNumber, Func<long, object> fromNumber) =>
         new(shape, key => Keys.Number(toNumber(key)), (ref key) => fromNumber(Keys.ReadNumber(ref key)));
 

@@ -12,6 +12,8 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
     private readonly Dictionary<int, Action<CommandContext>> _upgrades = [];
     private readonly Dictionary<Handler, Format> _commandFormats = [];
     private readonly SortedDictionary<string, Format> _formats = new(StringComparer.Ordinal);
+    private readonly Dictionary<Handler, Lazy<QueryFormat>> _queryFormats = [];
+    private readonly Dictionary<(int To, Type Command), Func<object, ICommand>> _timerUpgrades = [];
     private bool _isInUse;
 
     public Type Machine => machine;
@@ -21,18 +23,19 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
     /// <summary>The highest supported version.</summary>
     public int Version => version;
 
-    public IStateSerializer Serializer => serializer;
+    public ValueCodec Codec { get; } = new(serializer);
 
     public IEnumerable<Format> Formats => _formats.Values;
 
     public static string CommandSubject(string name) => $"command {name}";
 
-    public Format AddCollection(string name, VersionRange versions, string kind, Type values)
+    public Format AddCollection(string name, VersionRange versions, string kind, Type values, Type? keys)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         if (versions.Since < 1 || versions.Until <= versions.Since)
             throw new ArgumentException($"collection \"{name}\" exists in no version: since must be at least 1, and below until");
-        return AddFormat(new($"collection \"{name}\"", versions, at => serializer.Describe(values, at).Prepend(kind)));
+        return AddFormat(new($"collection \"{name}\"", versions, at => Codec.Describe(values, at).Prepend(kind),
+            at => Codec.Details(values, at).Concat(keys is null ? [] : KeyCodec.Details(keys, at))));
     }
 
     public void Add(Handler handler)
@@ -42,19 +45,31 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
         if (_byName.TryGetValue(handler.Name, out var other))
             throw new ArgumentException(other.Message == handler.Message ? $"{machine} has two handlers for {handler.Message}"
                 : $"{other.Message} and {handler.Message} are both named \"{handler.Name}\"; give the newer one a [WireName]");
-        // A query runs only on the node that sends it, so its format is free to change.
         if (handler.IsCommand)
         {
             var subject = CommandSubject(handler.Name);
-            _commandFormats.Add(handler, AddFormat(new(subject, handler.Versions, at => serializer.Describe(handler.Message, at))));
-            if (handler.Result is { } result)
-                AddFormat(new($"the result of {subject}", handler.Versions, at => serializer.Describe(result, at)));
+            _commandFormats.Add(handler, AddMessage(subject, handler.Versions, handler.Message));
+            if (handler.Result is { } result) AddMessage($"the result of {subject}", handler.Versions, result);
         }
+        else _queryFormats.Add(handler, new(() => new QueryFormat(handler, Codec, version)));
         _byName.Add(handler.Name, handler);
         _byType.Add(handler.Message, handler);
     }
 
     public void AddUpgrade(int to, Action<CommandContext> step)
+    {
+        RequireValidUpgrade(to, step);
+        if (!_upgrades.TryAdd(to, step)) throw new ArgumentException($"{machine} has two upgrades to version {to}");
+    }
+
+    public void AddTimerUpgrade<TCommand>(int to, Func<TCommand, ICommand> convert)
+    {
+        RequireValidUpgrade(to, convert);
+        if (!_timerUpgrades.TryAdd((to, typeof(TCommand)), command => convert((TCommand)command)))
+            throw new ArgumentException($"{machine} has two upgrades of the timers with {typeof(TCommand)} to version {to}");
+    }
+
+    private void RequireValidUpgrade(int to, Delegate step)
     {
         ThrowIfInUse();
         ArgumentNullException.ThrowIfNull(step);
@@ -62,12 +77,17 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
         if (to < 2 || to > version)
             throw new ArgumentException($"{machine} has an upgrade to version {to}, but declares version {version}; upgrades start at 2, "
                 + "and the version is the first argument of the base constructor");
-        if (!_upgrades.TryAdd(to, step)) throw new ArgumentException($"{machine} has two upgrades to version {to}");
     }
 
     public Action<CommandContext>? UpgradeTo(int to) => _upgrades.GetValueOrDefault(to);
 
+    public Func<object, ICommand>? TimerUpgradeTo(int to, Handler command) => _timerUpgrades.GetValueOrDefault((to, command.Message));
+
+    public IEnumerable<Handler> Commands => _commandFormats.Keys;
+
     public Format FormatOf(Handler command) => _commandFormats[command];
+
+    public QueryFormat QueryFormatOf(Handler query) => _queryFormats[query].Value;
 
     /// <summary>The handler of a wire name; null if there is none.</summary>
     public Handler? Find(string name)
@@ -91,6 +111,9 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
 
     private static IEnumerable<string> Lines(Format format, int at) =>
         format.Versions.Contains(at) ? format.Describe(at).Prepend(format.Subject) : [];
+
+    private Format AddMessage(string subject, VersionRange versions, Type type) =>
+        AddFormat(new(subject, versions, at => Codec.Describe(type, at), at => Codec.Details(type, at)));
 
     private Format AddFormat(Format format)
     {

@@ -11,6 +11,8 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal sealed class Executor
 {
+    private const int SlowCallSeconds = 5;
+
     private readonly Contract _contract;
     private readonly StateStore _store;
     private readonly IdempotencyKeys _idempotencyKeys;
@@ -18,6 +20,8 @@ internal sealed class Executor
     private readonly List<CollectionRows> _collections = [];
     private long _slot;
     private int _ordinal; // of the current operation in its slot
+    private volatile Proto.Call? _running;
+    private long _runningSinceMs;
 
     public Executor(Contract contract, StateStore store)
     {
@@ -26,23 +30,33 @@ internal sealed class Executor
         _formats = new StoredFormats(contract, store, Transaction);
         Timers = new Timers(contract, store, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(Transaction);
+        UnsavedChanges = new UnsavedChanges(contract);
     }
 
     public Transaction Transaction { get; }
 
     public Timers Timers { get; }
 
+    public UnsavedChanges UnsavedChanges { get; }
+
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
 
+    /// <inheritdoc cref="IHasContract.SlowCall"/>
+    public string? SlowCall =>
+        _running is not { } call || Environment.TickCount64 - Volatile.Read(ref _runningSinceMs) < SlowCallSeconds * 1000 ? null
+        : (Transaction.IsReadOnly ? $"query {call.Name}" : $"command {call.Name} in slot {_slot}")
+            + $" has been running for more than {SlowCallSeconds} s{(call.Entity.Length > 0 ? $" on entity \"{call.Entity}\"" : "")}; "
+            + $"if it never ends, {(Transaction.IsReadOnly ? "restart this node" : "deploy a release whose handler throws instead")}";
+
     public CollectionRows AddCollection(string name, Format format)
     {
-        _collections.Add(new CollectionRows(Transaction, _formats, _contract.Serializer, name, format));
+        _collections.Add(new CollectionRows(Transaction, _formats, _contract.Codec, UnsavedChanges, name, format));
         return _collections[^1];
     }
 
     /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
-    public string? WhyUnreadable() => _formats.WhyUnreadable(Timers.PendingCommands());
+    public string? WhyUnreadable() => _formats.WhyUnreadable(Timers.Pending().Select(timer => timer.Name));
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
@@ -56,9 +70,10 @@ internal sealed class Executor
         if (_contract.Find(call.Name) is not { IsCommand: true } handler)
             throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "
                 + $"and if the class was renamed, mark it [WireName(\"{call.Name}\")]");
-        Transaction.Begin(at, call.Entity, isReadOnly: false);
+        Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify);
         try
         {
+            _formats.AddMissingDetails();
             return Execute(handler, call, operation).ToByteArray();
         }
         finally
@@ -69,17 +84,42 @@ internal sealed class Executor
 
     private Proto.Reply Execute(Handler handler, Proto.Call call, ReadOnlyMemory<byte> operation)
     {
+        if (AdvanceMasterEpoch(call) is var latest && latest > call.MasterEpoch)
+            return new Proto.Reply { Status = Proto.Status.Refused, Message = "its master's epoch is over", MasterEpoch = latest };
         var hasKey = call.IdempotencyKey.Length > 0;
         if (hasKey && _idempotencyKeys.Find(call) is { } earlier) return earlier;
+        if (call.Version > 0 && call.Version < Transaction.At.Version && IsOutdated(handler, call))
+            return Replies.OtherRelease($"command {call.Name} was sent by a release with version {call.Version}, and one of its "
+                + "properties has been replaced since; finish the deployment");
         if (call.Timer.Length > 0)
         {
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
             Transaction.Commit(); // a timer that throws has still fired
         }
-        var reply = Run(handler, call, new CommandContext(Transaction, Timers, operation, _ordinal), Transaction.At.Version);
+        var reply = Run(handler, call, new CommandContext(Transaction, Timers, operation, _ordinal));
+        if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
         if (hasKey) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
         return reply;
+    }
+
+    /// <returns>The highest epoch of a master so far; 0 if the call has none.</returns>
+    private long AdvanceMasterEpoch(Proto.Call call)
+    {
+        if (call.MasterEpoch == 0 || !Transaction.At.IsRevised) return 0;
+        var stored = Transaction.Find(Keys.MasterEpoch).Span;
+        if (!stored.IsEmpty && Keys.ReadNumber(ref stored) is var latest && latest >= call.MasterEpoch) return latest;
+        Transaction.Replace(Keys.MasterEpoch.ToArray(), Keys.Number(call.MasterEpoch));
+        Transaction.Commit(); // also if the handler throws
+        return call.MasterEpoch;
+    }
+
+    private bool IsOutdated(Handler handler, Proto.Call call)
+    {
+        var isOutdated = false;
+        if (Transaction.Rules.Verifies && _contract.Codec.IsJson)
+            Attempt(Transaction.At, at => isOutdated = OutdatedCommands.Includes(handler, call, at));
+        return isOutdated;
     }
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at)
@@ -88,11 +128,12 @@ internal sealed class Executor
         if (call is { Name: "", DueMs: not 0 }) return new Proto.Reply { Timers = { Timers.DueBy(call.DueMs) } }.ToByteArray();
         if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
         if (_contract.Find(call.Name) is not { IsCommand: false } handler)
-            return Replies.Refusal($"{_contract.Machine} has no handler for query {call.Name}").ToByteArray();
-        Transaction.Begin(at, call.Entity, isReadOnly: true);
+            return Replies.OtherRelease($"{_contract.Machine} has no handler for query {call.Name}").ToByteArray();
+        if (_contract.QueryFormatOf(handler).WhyIncompatible(call, at.Version) is { } why) return Replies.OtherRelease(why).ToByteArray();
+        Transaction.Begin(at, call.Entity, isReadOnly: true, call.Verify);
         try
         {
-            return Run(handler, call, new QueryContext(Transaction), int.MaxValue).ToByteArray();
+            return Run(handler, call, new QueryContext(Transaction)).ToByteArray();
         }
         finally
         {
@@ -103,10 +144,12 @@ internal sealed class Executor
     /// <exception cref="UpgradeRolledBackException">A step threw, and all steps were undone.</exception>
     public void Upgrade(int fromVersion, AppliedAt at)
     {
-        Transaction.Begin(at, "", isReadOnly: false);
+        Transaction.Begin(at, "", isReadOnly: false, at.VerifiesUpgrade);
         try
         {
-            for (var version = fromVersion + 1; version <= at.Version; version++) UpgradeOneStep(at with { Version = version });
+            _formats.AddMissingDetails();
+            var upgrader = new Upgrader(this, _contract, _store, _formats, _collections);
+            for (var version = fromVersion + 1; version <= at.Version; version++) upgrader.UpgradeTo(at with { Version = version });
         }
         finally
         {
@@ -114,45 +157,25 @@ internal sealed class Executor
         }
     }
 
-    private void UpgradeOneStep(AppliedAt at)
-    {
-        Transaction.At = at;
-        var (step, removed) = (_contract.UpgradeTo(at.Version), _collections.FindAll(rows => rows.Format.Versions.Until == at.Version));
-        foreach (var entity in step is null && removed.Count == 0 ? [] : _contract.IsEntity ? EntitiesWithState() : [""])
-        {
-            Transaction.Entity = entity;
-            if (step is not null && Attempt(new CommandContext(Transaction, Timers, default, ordinal: -at.Version), step) is { } failure)
-                throw new UpgradeRolledBackException($"the upgrade to version {at.Version} threw {failure.GetType().Name}"
-                    + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
-            removed.ForEach(rows => rows.Clear());
-        }
-        removed.ForEach(rows => _formats.Forget(rows.Format));
-        _formats.Upgrade();
-    }
-
-    private IEnumerable<string> EntitiesWithState()
-    {
-        for (var bound = Keys.Collections.ToArray(); _store.After(bound, Keys.Collections) is { } row;)
-        {
-            var rest = row.Key.Span[Keys.Collections.Length..];
-            var entity = Keys.ReadText(ref rest);
-            bound = Keys.Beyond(row.Key.Span[..^rest.Length]);
-            yield return entity;
-        }
-    }
-
-    private Proto.Reply Run(Handler handler, Proto.Call call, QueryContext context, int version)
+    private Proto.Reply Run(Handler handler, Proto.Call call, QueryContext context)
     {
         var reply = new Proto.Reply();
-        var failure = Attempt((handler, call, context, version, reply), static run => run.reply.Result =
-            UnsafeByteOperations.UnsafeWrap(run.handler.Run(run.handler.Decode(run.call.Content.Span, run.version), run.context)));
+        _runningSinceMs = Environment.TickCount64;
+        _running = call;
+        var failure = Attempt((handler, call, context, reply), static run =>
+        {
+            var message = run.handler.IsCommand ? run.handler.DecodeCommand(run.call, run.context.Transaction.At)
+                : run.handler.Decode(run.call.Content.Span, CodecRules.AllVersions);
+            run.reply.Result = UnsafeByteOperations.UnsafeWrap(run.handler.Run(message, run.context));
+        });
         return failure is null ? reply : Replies.Failure(failure);
     }
 
-    // All user code runs here. Returns what it threw, after the rollback.
-    private Exception? Attempt<TState>(TState state, Action<TState> userCode)
+    /// <summary>All handlers run here. Returns what the code threw, after the rollback.</summary>
+    public Exception? Attempt<TState>(TState state, Action<TState> userCode)
     {
         Exception? failure = null;
+        UnsavedChanges.Clear();
         var culture = CultureInfo.CurrentCulture;
         var isLocalized = culture.Name.Length > 0; // nodes may have different locales
         if (isLocalized) CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
@@ -166,6 +189,7 @@ internal sealed class Executor
         }
         finally
         {
+            _running = null;
             if (isLocalized) CultureInfo.CurrentCulture = culture;
         }
         _store.ThrowIfFailed(); // the handler may have caught or wrapped a storage fault

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Typed;
 
@@ -24,33 +25,38 @@ internal sealed class Handler
     /// <summary>The type of the result; null if there is none.</summary>
     public Type? Result { get; private init; }
 
-    /// <summary>Serializes a message at a version.</summary>
-    public required Func<object, int, byte[]> Encode { get; init; }
+    /// <summary>Serializes a message.</summary>
+    public required Func<object, CodecRules, byte[]> Encode { get; init; }
 
-    /// <summary>Deserializes a message at a version.</summary>
-    public required Func<ReadOnlySpan<byte>, int, object> Decode { get; init; }
+    /// <summary>Deserializes a message.</summary>
+    public required Func<ReadOnlySpan<byte>, CodecRules, object> Decode { get; init; }
 
     /// <summary>Handles a message, and returns its serialized result.</summary>
     public required Func<object, QueryContext, byte[]> Run { get; init; }
 
-    public static Handler OfCommand<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler, IStateSerializer serializer) =>
-        Of<TCommand>(handler, serializer, isCommand: true, typeof(TResult),
-            (command, context) => serializer.Serialize(handler((TCommand)command, (CommandContext)context), context.Version));
+    public static Handler OfCommand<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler, ValueCodec codec) =>
+        Of<TCommand>(handler, codec, isCommand: true, typeof(TResult),
+            (command, context) => codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules));
 
-    public static Handler OfCommand<TCommand>(Action<TCommand, CommandContext> handler, IStateSerializer serializer)
+    public static Handler OfCommand<TCommand>(Action<TCommand, CommandContext> handler, ValueCodec codec)
     {
         if (typeof(TCommand).GetInterfaces().Any(type => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ICommand<>)))
             throw new ArgumentException($"{typeof(TCommand)} has a result; register it with Command<TCommand, TResult>");
-        return Of<TCommand>(handler, serializer, isCommand: true, result: null, (command, context) =>
+        return Of<TCommand>(handler, codec, isCommand: true, result: null, (command, context) =>
         {
             handler((TCommand)command, (CommandContext)context);
             return [];
         });
     }
 
-    public static Handler OfQuery<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler, IStateSerializer serializer) =>
-        Of<TQuery>(handler, serializer, isCommand: false, typeof(TResult),
-            (query, context) => serializer.Serialize(handler((TQuery)query, context), int.MaxValue));
+    public static Handler OfQuery<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler, ValueCodec codec) =>
+        Of<TQuery>(handler, codec, isCommand: false, typeof(TResult),
+            (query, context) => codec.Encode(handler((TQuery)query, context), context.Transaction.Rules with { Version = int.MaxValue }));
+
+    /// <summary>Decodes a command as its handler sees it.</summary>
+    /// <remarks>A timer, and a caller that reports no version, may have nothing in place of a removed property, so it is kept.</remarks>
+    public object DecodeCommand(Proto.Call call, AppliedAt at) =>
+        Decode(call.Content.Span, new CodecRules(call.Version > 0 ? at.Version : 1, at.Version, at.IsRevised));
 
     /// <summary>The rest of an async lambda would run outside the command, at a different time on each node.</summary>
     public static void RequireSynchronous(Delegate handler, string subject)
@@ -60,14 +66,15 @@ internal sealed class Handler
     }
 
     private static Handler Of<TMessage>(
-        Delegate handler, IStateSerializer serializer, bool isCommand, Type? result, Func<object, QueryContext, byte[]> run) =>
+        Delegate handler, ValueCodec codec, bool isCommand, Type? result, Func<object, QueryContext, byte[]> run) =>
         new(typeof(TMessage), handler)
         {
             IsCommand = isCommand,
             Result = result,
-            Encode = (message, version) => serializer.Serialize((TMessage)message, version),
-            Decode = (bytes, version) =>
-                serializer.Deserialize<TMessage>(bytes, version) ?? throw new FormatException($"the {typeof(TMessage)} is null"),
+            Encode = (message, rules) => codec.Encode((TMessage)message, rules),
+            Decode = (bytes, rules) =>
+                codec.Decode<TMessage>(bytes, rules) ?? throw new FormatException($"the {typeof(TMessage)} is null"),
             Run = run,
         };
+
 }

@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+using System.Text;
 using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
@@ -15,8 +17,12 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         var kept = Proto.KeptReply.Parser.ParseFrom(row.Span);
         if (kept.Name != call.Name)
             return Replies.Refusal($"idempotency key \"{call.IdempotencyKey}\" was already used for command {kept.Name}; use a new key");
-        if (kept.Reply.Status == Proto.Status.Threw)
-            kept.Reply.Message = $"command {call.Name} failed when it was first sent with idempotency key \"{call.IdempotencyKey}\"";
+        // Another version encodes the same command differently.
+        kept.Reply.KeyReused = kept.Version > 0 && kept.Version == call.Version && kept.ContentHash != HashOf(call);
+        if (kept.Reply.Status != Proto.Status.Threw) return kept.Reply;
+        kept.Reply.Message = $"command {call.Name} {Replies.Repeated} \"{call.IdempotencyKey}\"";
+        if (transaction.Find(ExceptionKeyOf(KeyOf(call))) is { IsEmpty: false } type)
+            kept.Reply.ExceptionType = Encoding.UTF8.GetString(type.Span);
         return kept.Reply;
     }
 
@@ -27,15 +33,26 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         for (var i = 0; i < ExpiriesPerKey && transaction.After(Keys.RepliesByExpiry, Keys.RepliesByExpiry) is { } oldest; i++)
         {
             if (Keys.TimeOf(oldest) > now) break;
-            transaction.Replace(oldest.Value, default);
+            var expired = Proto.KeptReply.Parser.ParseFrom(transaction.Replace(oldest.Value, default).Span);
+            if (expired.Reply?.Status == Proto.Status.Threw) transaction.Replace(ExceptionKeyOf(oldest.Value.Span), default);
             transaction.Replace(oldest.Key, default);
         }
-        // An exception's message and stack trace differ between releases, so they must stay out of the state.
-        var stable = new Proto.Reply { Status = reply.Status, Result = reply.Result, ExceptionType = reply.ExceptionType };
+        // An exception's message and stack trace differ between releases, so they are not kept. Its type may too, so it is an annotation.
+        var kept = new Proto.KeptReply { Name = call.Name, Reply = new() { Status = reply.Status, Result = reply.Result } };
         var key = KeyOf(call);
-        transaction.Replace(key, new Proto.KeptReply { Name = call.Name, Reply = stable }.ToByteArray());
+        if (transaction.At.IsRevised)
+        {
+            (kept.Version, kept.ContentHash) = (call.Version, HashOf(call));
+            if (reply.Status == Proto.Status.Threw) transaction.Replace(ExceptionKeyOf(key), Encoding.UTF8.GetBytes(reply.ExceptionType));
+        }
+        else kept.Reply.ExceptionType = reply.ExceptionType;
+        transaction.Replace(key, kept.ToByteArray());
         transaction.Replace(Keys.Join(Keys.RepliesByExpiry, Keys.Number(now + call.KeyLifetimeMs), key.AsSpan(1)), key);
     }
+
+    private static ulong HashOf(Proto.Call call) => XxHash3.HashToUInt64(call.Content.Span);
+
+    private static byte[] ExceptionKeyOf(ReadOnlySpan<byte> replyKey) => Keys.Join(Keys.Annotations, replyKey);
 
     private byte[] KeyOf(Proto.Call call) => Keys.Join(Keys.Replies, transaction.EntityKey, Keys.Text(call.IdempotencyKey));
 }

@@ -7,9 +7,15 @@ namespace AkkaPaxos.Typed;
 /// <summary>Converts between exceptions and the replies that carry them from a handler to its caller.</summary>
 internal static class Replies
 {
+    /// <summary>Part of the message that a repetition gets in place of the exception's own.</summary>
+    public const string Repeated = "failed when it was first sent with idempotency key";
+
+    private const string NotKept = "the command failed and had no effect; the details were not kept in a snapshot";
     private const int MaxTextLength = 4096; // sessions keep replies until they are acknowledged
 
     public static Proto.Reply Refusal(string why) => new() { Status = Proto.Status.Refused, Message = why };
+
+    public static Proto.Reply OtherRelease(string why) => new() { Status = Proto.Status.Refused, Message = why, OtherRelease = true };
 
     public static Proto.Reply Failure(Exception thrown) => new()
     {
@@ -24,14 +30,14 @@ internal static class Replies
     {
         var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
         if (reply.Status == Proto.Status.Ok) return answer;
-        (reply.Message, reply.StackTrace) = ("the command failed and had no effect; the details were not kept in a snapshot", "");
+        (reply.Message, reply.StackTrace) = (NotKept, "");
         return reply.ToByteArray();
     }
 
     /// <summary>The exception for a reply that is not a result: the handler's own type, if it can be created from a message.</summary>
     public static Exception ExceptionOf(Proto.Reply reply)
     {
-        if (reply.Status != Proto.Status.Threw) return new CommandRefusedException(reply.Message);
+        if (reply.Status != Proto.Status.Threw) return new CommandRefusedException(reply.Message) { IsTemporary = reply.OtherRelease };
         var exception = Recreate(reply) ?? new HandlerException(reply.ExceptionType[..reply.ExceptionType.LastIndexOf(',')], reply.Message);
         return reply.StackTrace.Length == 0 ? exception : ExceptionDispatchInfo.SetRemoteStackTrace(exception, reply.StackTrace);
     }
@@ -48,7 +54,10 @@ internal static class Replies
             var created = type.GetConstructor([typeof(string), typeof(Exception)])?.Invoke([reply.Message, null])
                 ?? type.GetConstructor([typeof(string)])?.Invoke([reply.Message])
                 ?? type.GetConstructor(Type.EmptyTypes)?.Invoke([]);
-            return created is Exception exception && exception.Message == reply.Message ? exception : null;
+            // A type whose only constructor has no parameters brings back the message that was not kept.
+            var hasOwnMessage = type.GetConstructors() is [var only] && only.GetParameters() is []
+                && (reply.Message == NotKept || reply.Message.Contains(Repeated, StringComparison.Ordinal));
+            return created is Exception exception && (hasOwnMessage || exception.Message == reply.Message) ? exception : null;
         }
         catch (TargetInvocationException)
         {

@@ -3,62 +3,113 @@ using System.Text;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>The format of a collection, a command or a result.</summary>
-/// <param name="Subject">Names it in messages and in the state.</param>
-/// <param name="Versions">The versions that have it.</param>
-/// <param name="Describe">Its parts at a version; see <see cref="IStateSerializer.Describe"/>.</param>
-internal sealed record Format(string Subject, VersionRange Versions, Func<int, IEnumerable<string>> Describe);
-
 /// <summary>
 /// Keeps the formats of the stored collections and timers in the state, so that a release refuses data that it would misread (U1), as after
 /// a property was renamed. The members' comparison of contracts cannot do that for a single node, or after a full stop.
 /// </summary>
-/// <remarks>A record is the version and the description, one part per line. A release must have every part, and may add more.</remarks>
+/// <remarks>
+/// A record is the version and the description, one part per line. A release must have every part, and may add more. The record with
+/// details, and the list of removed members, are annotations (<see cref="Keys"/>).
+/// </remarks>
 internal sealed class StoredFormats(Contract contract, StateStore store, Transaction transaction)
 {
     // Saves comparing the record on every write.
-    private readonly Dictionary<Format, (int Version, long Rollbacks)> _recordedAt = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<Format, (int Version, bool IsRevised, long Rollbacks)> _recordedAt =
+        new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<(string Subject, int Version), (byte[] Basic, byte[] Detailed)> _records = [];
+    private bool _hasAllDetails;
 
     /// <summary>Records a format, because the running command stores data in it.</summary>
     public void Record(Format format)
     {
-        var now = (transaction.At.Version, transaction.Rollbacks);
+        var now = (transaction.At.Version, transaction.At.IsRevised, transaction.Rollbacks);
         if (_recordedAt.GetValueOrDefault(format) == now) return;
-        var lines = format.Describe(now.Version).Prepend(now.Version.ToString(CultureInfo.InvariantCulture));
-        transaction.Replace(KeyOf(format), Encoding.UTF8.GetBytes(string.Join('\n', lines)));
+        transaction.Replace(KeyOf(Keys.Formats, format), RecordsOf(format, now.Version).Basic);
+        if (now.IsRevised) RecordDetails(format, now.Version);
         _recordedAt[format] = now;
+    }
+
+    /// <summary>Adds the details to the records of release 6e401e89. Call it before a transaction's first write.</summary>
+    public void AddMissingDetails()
+    {
+        if (_hasAllDetails || !transaction.At.IsRevised) return;
+        foreach (var format in contract.Formats)
+            if (Read(Keys.Formats, format) is [var version, ..] && Read(Keys.FormatDetails, format) is [])
+                RecordDetails(format, Number(version));
+        transaction.Commit();
+        _hasAllDetails = true;
     }
 
     /// <summary>Moves the records to the transaction's version, so that later releases need not have what it has removed.</summary>
     public void Upgrade()
     {
-        foreach (var format in contract.Formats.Where(format => !transaction.Find(KeyOf(format)).IsEmpty))
+        foreach (var format in contract.Formats.Where(format => !transaction.Find(KeyOf(Keys.Formats, format)).IsEmpty))
             if (format.Versions.Contains(transaction.At.Version)) Record(format);
     }
 
-    /// <summary>Deletes the record of a collection that was removed.</summary>
-    public void Forget(Format format) => transaction.Replace(KeyOf(format), default);
+    /// <summary>Deletes the records of a collection that was removed.</summary>
+    public void Forget(Format format)
+    {
+        transaction.Replace(KeyOf(Keys.Formats, format), default);
+        transaction.Replace(KeyOf(Keys.FormatDetails, format), default);
+        transaction.Replace(KeyOf(Keys.RemovedMembers, format), default);
+    }
 
     /// <summary>Why this release would misread the state; null if it would not.</summary>
     /// <param name="pendingTimers">The commands of the pending timers. It is enumerated only if a command's format differs.</param>
     public string? WhyUnreadable(IEnumerable<string> pendingTimers)
     {
-        for (var row = store.After(Keys.Formats, Keys.Formats); row is var (key, value); row = store.After(key.Span, Keys.Formats))
+        for (var row = store.After(Keys.Formats, Keys.Formats); row is var (key, _); row = store.After(key.Span, Keys.Formats))
         {
             var encoded = key.Span[Keys.Formats.Length..];
             var subject = Keys.ReadText(ref encoded);
-            var lines = Encoding.UTF8.GetString(value.Span).Split('\n');
-            var current = contract.Formats.FirstOrDefault(format => format.Subject == subject);
-            var missing = current is null ? "" : lines[1..].Except(current.Describe(int.Parse(lines[0], CultureInfo.InvariantCulture)))
-                .FirstOrDefault();
+            var problem = contract.Formats.FirstOrDefault(format => format.Subject == subject) is { } current ? Compare(current) : Lacking;
             var isTimer = subject.StartsWith(Contract.CommandSubject(""), StringComparison.Ordinal);
-            if (missing is null || (isTimer && !pendingTimers.Any(name => Contract.CommandSubject(name) == subject))) continue;
-            return $"the state has {(isTimer ? "a timer with " : "")}{subject}{(current is null ? "" : $" with \"{missing}\"")}, which "
-                + $"this release of {contract.Machine} lacks; the data is intact, so deploy a release that has it: keep old names with "
-                + "[JsonPropertyName] or [WireName], and remove things with [Until] and a new version";
+            if (problem is not null && (!isTimer || pendingTimers.Any(name => Contract.CommandSubject(name) == subject)))
+                return $"the state has {(isTimer ? "a timer with " : "")}{subject}{problem}";
         }
         return null;
     }
 
-    private static byte[] KeyOf(Format format) => Keys.Join(Keys.Formats, Keys.Text(format.Subject));
+    private string Lacking => $", which this release of {contract.Machine} lacks; the data is intact, so deploy a release that has it: "
+        + "keep old names with [JsonPropertyName], [WireName] or [JsonStringEnumMemberName], and remove things with [Until] and a new "
+        + "version";
+
+    private string? Compare(Format format)
+    {
+        var lines = Read(Keys.FormatDetails, format) is [_, ..] detailed ? detailed : Read(Keys.Formats, format);
+        if (lines[1..].Except(format.DescribeFully(Number(lines[0]))).FirstOrDefault() is { } missing)
+            return $" with \"{missing}\"{Lacking}";
+        var members = Format.MembersIn(format.DescribeFully(contract.Version));
+        return Read(Keys.RemovedMembers, format).FirstOrDefault(members.Contains) is not { } reused ? null
+            : $" with values from before \"{reused}\" was removed, which this release of {contract.Machine} would read into a new "
+                + "member; the data is intact, so give that member another name or number";
+    }
+
+    // Values that were not written again still have the members that an upgrade has removed.
+    private void RecordDetails(Format format, int version)
+    {
+        var record = RecordsOf(format, version).Detailed;
+        var previous = transaction.Replace(KeyOf(Keys.FormatDetails, format), record);
+        if (previous.IsEmpty || previous.Span.SequenceEqual(record) || Number(Lines(previous)[0]) == version) return;
+        var removed = Format.MembersIn(Lines(previous)[1..]).Except(Format.MembersIn(Lines(record)));
+        transaction.Replace(KeyOf(Keys.RemovedMembers, format), Join(Read(Keys.RemovedMembers, format).Union(removed)));
+    }
+
+    private (byte[] Basic, byte[] Detailed) RecordsOf(Format format, int version)
+    {
+        if (_records.TryGetValue((format.Subject, version), out var records)) return records;
+        string[] lines = [version.ToString(CultureInfo.InvariantCulture), .. format.Describe(version)];
+        return _records[(format.Subject, version)] = (Join(lines), Join(lines.Concat(format.Details(version))));
+    }
+
+    private string[] Read(ReadOnlySpan<byte> table, Format format) => Lines(store.Find(KeyOf(table, format)));
+
+    private static string[] Lines(ReadOnlyMemory<byte> row) => row.IsEmpty ? [] : Encoding.UTF8.GetString(row.Span).Split('\n');
+
+    private static byte[] Join(IEnumerable<string> lines) => Encoding.UTF8.GetBytes(string.Join('\n', lines));
+
+    private static int Number(string line) => int.Parse(line, CultureInfo.InvariantCulture);
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> table, Format format) => Keys.Join(table, Keys.Text(format.Subject));
 }

@@ -30,7 +30,8 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
             Entity = transaction.Entity,
             Groups = store.Groups,
             Name = handler.Name,
-            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, version)),
+            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, transaction.Rules)),
+            Verify = transaction.Rules.Verifies,
             Timer = name,
             // Rounded up, so that it is never early.
             DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1),
@@ -70,11 +71,11 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         }
     }
 
-    /// <summary>The wire name of each pending timer's command.</summary>
-    public IEnumerable<string> PendingCommands()
+    /// <summary>The call of each pending timer.</summary>
+    public IEnumerable<Proto.Call> Pending()
     {
         for (var row = First(); row is { } timer; row = store.After(timer.Key.Span, Keys.TimersByDueTime))
-            yield return Proto.Call.Parser.ParseFrom(timer.Value.Span).Name;
+            yield return Proto.Call.Parser.ParseFrom(timer.Value.Span);
     }
 
     /// <summary>A long poll that returns the earliest due time at first, and then whenever it has changed.</summary>

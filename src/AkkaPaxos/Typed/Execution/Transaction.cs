@@ -10,7 +10,7 @@ internal sealed class Transaction(StateStore store)
 
     private readonly List<(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Previous)> _undo = [];
     private int _thread = NoThread;
-    private bool _isReadOnly;
+    private bool _verifies;
 
     public AppliedAt At
     {
@@ -34,8 +34,16 @@ internal sealed class Transaction(StateStore store)
     /// <summary>The number of rollbacks so far.</summary>
     public long Rollbacks { get; private set; }
 
-    public void Begin(AppliedAt at, string entity, bool isReadOnly) =>
-        (At, Entity, _isReadOnly, _thread) = (at, entity, isReadOnly, Environment.CurrentManagedThreadId);
+    /// <summary>How the handler's values are encoded.</summary>
+    public CodecRules Rules => new(At.Version, At.Version, At.IsRevised, _verifies);
+
+    public bool IsReadOnly { get; private set; }
+
+    public void Begin(AppliedAt at, string entity, bool isReadOnly, bool verifies)
+    {
+        (At, Entity, IsReadOnly, _thread) = (at, entity, isReadOnly, Environment.CurrentManagedThreadId);
+        _verifies = verifies && (at.IsRevised || isReadOnly); // a query needs no agreement with other replicas
+    }
 
     /// <summary>Keeps the writes so far, even if there is a rollback later.</summary>
     public void Commit()
@@ -66,7 +74,7 @@ internal sealed class Transaction(StateStore store)
     public ReadOnlyMemory<byte> Replace(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         var rows = Store;
-        if (_isReadOnly) throw new InvalidOperationException("a query must not change the state; use a command");
+        if (IsReadOnly) throw new InvalidOperationException("a query must not change the state; use a command");
         var previous = rows.Replace(key.Span, value);
         _undo.Add((key, previous));
         return previous;

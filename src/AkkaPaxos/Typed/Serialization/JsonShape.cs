@@ -2,8 +2,11 @@ using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Typed;
 
@@ -15,7 +18,9 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
 {
     public const string UnorderedRemedy = "its order is not preserved; use a list, a Dictionary, a HashSet or a sorted collection";
 
-    private const BindingFlags DeclaredMembers =
+    public const string EnumName = "may be written as";
+
+    public const BindingFlags DeclaredMembers =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     // String hashes differ between processes, and a stack is reversed each time that it is read.
@@ -26,8 +31,12 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>),
     ];
 
+    private static readonly Type[] Integers =
+        [typeof(sbyte), typeof(byte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long), typeof(ulong)];
+
     private readonly List<Type> _enclosing = [];
     private readonly List<string> _lines = [];
+    private List<string>? _details;
 
     public static VersionRange VersionsOf(JsonPropertyInfo property) =>
         VersionRange.Of(property.AttributeProvider, property.AssociatedParameter?.AttributeProvider);
@@ -43,8 +52,50 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         return _lines;
     }
 
+    /// <summary>
+    /// Further lines, for what a later release may extend without a new version but never take back, such as the range of an integer.
+    /// </summary>
+    public List<string> DetailsOf(Type type)
+    {
+        _details = [];
+        Add("$", type);
+        _details.Sort(StringComparer.Ordinal);
+        return _details;
+    }
+
+    private IEnumerable<string> Details(Type declared)
+    {
+        var type = Nullable.GetUnderlyingType(declared) ?? declared;
+        if (type != declared || !type.IsValueType) yield return "may be null";
+        // The names of its items are not stored, so an inserted item would take the value of the next.
+        if (type.IsAssignableTo(typeof(ITuple))) yield return $"tuple of {type.GenericTypeArguments.Length} items";
+        if (type.IsEnum)
+        {
+            foreach (var member in MembersOf(type))
+                if (JsonOf(member) is ['"', ..] name) yield return $"{EnumName} {name}";
+        }
+        else if (Array.IndexOf(Integers, type) is >= 0 and var rank)
+        {
+            if (rank % 2 == 0) yield return "may be negative";
+            foreach (var narrower in Integers[..(rank + 1)]) yield return $"up to {narrower.Name}.MaxValue";
+        }
+    }
+
+    private string? JsonOf(FieldInfo enumMember)
+    {
+        try
+        {
+            return JsonSerializer.Serialize(enumMember.GetValue(null), enumMember.FieldType, options);
+        }
+        catch (Exception e) when (!e.IsOutOfMemory())
+        {
+            return null; // a custom converter rejects this member, so it is never stored
+        }
+    }
+
     private void Add(string path, Type type)
     {
+        _details?.AddRange(Details(type).Select(detail => $"{path}: {detail}"));
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (_enclosing.IndexOf(type) is >= 0 and var depth)
         {
@@ -67,11 +118,13 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
     private static string NameOfValue(Type type) => Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.UInt64 ? "integer"
         : IsFromFramework(type) ? type.Name : "converted";
 
-    private static bool IsFromFramework(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+    public static bool IsFromFramework(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+
+    private IEnumerable<FieldInfo> MembersOf(Type enumType) =>
+        enumType.GetFields(BindingFlags.Public | BindingFlags.Static).Where(member => VersionRange.Of(member).Contains(version));
 
     private void AddEnum(string path, Type type) => _lines.AddRange(
-        from member in type.GetFields(BindingFlags.Public | BindingFlags.Static)
-        where VersionRange.Of(member).Contains(version)
+        from member in MembersOf(type)
         select FormattableString.Invariant($"{path}: {WireNameAttribute.Of(member)} = {member.GetRawConstantValue()}"));
 
     private void AddCollection(string path, JsonTypeInfo info)
@@ -108,24 +161,29 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
 
     private void RequireRoundTrip(JsonTypeInfo info)
     {
-        if (info.Type.IsAbstract) throw Refuse(info.Type, "it is abstract; list its subtypes with [JsonDerivedType]");
+        if (info.Type.IsAbstract) throw Refuse(info.Type, "it is abstract; list its subtypes with [JsonDerivedType], and name each");
         if (info is { CreateObject: null, ConstructorAttributeProvider: null })
-            throw Refuse(info.Type, "it needs one public constructor, a parameterless one, or one with [JsonConstructor]");
+            throw Refuse(info.Type, "it needs one public constructor, a public parameterless one, or one with [JsonConstructor]");
         var bound = info.Properties.Select(property => property.AssociatedParameter?.Name).ToHashSet();
         var parameters = (info.ConstructorAttributeProvider as ConstructorInfo)?.GetParameters() ?? [];
         if (parameters.FirstOrDefault(parameter => !bound.Contains(parameter.Name)) is { } free)
             throw Refuse(info.Type, $"its constructor parameter {free.Name} matches no public property");
         // Properties with [JsonIgnore] are listed too, so their fields pass.
-        var stored = info.Properties.Select(p => Stem((p.AttributeProvider as MemberInfo)?.Name ?? p.Name)).ToHashSet();
+        var stored = info.Properties.Select(StemOf).ToHashSet();
         for (var type = info.Type; type is not null; type = type.BaseType)
             foreach (var field in type.GetFields(DeclaredMembers))
-                if (!stored.Contains(Stem(field.Name)) && !field.IsDefined(typeof(NonSerializedAttribute)))
+                if (!stored.Contains(Stem(field.Name)) && !IsIgnored(field))
                     throw Refuse(info.Type, $"its field {field.Name} would be lost; expose it as a settable property of the same name, "
                         + "mark it [JsonInclude] or [NonSerialized], or add a converter");
     }
 
+    public static bool IsIgnored(FieldInfo field) => field.IsDefined(typeof(NonSerializedAttribute))
+        || field.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.Always };
+
+    public static string StemOf(JsonPropertyInfo property) => Stem((property.AttributeProvider as MemberInfo)?.Name ?? property.Name);
+
     // The common part of Name, _name, m_Name and the compiler's <Name>k__BackingField.
-    private static string Stem(string name) => (name.StartsWith('<') ? name[1..name.IndexOf('>')]
+    public static string Stem(string name) => (name.StartsWith('<') ? name[1..name.IndexOf('>')]
         : name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).ToUpperInvariant();
 
     private NotSupportedException Refuse(Type type, string why) =>

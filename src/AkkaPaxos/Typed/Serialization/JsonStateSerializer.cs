@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 using AkkaPaxos.Typed;
 
 namespace AkkaPaxos;
@@ -15,7 +13,7 @@ namespace AkkaPaxos;
 public sealed class JsonStateSerializer : IStateSerializer
 {
     private readonly JsonSerializerOptions _template;
-    private readonly ConcurrentDictionary<int, JsonSerializerOptions> _options = new();
+    private readonly ConcurrentDictionary<CodecRules, JsonFormat> _formats = new();
 
     /// <summary>Creates a serializer. It caches metadata, so keep it in a static field.</summary>
     /// <param name="options">Your converters and other options; null for the defaults.</param>
@@ -24,91 +22,23 @@ public sealed class JsonStateSerializer : IStateSerializer
         _template = options is null ? new() : new(options);
         _template.IncludeFields = true;
         _template.NumberHandling |= JsonNumberHandling.AllowNamedFloatingPointLiterals;
-        _template.Converters.Add(new UtcConverter());
     }
 
     internal static JsonStateSerializer Default { get; } = new();
 
     /// <inheritdoc/>
-    public byte[] Serialize<T>(T value, int version) => JsonSerializer.SerializeToUtf8Bytes(value, OptionsAt(version));
+    public byte[] Serialize<T>(T value, int version) => FormatAt(version).Write(value);
 
     /// <inheritdoc/>
-    public T Deserialize<T>(ReadOnlySpan<byte> bytes, int version) => JsonSerializer.Deserialize<T>(bytes, OptionsAt(version))!;
+    public T Deserialize<T>(ReadOnlySpan<byte> bytes, int version) => FormatAt(version).Read<T>(bytes);
 
     /// <inheritdoc/>
-    public IEnumerable<string> Describe(Type type, int version) => new JsonShape(OptionsAt(version), version).Of(type);
+    public IEnumerable<string> Describe(Type type, int version) => ShapeAt(version).Of(type);
 
-    private JsonSerializerOptions OptionsAt(int version) => _options.GetOrAdd(version, static (version, template) => new(template)
-    {
-        TypeInfoResolver = (template.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(type => Adapt(type, version)),
-    }, _template);
+    internal JsonShape ShapeAt(int version) => new(FormatAt(version).Reading, version);
 
-    private static void Adapt(JsonTypeInfo type, int version)
-    {
-        // An interface hides the collection's class from the check at startup. Queries, which have no version, may return any order.
-        if (type is { Type.IsInterface: true, Kind: JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary } && version < int.MaxValue)
-            type.OnSerializing += RequireOrder;
-        if (type.Kind != JsonTypeInfoKind.Object) return;
-        // Sorted, so that moving a declaration does not change the bytes.
-        var properties = type.Properties.OrderBy(property => property.Name, StringComparer.Ordinal).ToList();
-        type.Properties.Clear();
-        foreach (var property in properties)
-        {
-            if (property is { Get: not null, Set: null, AssociatedParameter: null } && (property.Set = HiddenSetter(property)) is null)
-                continue;
-            ApplyVersions(property, version);
-            type.Properties.Add(property);
-        }
-    }
+    internal JsonFormat FormatFor(CodecRules rules) =>
+        _formats.GetOrAdd(rules with { Verifies = false }, static (rules, template) => new JsonFormat(template, rules), _template);
 
-    private static void RequireOrder(object collection)
-    {
-        if (JsonShape.IsUnordered(collection.GetType()))
-            throw new NotSupportedException($"{collection.GetType()} cannot be replicated: {JsonShape.UnorderedRemedy}");
-    }
-
-    // Without it, System.Text.Json would write such a property and silently skip it when reading.
-    private static Action<object, object?>? HiddenSetter(JsonPropertyInfo property) => property.AttributeProvider switch
-    {
-        FieldInfo field => field.SetValue,
-        PropertyInfo { SetMethod: not null } settable => settable.SetValue,
-        PropertyInfo getOnly when getOnly.DeclaringType?.GetField($"<{getOnly.Name}>k__BackingField",
-            BindingFlags.Instance | BindingFlags.NonPublic) is { } field => field.SetValue,
-        _ => null,
-    };
-
-    private static void ApplyVersions(JsonPropertyInfo property, int version)
-    {
-        var range = JsonShape.VersionsOf(property);
-        if (range != new VersionRange(1)) property.IsRequired = false;
-        if (!range.Contains(version)) property.ShouldSerialize = static (_, _) => false;
-        if (version >= range.Since) return;
-        // A command from a newer node has the property, and must read as it does on a node that lacks it.
-        if (property.Set is not null) property.Set = static (_, _) => { };
-        var absent = property.AssociatedParameter is { HasDefaultValue: true } parameter ? parameter.DefaultValue : null;
-        property.CustomConverter =
-            (JsonConverter)Activator.CreateInstance(typeof(SkippingConverter<>).MakeGenericType(property.PropertyType), [absent])!;
-    }
-
-    // By default a local time is read in each node's own time zone.
-    private sealed class UtcConverter : JsonConverter<DateTime>
-    {
-        public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetDateTime();
-
-        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(value.Kind == DateTimeKind.Local ? value.ToUniversalTime() : value);
-    }
-
-    private sealed class SkippingConverter<T>(object? absent) : JsonConverter<T>
-    {
-        public override bool HandleNull => true;
-
-        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
-        {
-            reader.Skip();
-            return absent is T value ? value : default;
-        }
-
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteNullValue();
-    }
+    private JsonFormat FormatAt(int version) => FormatFor(new(version, version, IsRevised: false));
 }

@@ -14,7 +14,13 @@ namespace AkkaPaxos.Typed;
 /// i entity key                the reply to an idempotency key
 /// x expiry entity key         the key of a row in i
 /// f subject                   the format of a collection, or of a timer's command
+/// m                           the highest epoch of a master that has sent a command
+/// ~i entity key               the type of the exception in a row of i
+/// ~f subject                  the details of a format
+/// ~r subject                  the members that upgrades have removed from a format
 /// </code>
+/// The rows under <c>~</c> are annotations. Compatible releases may write them differently, so the checksum omits them, and no handler and
+/// no other row may depend on them.
 /// </remarks>
 internal static class Keys
 {
@@ -34,6 +40,14 @@ internal static class Keys
     public static ReadOnlySpan<byte> Replies => "i"u8;
 
     public static ReadOnlySpan<byte> RepliesByExpiry => "x"u8;
+
+    public static ReadOnlySpan<byte> MasterEpoch => "m"u8;
+
+    public static ReadOnlySpan<byte> Annotations => "~"u8;
+
+    public static ReadOnlySpan<byte> FormatDetails => "~f"u8;
+
+    public static ReadOnlySpan<byte> RemovedMembers => "~r"u8;
 
     /// <summary>Concatenates parts with one allocation. A collection expression of four spreads would grow a list.</summary>
     public static byte[] Join(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b, ReadOnlySpan<byte> c = default, ReadOnlySpan<byte> d = default)

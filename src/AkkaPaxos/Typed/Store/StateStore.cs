@@ -18,11 +18,12 @@ internal sealed class StateStore(IRows rows)
     private const int PartBytes = 64 << 10;
 
     private EntitySum _sum;
+    private ulong _annotations; // their part of the digest
 
     /// <summary>The number of groups that entities are spread over, which their first command fixes; 0 until then.</summary>
     public int Groups { get; set; }
 
-    public ulong Checksum => unchecked(_sum.Digest + (ulong)Groups);
+    public ulong Checksum => unchecked(_sum.Digest - _annotations + (ulong)Groups);
 
     private static ReadOnlySpan<byte> Magic => "APT1"u8;
 
@@ -37,7 +38,9 @@ internal sealed class StateStore(IRows rows)
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
         var previous = rows.Replace(key, value);
+        var before = _sum.Digest;
         _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
+        if (key.StartsWith(Keys.Annotations)) _annotations = unchecked(_annotations + _sum.Digest - before);
         return previous;
     }
 
@@ -107,19 +110,19 @@ internal sealed class StateStore(IRows rows)
 
     private EntitiesInSqlite Files => ((DiskRows)rows).Files;
 
-    private EntityTotals Totals => new() { Groups = Groups, Digest = _sum.Digest, Count = _sum.Count };
+    private EntityTotals Totals => new() { Groups = Groups, Digest = _sum.Digest, Count = _sum.Count, Annotations = _annotations };
 
     public ReadOnlyMemory<byte>? Open(string folder)
     {
         if (Files.Open(folder) is not var (replica, totals)) return null;
-        (Groups, _sum) = (totals.Groups, new EntitySum(totals.Count, totals.Digest));
+        (Groups, _sum, _annotations) = (totals.Groups, new EntitySum(totals.Count, totals.Digest), totals.Annotations);
         return replica;
     }
 
     public void Clear()
     {
         Files.Clear();
-        (Groups, _sum) = (0, default);
+        (Groups, _sum, _annotations) = (0, default, 0);
     }
 
     public Action Checkpoint(ReadOnlyMemory<byte> replica) => Files.Checkpoint(replica, Totals);

@@ -1,0 +1,97 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>System.Text.Json, configured for one set of <see cref="CodecRules"/>.</summary>
+internal sealed class JsonFormat
+{
+    private readonly CodecRules _rules;
+    private readonly JsonSerializerOptions _writing;
+
+    public JsonFormat(JsonSerializerOptions template, CodecRules rules)
+    {
+        _rules = rules;
+        Reading = new(template)
+        {
+            TypeInfoResolver = (template.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(Adapt),
+            Converters = { rules.IsRevised ? new UtcKeyConverter() : new UtcConverter() },
+        };
+        // A converter would restart the numbering of preserved references.
+        _writing = rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
+            ? new(Reading) { Converters = { new OrdinalOrderWriter() } } : Reading;
+        RoundTrip = new RoundTripCheck(Reading, rules);
+    }
+
+    public JsonSerializerOptions Reading { get; }
+
+    public RoundTripCheck RoundTrip { get; }
+
+    public byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, _writing);
+
+    public T Read<T>(ReadOnlySpan<byte> bytes) => JsonSerializer.Deserialize<T>(bytes, Reading)!;
+
+    private void Adapt(JsonTypeInfo type)
+    {
+        // An interface hides the collection's class from the check at startup. Queries, which have no version, may return any order.
+        if (type is { Type.IsInterface: true, Kind: JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary }
+            && _rules.Version < int.MaxValue)
+            type.OnSerializing += RequireOrder;
+        if (type.Kind != JsonTypeInfoKind.Object) return;
+        // Sorted, so that moving a declaration does not change the bytes.
+        var properties = type.Properties.OrderBy(property => property.Name, StringComparer.Ordinal).ToList();
+        type.Properties.Clear();
+        foreach (var property in properties)
+        {
+            if (property is { Get: not null, Set: null, AssociatedParameter: null } && (property.Set = HiddenSetter(property)) is null)
+                continue;
+            ApplyVersions(property);
+            type.Properties.Add(property);
+        }
+    }
+
+    private static void RequireOrder(object collection)
+    {
+        if (JsonShape.IsUnordered(collection.GetType()))
+            throw new NotSupportedException($"{collection.GetType()} cannot be replicated: {JsonShape.UnorderedRemedy}");
+    }
+
+    // Without it, System.Text.Json would write such a property and silently skip it when reading.
+    private static Action<object, object?>? HiddenSetter(JsonPropertyInfo property) => property.AttributeProvider switch
+    {
+        FieldInfo field => field.SetValue,
+        PropertyInfo { SetMethod: not null } settable => settable.SetValue,
+        PropertyInfo getOnly when getOnly.DeclaringType?.GetField($"<{getOnly.Name}>k__BackingField",
+            BindingFlags.Instance | BindingFlags.NonPublic) is { } field => field.SetValue,
+        _ => null,
+    };
+
+    private void ApplyVersions(JsonPropertyInfo property)
+    {
+        var range = JsonShape.VersionsOf(property);
+        if (_rules.IsRevised || range != new VersionRange(1)) property.IsRequired = false; // older values may lack it
+        if (_rules.Includes(range)) return;
+        property.ShouldSerialize = static (_, _) => false;
+        if (!_rules.IsRevised && _rules.Version >= range.Since) return;
+        // A command has the properties of all versions, and must read as it does on a node that lacks this one.
+        if (property.Set is not null) property.Set = static (_, _) => { };
+        var absent = property.AssociatedParameter is { HasDefaultValue: true } parameter ? parameter.DefaultValue : null;
+        property.CustomConverter =
+            (JsonConverter)Activator.CreateInstance(typeof(SkippingConverter<>).MakeGenericType(property.PropertyType), [absent])!;
+    }
+
+    private sealed class SkippingConverter<T>(object? absent) : JsonConverter<T>
+    {
+        public override bool HandleNull => true;
+
+        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            reader.Skip();
+            return absent is T value ? value : default;
+        }
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteNullValue();
+    }
+}
