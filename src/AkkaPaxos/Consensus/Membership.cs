@@ -29,7 +29,8 @@ public sealed class Membership
     }
 
     /// <summary>The membership that a log has produced.</summary>
-    public Membership(ConfigurationHistory history) => (_founding, _history, Version) = (history, history, new ClusterVersion(this));
+    public Membership(ConfigurationHistory history) =>
+        (_founding, _history, Version, Clocks) = (history, history, new ClusterVersion(this), new PeerClocks(this));
 
     /// <summary>Raised after a new configuration is learned, on the caller's thread.</summary>
     public event Action? Learned;
@@ -79,6 +80,9 @@ public sealed class Membership
 
     /// <summary>The protocol version that the group may use.</summary>
     internal ClusterVersion Version { get; }
+
+    /// <summary>The clocks of the other members.</summary>
+    internal PeerClocks Clocks { get; }
 
     /// <summary>
     /// The priority that a node last reported (<c>akkapaxos.leader.priority</c>), or 1. The highest is preferred as leader, and 0 never

@@ -251,7 +251,8 @@ public sealed class Paxos : IExtension
     internal bool IsRemoved => Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
 
     /// <summary>The wall clock with which this node's leader stamps the log.</summary>
-    internal DateTimeOffset Now => _system.Scheduler.Now;
+    internal DateTimeOffset Now =>
+        Settings.Membership.Clocks.Correct(_system.Scheduler.Now, _system.Scheduler.MonotonicClock, Settings.Protocol.MaxClockSkew);
 
     /// <summary>The node's log.</summary>
     internal ILoggingAdapter Logger => Logging.GetLogger(_system, typeof(Paxos));

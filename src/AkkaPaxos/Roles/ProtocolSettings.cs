@@ -33,6 +33,7 @@ public sealed record ProtocolSettings
         LeaderPriority = section.Whole("leader.priority", min: 0);
         ReadLease = section.DurationOrOff("leader.read-lease");
         ClockDrift = section.Real("leader.clock-drift", 0, 0.9);
+        MaxClockSkew = section.DurationOrOff("leader.max-clock-skew");
         ResendInterval = section.Duration("resend-interval");
         ForwardTimeout = section.Duration("forward-timeout");
         ProgressInterval = section.Duration("progress-interval");
@@ -104,6 +105,9 @@ public sealed record ProtocolSettings
 
     /// <summary>The share by which a node's clock may run fast or slow; read leases rely on it.</summary>
     public double ClockDrift { get; init; }
+
+    /// <summary>How far the wall clock may be from the members' median before the node uses that instead; zero for no limit.</summary>
+    internal TimeSpan MaxClockSkew { get; init; }
 
     /// <summary>How long a role waits for an answer before it sends the message again.</summary>
     public TimeSpan ResendInterval { get; init; }

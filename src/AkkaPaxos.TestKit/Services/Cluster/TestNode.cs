@@ -145,6 +145,8 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
           durability = relaxed
           # Automatic recovery would hide a replica that has diverged.
           recover = manual
+          # AdvanceTimeAsync moves all clocks at once.
+          leader.max-clock-skew = off
           # Test machines are often overloaded.
           call-timeout = 30s
           groups.{{GroupName}} {

@@ -214,7 +214,8 @@ public class Leader : JournaledRole, IWithTimers
             }
     }
 
-    private Stamp NewStamp => new(_ballot.Epoch, _clock.Now);
+    private Stamp NewStamp =>
+        new(_ballot.Epoch, _context.Membership.Clocks.Correct(_clock.Now, _clock.MonotonicClock, _context.Settings.MaxClockSkew));
 
     private long FirstResendAt => _leadership.Ticks + _resendTicks;
 

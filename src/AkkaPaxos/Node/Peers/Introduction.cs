@@ -42,6 +42,9 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 
     /// <summary>Which operations it has executed or left out; null if its release cannot skip any.</summary>
     internal SkipReport? Skips { get; init; }
+
+    /// <summary>Its clock and globalization mode; null if it reports none.</summary>
+    internal MachineReport? Machine { get; init; }
 }
 
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
@@ -117,6 +120,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly DiskStanding _disk;
     private readonly PeerScreening _screening;
     private readonly ReleaseCheck? _releases;
+    private readonly MachineCheck? _machines;
     private readonly SkipAgreement? _skips;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
@@ -139,7 +143,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="others">Finds the introductions of other nodes.</param>
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
     /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
-    /// <param name="releases">Compares the members' state machines; null if all run the same one, as in a simulation.</param>
+    /// <param name="releases">Compares the members' state machines; null in a simulation, which compares no machines either.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
     /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster, as in a simulation.</param>
     /// <param name="livePeers">The nodes whose heartbeats arrive; null if there is no monitor, so that the group never quiesces.</param>
@@ -150,6 +154,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _disk = new DiskStanding(settings);
         _screening = new PeerScreening(_disk, fence ?? new PeerFence());
         (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
+        if (releases is not null) _machines = new(settings, isTyped: !releases.Own.Contracts.IsEmpty, Context.System.Scheduler, _log);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
         _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
     }
@@ -294,6 +299,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             AbsentClientUrls = _clientUrls.Except(Lately()),
             Release = _releases?.Own,
             Skips = _skips?.Own,
+            Machine = _machines?.Own,
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
         // Otherwise they would not learn why this node ignores them.
@@ -351,6 +357,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         RecordClientUrls();
         _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
         _settings.Membership.HasPriority(hello.From, hello.LeaderPriority);
+        if (hello.Machine is { } machine) _machines?.Add(hello.From, machine);
         if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks.Wake();
         // A sender with the same members knows this node as this node knows itself.
         Saw(hello.From);
