@@ -6,11 +6,11 @@ namespace AkkaPaxos.Tests;
 /// <summary>U1: after a restart with other code, an acknowledged operation keeps its effect, or the node refuses to serve.</summary>
 public sealed class ReplayTests : FaultTestBase
 {
-    // Using the log suppresses the final snapshot, so the next start replays; the digest is still journaled.
+    // Without the final snapshot the next start replays; the digest is still journaled.
     private async Task AddFiveAndLeaveLog<T>()
     {
         var paxos = await Start<T>();
-        _ = paxos.Log;
+        paxos.SkipsFinalSnapshot = true;
         Assert.Equal("5", await Submit(paxos, "5"));
     }
 
@@ -94,7 +94,7 @@ public sealed class ReplayTests : FaultTestBase
     {
         await AddFiveAndLeaveLog<Tally>();
         var forced = await Start<Tally.Doubling>("akkapaxos.verify-replay = off");
-        _ = forced.Log;
+        forced.SkipsFinalSnapshot = true;
         Assert.Equal("12", await Submit(forced, "1"));
         Assert.Equal("12", await Query(await Start<Tally.Doubling>()));
     }
@@ -121,5 +121,34 @@ public sealed class ReplayTests : FaultTestBase
     public sealed class RandomAnswers : Tally.WithoutChecksum
     {
         public override ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Guid.NewGuid().ToByteArray();
+    }
+
+    [Fact]
+    public async Task Log_reader_resumes_after_clean_stops_and_a_changed_release()
+    {
+        var first = await Start<Tally>();
+        await Submit(first, "5");
+        var original = Assert.Single(await Read(first, 1));
+        var second = await Start<Tally.Doubling>();
+        Assert.Equal("7", await Submit(second, "1"));
+        await Read(second, 2);
+        var third = await Start<Tally>();
+        Assert.Equal("9", await Submit(third, "2"));
+
+        var all = await Read(third, 3);
+        Assert.Equal(["5", "1", "2"], all.Select(logged => Text(logged.Operation)));
+        Assert.Equal(original.At, all[0].At);
+
+        // A run without a reader leaves a gap, which is never skipped.
+        await Submit(await Start<Tally>(), "3");
+        await Assert.ThrowsAsync<LogTruncatedException>(async () => await Read(await Start<Tally>(), 4));
+
+        async Task<List<LoggedOperation>> Read(Paxos paxos, int count)
+        {
+            List<LoggedOperation> read = [];
+            await using var log = paxos.Log.ReadAsync(1, Soon).GetAsyncEnumerator();
+            while (read.Count < count && await log.MoveNextAsync()) read.Add(log.Current);
+            return read;
+        }
     }
 }

@@ -76,7 +76,8 @@ public sealed class Paxos : IExtension
     {
         (_system, Settings, _node) = (system, settings, node);
         Peers = new PeerDirectory(system, Settings, node.Direct);
-        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => _replicaGone.Task, system.WhenTerminated));
+        var archive = new LogArchive(system, settings);
+        _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => _replicaGone.Task, system.WhenTerminated, archive));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         var name = $"paxos-session-{Settings.Group}";
         var replica = () => Peers.Replica(Settings.NodeId);
@@ -112,12 +113,15 @@ public sealed class Paxos : IExtension
             await HandOver().ConfigureAwait(false);
             return Done.Instance;
         });
-        // A snapshot would truncate the log under a reader that is a few slots behind.
-        if (Durability.Level != DurabilityLevel.InMemory) _snapshots.SaveAtShutdown(system, skipsSnapshot: () => _log.IsValueCreated);
+        if (Durability.Level != DurabilityLevel.InMemory)
+            _snapshots.SaveAtShutdown(system, () => SkipsFinalSnapshot, () => _log.IsValueCreated ? archive : null);
     }
 
     /// <summary>The actor that runs the group's roles.</summary>
     internal Props Supervisor => Props.Create(typeof(GroupSupervisor), this, _node);
+
+    /// <summary>For tests of replay: a clean stop journals its digest, but saves no snapshot.</summary>
+    internal bool SkipsFinalSnapshot { get; set; }
 
     internal PaxosNode Node => _node;
 

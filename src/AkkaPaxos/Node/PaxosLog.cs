@@ -37,9 +37,10 @@ public sealed class PaxosLog
     private readonly Func<IActorRef> _replica;
     private readonly Func<Task<NodeFailedException>> _failed;
     private readonly Task _terminated;
+    private readonly LogArchive _archive;
 
-    internal PaxosLog(Func<IActorRef> replica, Func<Task<NodeFailedException>> failed, Task terminated) =>
-        (_replica, _failed, _terminated) = (replica, failed, terminated);
+    internal PaxosLog(Func<IActorRef> replica, Func<Task<NodeFailedException>> failed, Task terminated, LogArchive archive) =>
+        (_replica, _failed, _terminated, _archive) = (replica, failed, terminated, archive);
 
     /// <summary>Streams the executed operations from a slot, then each new one, until the node stops.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
@@ -53,13 +54,14 @@ public sealed class PaxosLog
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(fromSlot);
         while (await Page(fromSlot, cancellation).ConfigureAwait(false) is { } page)
         {
-            if (fromSlot < page.FirstKept) throw new LogTruncatedException(fromSlot, page.FirstKept);
-            foreach (var slot in page.Slots)
+            var slots = fromSlot < page.FirstKept ? await _archive.ReadAsync(fromSlot, cancellation).ConfigureAwait(false) : page.Slots;
+            if (fromSlot < page.FirstKept && slots.Count == 0) throw new LogTruncatedException(fromSlot, page.FirstKept);
+            foreach (var slot in slots)
             {
                 var operations = slot.Operations();
                 foreach (var (i, operation) in operations.Index()) yield return new(slot.At, operation, i == operations.Count - 1);
             }
-            fromSlot += page.Slots.Count;
+            fromSlot += slots.Count;
         }
     }
 

@@ -47,9 +47,9 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
 
     /// <summary>
     /// At the end of a clean stop, halts the replica, journals its digest and saves a snapshot. The next start then replays nothing, so it
-    /// may run other code or settings.
+    /// may run other code or settings. If the log has readers, it is archived first.
     /// </summary>
-    public void SaveAtShutdown(ActorSystem system, Func<bool> skipsSnapshot)
+    public void SaveAtShutdown(ActorSystem system, Func<bool> skipsSnapshot, Func<LogArchive?> archiveOfReaders)
     {
         var shutdown = CoordinatedShutdown.Get(system);
         shutdown.AddTask(ShutdownPhase, $"paxos-{settings.Group}-saves-snapshot", async () =>
@@ -63,6 +63,12 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
                 await ExecuteAccepted(deadline.Token).ConfigureAwait(false);
                 Snapshotter.Tell(new StopExecuting(), ActorRefs.NoSender);
                 var recorded = Ask<RecordExecuted>(() => Replica, new StopExecuting(), deadline.Token);
+                if (archiveOfReaders() is { } archive)
+                {
+                    var halted = await Status(deadline.Token).ConfigureAwait(false);
+                    await archive.SaveAsync(from => Ask<LogPage>(() => Replica, new ReadLog(from), deadline.Token), halted.SlotOut,
+                        deadline.Token).ConfigureAwait(false);
+                }
                 await Task.WhenAll(recorded, skipsSnapshot() ? Task.CompletedTask : Save(deadline.Token)).ConfigureAwait(false);
             }
             catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)

@@ -93,7 +93,7 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     public async Task A_cluster_of_one_keeps_its_data_replays_silently_and_grows()
     {
         var alone = await StartDurable(1);
-        _ = PaxosOf(alone).Log; // prevents the final snapshot, so that the restart replays
+        PaxosOf(alone).SkipsFinalSnapshot = true; // so that the restart replays
         Assert.Equal(5, await AddAsync(alone, 5));
         await alone.StopAsync();
         var restarted = await StartDurable(1);

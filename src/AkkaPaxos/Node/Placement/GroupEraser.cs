@@ -56,7 +56,8 @@ internal sealed class GroupEraser(string group, NodeId node, IReadOnlyList<strin
     {
         yield return () => Visit("disk", JournalVisit.Purpose.ReadDiskRecords);
         var replica = RoleContext.PersistenceId(group, node, "replica");
-        foreach (var id in (string[])[replica, .. SavedSnapshot.ChunkIdsOf(replica), RoleContext.PersistenceId(group, node, "disk-mark")])
+        var mark = RoleContext.PersistenceId(group, node, "disk-mark");
+        foreach (var id in (string[])[replica, .. SavedSnapshot.ChunkIdsOf(replica), LogArchive.IdOf(group, node), mark])
             yield return () => PersistencePlugins.SnapshotStoreOf(Context.System)
                 .Tell(new DeleteSnapshots(id, SnapshotSelectionCriteria.Latest), Self);
         foreach (var role in roles) yield return () => Visit(role, JournalVisit.Purpose.Empty);
