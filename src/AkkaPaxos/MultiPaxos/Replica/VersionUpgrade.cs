@@ -43,7 +43,8 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         var isRevising = IsRevisionDue;
         if (isRevising) requests.Add(GroupVersion.RevisionRecord, ActorRefs.Nobody, default);
         if (Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return isRevising;
-        requests.Add(GroupVersion.RecordOf(target, context.Settings.VerifyValues), ActorRefs.Nobody, default);
+        var verifies = context.Settings.VerifyValues && (isRevising || Version.IsRevised);
+        requests.Add(GroupVersion.RecordOf(target, verifies), ActorRefs.Nobody, default);
         return true;
     }
 
