@@ -61,6 +61,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
         api.MapGet("/backup", Guarded(AdminRole.Operator, (context, _) => _backup.Serve(context, Node)));
         Change("/skip", context => Pages.Skip(context));
+        Change("/reset-time", context => Pages.ResetTime(context));
         Change("/placement/drain", context => Placement.Drain(context));
         Change("/placement/undrain", context => Placement.Undrain(context));
         Change("/placement/init", context => Placement.Initialize(context));

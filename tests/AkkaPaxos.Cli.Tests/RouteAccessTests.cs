@@ -66,6 +66,7 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("GET /snapshot", Operator),
         new("GET /backup", Operator, Operator),
         new("POST /skip?slot=1", Operator, Operator),
+        new("POST /reset-time", Operator, Operator),
         new("POST /placement/drain?node=9", Operator, Operator),
         new("POST /placement/undrain?node=9", Operator, Operator),
         new("POST /placement/init", Operator, Operator),

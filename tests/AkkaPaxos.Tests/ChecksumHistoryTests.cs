@@ -7,7 +7,7 @@ namespace AkkaPaxos.Tests;
 public sealed class ChecksumHistoryTests
 {
     private static readonly NodeId One = new(1), Two = new(2), Three = new(3), Four = new(4);
-    private readonly ChecksumHistory _one = new(One);
+    private readonly ChecksumHistory _one = new(One, (_, _) => []);
 
     public ChecksumHistoryTests()
     {

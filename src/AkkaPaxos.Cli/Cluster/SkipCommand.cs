@@ -57,7 +57,8 @@ internal static class SkipCommand
             [var only] => (only.Key, only),
             // A replica that has restarted for a pending skip reports no failure, and its node decides.
             [] when endpoints.Group is { } named => (named, endpoints.All),
-            [] => throw new CliException($"no replica here has stopped in slot {slot} (to complete a pending skip, pass --group)"
+            [] => throw new CliException($"no replica here has stopped in slot {slot} (to complete a pending skip, pass --group; for "
+                + "a handler that is still running, see `akkapaxos status`)"
                 + string.Concat(stopped.Select(s => $"; group {s.Group} has stopped in slot {s.Slot}").Distinct())),
             var several => throw new CliException(
                 $"groups {string.Join(", ", several.Select(g => g.Key))} have all stopped in slot {slot}: select one with --group", 2),

@@ -173,11 +173,16 @@ internal static class StatusCommand
         var reports = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>()
             .SelectMany(node => oneOfSeveral is null ? node.Groups?.Prepend(node) ?? [node] : [node]);
         foreach (var line in reports.GroupBy(report => report.Group).SelectMany(Notes)) terminal.Text.WriteLine(line);
+        foreach (var skewed in reports.Where(report => report.ClockSkewSeconds != 0).DistinctBy(report => report.Node))
+            terminal.Text.WriteLine($"node {skewed.Node}: warning: its clock is {Math.Abs(skewed.ClockSkewSeconds)} s "
+                + $"{(skewed.ClockSkewSeconds > 0 ? "ahead of" : "behind")} the other members, so it uses their time; correct the clocks");
         foreach (var (_, status, _) in answers)
         {
             if (status?.Durability is { } durability && durability.Level != "full")
                 terminal.Text.WriteLine($"node {status.Node}: durability is {durability.Level}: {durability.Detail}");
-            if (status?.Warning is { } warning) terminal.Text.WriteLine($"node {status.Node}: warning: {Program.OneLine(warning)}");
         }
+        foreach (var node in reports.Where(report => report.Warning is not null).GroupBy(report => report.Node, report => report.Warning!))
+            foreach (var warning in node.Distinct().Where(own => !node.Any(other => other != own && other.Contains(own))))
+                terminal.Text.WriteLine($"node {node.Key}: warning: {Program.OneLine(warning)}");
     }
 }

@@ -6,6 +6,7 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>The types that commands read and print as JSON. The native build cannot serialize any others.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(Dictionary<string, long>))]
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(PlacementStatus))]
 [JsonSerializable(typeof(DrainRecorded))]

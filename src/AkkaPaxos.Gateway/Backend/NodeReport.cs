@@ -59,6 +59,10 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 
+    /// <summary><see cref="NodeStatus.ClockSkew"/> in seconds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long ClockSkewSeconds { get; init; }
+
     /// <summary>The group's version of the state machine; 0 if the replica does not answer, or not reported.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Version { get; init; }
@@ -116,6 +120,7 @@ public sealed record NodeReport(
     {
         IsStarting = status.IsStarting,
         Warning = status.Warning,
+        ClockSkewSeconds = (long)status.ClockSkew.TotalSeconds,
         Version = status.Version,
         SupportedVersion = status.SupportedVersion,
         FailedSlot = status.FailedSlot,

@@ -75,6 +75,25 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         await answers.Answer(context, StatusCodes.Status200OK, "{}");
     }
 
+    /// <summary><c>POST /reset-time</c>: resets the log's time of the node's groups, and lists the seconds by group.</summary>
+    public async Task ResetTime(HttpContext context)
+    {
+        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
+        var groups = node.Groups.Where(group => !group.Failed.IsCompleted).ToList();
+        try
+        {
+            var resets = await node.Within(cancel => Task.WhenAll(groups.Select(group => group.ResetLogTimeAsync(cancel))),
+                "the time may still be reset", context.RequestAborted);
+            JsonObject seconds = [];
+            foreach (var (group, reset) in groups.Zip(resets)) seconds[group.Settings.Group] = (long)reset.TotalSeconds;
+            await answers.Answer(context, StatusCodes.Status200OK, seconds.ToJsonString());
+        }
+        catch (InvalidOperationException e)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
+        }
+    }
+
     /// <summary>Answers with <paramref name="page"/>, plus the library's version and the node's groups.</summary>
     public Task Version(HttpContext context, JsonObject page)
     {

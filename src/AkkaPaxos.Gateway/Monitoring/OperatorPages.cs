@@ -31,6 +31,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/snapshot"] = (HttpMethods.Get, Snapshot),
         ["/backup"] = (HttpMethods.Get, context => _backup.Serve(context, node)),
         ["/skip"] = (HttpMethods.Post, _common.Skip),
+        ["/reset-time"] = (HttpMethods.Post, _common.ResetTime),
         ["/placement/drain"] = (HttpMethods.Post, _placement.Drain),
         ["/placement/undrain"] = (HttpMethods.Post, _placement.Undrain),
         ["/placement/init"] = (HttpMethods.Post, _placement.Initialize),

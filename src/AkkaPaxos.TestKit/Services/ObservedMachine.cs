@@ -18,13 +18,17 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
 
-    public string? SlowCall => Inner.SlowCall;
+    public RunningCall? RunningCall => Inner.RunningCall;
 
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
 
     public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).WithoutDetails(answer);
+
+    public IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => Inner.Describe(operations);
+
+    public void OnTimeReset(AppliedAt at) => Inner.OnTimeReset(at);
 
     public string? WhyUnreadable() => Inner.WhyUnreadable();
 

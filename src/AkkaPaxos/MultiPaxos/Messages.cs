@@ -334,6 +334,9 @@ public sealed record ReplicaStatus(
 
     /// <summary>A snapshot is due if the latest one is below this slot.</summary>
     internal long SnapshotDueAt { get; init; }
+
+    /// <summary>The log's time.</summary>
+    internal DateTimeOffset Time { get; init; }
 }
 
 /// <summary>

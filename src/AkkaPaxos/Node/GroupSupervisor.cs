@@ -96,11 +96,11 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly NodeRole _introduction = new(Introduction.Name);
     private readonly NodeRole _mover = new(Mover.Name);
     private readonly Quarantine _quarantine;
+    private readonly SlowCallWatch _slowCall;
     private readonly DroppedVotes _dropped = new();
     private readonly TickSource _ticks;
     private GroupState _state;
     private bool _isQuiescent;
-    private string? _loggedSlowCall;
     private NodeFailedException? _whyStopped;
     private readonly List<(IActorRef Asker, object Reply)> _awaitingStop = [];
     private HoldGroup? _nextHold; // it arrived while the roles were stopping
@@ -119,6 +119,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         (_paxos, _node, _settings, _peers, _ticks) = (paxos, node, paxos.Settings, paxos.Peers, paxos.Ticks);
         _roles = [.. _settings.Roles.Select(name => new NodeRole(name))];
         _quarantine = new Quarantine(_settings, _log, () => Now);
+        _slowCall = new SlowCallWatch(_settings.Group, _log);
         UseDisk(node.Storage.Stores);
         if (_settings.Placed is not null) _state = GroupState.Released;
     }
@@ -402,6 +403,9 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     {
         if (failure.IsOutOfMemory())
         {
+            if (failure is StateMachineException { Call: { Operation: { } operation } call })
+                _log.Error("in group {0}, {1}; if the operation itself is at fault, deploy a fix, or {2}", _settings.Group,
+                    call.Describe("exhausted the memory"), new StopPoint(_settings.Group, operation).Remedy);
             // Other allocations will have failed too, in timers or connections that report to no supervisor.
             Stop(NodeFailedException.Crashed($"the {role.Name} of group {_settings.Group}", failure));
             return;
@@ -563,7 +567,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         foreach (var role in AllRoles.Where(r => r.Actor is not null)) role.SayHowJournalDoes(_settings.NodeId, _log, Now);
         if (_roles.Find(r => r.Name == "acceptor")?.HasReadJournal != false) _skips.MarkJournalRead();
         ResumeIfSkipped();
-        LogSlowCall();
+        _slowCall.Check(_health, isRunning: Replica?.Actor is not null, Context.System.Scheduler.MonotonicClock);
         if (Replica?.HasRunFor(Probation, Now) == true) _health.IsFailing = false;
         ReportWhetherServed();
         _servedChecks = _gate.Admissibility.OthersSuffice ? _servedChecks + 1 : 0;
@@ -582,13 +586,6 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Context.Parent.Tell(new DiskUnusable(_stores, why), Self);
         else if (_settings.Recovers && _fetchableChecks >= ChecksUntilConfirmed && MayRun
             && Replica is { AfterEnd: AfterEnd.NeedsRebuild, Actor: null } replica) Rebuild(replica);
-    }
-
-    private void LogSlowCall()
-    {
-        var call = _health.SlowCall;
-        if (call is not null && call != _loggedSlowCall) _log.Warning("in group {0}, {1}", _settings.Group, call);
-        _loggedSlowCall = call;
     }
 
     // A removed node stops only once the others no longer need its data: see DiskGate.IsDismissed.
@@ -644,7 +641,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     // Nothing runs without the disk, so its problem comes before those of the roles.
     private string? Problem() => _whyStopped?.Message ?? DiskProblem() ?? ProblemOf(_disk) ?? _gate.Admissibility.Problem
-        ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null) ?? _health.SlowCall;
+        ?? ReplicaProblem() ?? _roles.Select(ProblemOf).FirstOrDefault(p => p is not null) ?? _slowCall.Problem;
 
     // Unlike Problem, this leaves out recovery from disk and waiting for other nodes.
     private string? LocalFault() => _whyStopped?.Message ?? ReplicaProblem() ?? AllRoles

@@ -21,10 +21,12 @@ internal sealed class LogArchive(ActorSystem system, PaxosSettings settings)
 
     public static string IdOf(string group, NodeId node) => RoleContext.PersistenceId(group, node, "replica-archive");
 
-    /// <summary>Returns consecutive slots from the given one on; none if that one is not archived, or cannot be read.</summary>
+    /// <summary>Returns consecutive slots from the given one on; none if that one is not archived.</summary>
+    /// <exception cref="IOException">The store failed.</exception>
     public async Task<IReadOnlyList<ExecutedSlot>> ReadAsync(long fromSlot, CancellationToken cancellationToken) =>
-        await LoadAsync(fromSlot, cancellationToken).ConfigureAwait(false) is { } page
-            ? [.. page.Slots.Where(slot => slot.Slot >= fromSlot).Select(FromProto)] : [];
+        await LoadAsync(fromSlot, cancellationToken).ConfigureAwait(false) is var reply && CauseOf(reply) is { } cause
+            ? throw new IOException($"slot {fromSlot} of group {settings.Group} cannot be read: {cause.OneLine()}; check the disk", cause)
+            : [.. PageIn(reply)?.Slots.Where(slot => slot.Slot >= fromSlot).Select(FromProto) ?? []];
 
     /// <summary>Archives the slots that a halted replica has in memory.</summary>
     /// <exception cref="SnapshotFailedException">The store failed.</exception>
@@ -34,7 +36,7 @@ internal sealed class LogArchive(ActorSystem system, PaxosSettings settings)
         if (firstKept >= slotOut) return;
         var (from, next, bytes) = (firstKept, firstKept, 0L);
         // The pages of earlier runs stay until a periodic snapshot would have truncated them.
-        if (await LoadAsync(long.MaxValue, cancellationToken).ConfigureAwait(false) is { Slots: [.., var last] } earlier
+        if (PageIn(await LoadAsync(long.MaxValue, cancellationToken).ConfigureAwait(false)) is { Slots: [.., var last] } earlier
             && last.Slot + 1 >= firstKept && last.Slot - earlier.ArchiveFrom < settings.Protocol.SnapshotSlots
             && earlier.ArchiveBytes < settings.Protocol.SnapshotBytes)
             (from, next, bytes) = (earlier.ArchiveFrom, last.Slot + 1, earlier.ArchiveBytes);
@@ -51,14 +53,18 @@ internal sealed class LogArchive(ActorSystem system, PaxosSettings settings)
     }
 
     // The last page that starts at or before the slot.
-    private async Task<ArchivedLog?> LoadAsync(long slot, CancellationToken cancellationToken) =>
-        await AskAsync(new LoadSnapshot(Id, new SnapshotSelectionCriteria(slot), slot), cancellationToken).ConfigureAwait(false)
-            is LoadSnapshotResult { Snapshot.Snapshot: SavedChunk chunk } ? ArchivedLog.Parser.ParseFrom(chunk.Bytes.Span) : null;
+    private Task<object> LoadAsync(long slot, CancellationToken cancellationToken) =>
+        AskAsync(new LoadSnapshot(Id, new SnapshotSelectionCriteria(slot), slot), cancellationToken);
+
+    private static ArchivedLog? PageIn(object reply) =>
+        reply is LoadSnapshotResult { Snapshot.Snapshot: SavedChunk chunk } ? ArchivedLog.Parser.ParseFrom(chunk.Bytes.Span) : null;
+
+    private static Exception? CauseOf(object reply) => (reply as LoadSnapshotFailed)?.Cause ?? (reply as SaveSnapshotFailure)?.Cause
+        ?? (reply as DeleteSnapshotsFailure)?.Cause ?? reply as Exception;
 
     private async Task WriteAsync(object request, CancellationToken cancellationToken)
     {
-        var reply = await AskAsync(request, cancellationToken).ConfigureAwait(false);
-        if (((reply as SaveSnapshotFailure)?.Cause ?? (reply as DeleteSnapshotsFailure)?.Cause ?? reply as Exception) is { } cause)
+        if (CauseOf(await AskAsync(request, cancellationToken).ConfigureAwait(false)) is { } cause)
             throw new SnapshotFailedException($"the log cannot be saved for its readers: {cause.OneLine()}", cause);
     }
 

@@ -53,6 +53,12 @@ public sealed record NodeStatus(
     /// </summary>
     public string? Warning { get; init; }
 
+    /// <summary>
+    /// How far this node's clock is ahead of the members' median, which it uses instead; negative if it is behind. Zero if it is within
+    /// <c>akkapaxos.leader.max-clock-skew</c>.
+    /// </summary>
+    public TimeSpan ClockSkew { get; init; }
+
     /// <summary>The group's version of the state machine, as far as this node has executed; 0 if its replica does not answer.</summary>
     public int Version { get; init; }
 
@@ -70,9 +76,9 @@ public sealed record NodeStatus(
         Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner and does not vote until it is promoted"
             : IsReconfiguring ? "a membership change has not taken effect yet" : null);
 
-    /// <summary>Joins two warnings, either of which may be null.</summary>
-    internal static string? JoinWarnings(string? first, string? second) =>
-        first is null || second is null ? first ?? second : $"{first}; {second}";
+    /// <summary>Joins the warnings that are not null; null if there is none.</summary>
+    internal static string? JoinWarnings(params string?[] warnings) =>
+        string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } joined ? joined : null;
 
     /// <summary>
     /// Who is best to lead in the place of the node that does, under <paramref name="next"/>: of the voters that are heard of and may lead,

@@ -70,7 +70,8 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
         not null => throw Refused("the exception did not come from Apply; deploy a release with a fix"),
         null => roles.Skips!.Planned.FindLast(skip => skip.Slot == slot) ?? throw Refused(
             roles.Skips.Own.Recorded.Any(skip => skip.Slot == slot) ? "it has already been skipped"
-            : $"the replica of node {Self} has not stopped because of an exception in that slot"),
+            : $"the replica of node {Self} has not stopped because of an exception in that slot"
+                + (roles.Problem is { } problem ? $"; {problem}" : "")),
     };
 
     // Returns the members that must promise to leave the operation out.

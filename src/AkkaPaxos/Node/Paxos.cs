@@ -64,6 +64,7 @@ public sealed class Paxos : IExtension
     private readonly PaxosNode _node;
     private readonly PaxosSession _session;
     private readonly PaxosSnapshots _snapshots;
+    private readonly LogTime _logTime;
     private readonly Lazy<PaxosLog> _log;
     private volatile TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<NodeFailedException> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -76,6 +77,7 @@ public sealed class Paxos : IExtension
     {
         (_system, Settings, _node) = (system, settings, node);
         Peers = new PeerDirectory(system, Settings, node.Direct);
+        _logTime = new LogTime(this, system.Scheduler);
         var archive = new LogArchive(system, settings);
         _log = new(() => new PaxosLog(() => Peers.Replica(Settings.NodeId), () => _replicaGone.Task, system.WhenTerminated, archive));
         var session = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
@@ -418,6 +420,14 @@ public sealed class Paxos : IExtension
         return new OperationSkip(this, slot, absentMembers).RunAsync(cancellationToken);
     }
 
+    /// <summary>Sets the log's time back to the leader's clock, if a wrong clock has left it in the future.</summary>
+    /// <remarks>Timers that were given a delay at the wrong time start again. Times that the state machine has stored remain.</remarks>
+    /// <param name="cancellationToken">Stops waiting. Without a majority, only this ends the call.</param>
+    /// <returns>How far it was set back; zero if this node's replica does not have it in the future.</returns>
+    /// <exception cref="InvalidOperationException">A member may run a release that does not support it.</exception>
+    /// <exception cref="NodeFailedException">The group does not run on this node.</exception>
+    public Task<TimeSpan> ResetLogTimeAsync(CancellationToken cancellationToken = default) => _logTime.ResetAsync(cancellationToken);
+
     /// <summary>The state of the group's roles; null if the node does not answer within a second.</summary>
     internal Task<RolesStatus?> AskRoles(CancellationToken cancellation) =>
         Ask<RolesStatus>(IsHeld ? _system.Provider.ResolveActorRef(PathOf("")) : ActorRefs.Nobody, new GetRoles(), cancellation);
@@ -536,8 +546,9 @@ public sealed class Paxos : IExtension
         {
             Queues = [("commands", replica?.Queued ?? 0), ("proposals", replica?.Proposals ?? 0), ("journal", roles?.StoreCalls ?? 0)],
             Dropped = roles?.Dropped ?? [],
-            Warning = NodeStatus.JoinWarnings(NodeStatus.JoinWarnings(roles?.Warning, replica?.Warning),
+            Warning = NodeStatus.JoinWarnings(roles?.Warning, replica?.Warning, _logTime.Warning(replica),
                 NodeTls.Of(_system)?.Files.ExpiryWarning(DateTime.UtcNow)),
+            ClockSkew = _logTime.ClockSkew,
             Version = replica?.Version ?? 0,
             SupportedVersion = Release.Version,
             FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,

@@ -47,6 +47,7 @@ public sealed class PaxosLog
     /// <param name="cancellation">Cancels the read.</param>
     /// <exception cref="LogTruncatedException">The next slot has been truncated. Slots are never skipped.</exception>
     /// <exception cref="NodeFailedException">The group's replica has stopped.</exception>
+    /// <exception cref="IOException">The slots from before the last clean stop cannot be read from disk.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The slot is not positive.</exception>
     public async IAsyncEnumerable<LoggedOperation> ReadAsync(long fromSlot,
         [EnumeratorCancellation] CancellationToken cancellation = default)

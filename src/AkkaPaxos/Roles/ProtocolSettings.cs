@@ -44,6 +44,7 @@ public sealed record ProtocolSettings
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
         VerifyReplay = section.Switch("verify-replay");
         VerifyValues = section.Switch("verify-values");
+        StopAt = StopPoint.Read(section);
         Sessions = section.Whole("sessions");
         Trace = section.Whole("trace-slots", min: 0) > 0;
         if (LeaderTimeoutFactor <= 1) throw section.Wrong("leader.timeout-factor", "more than 1");
@@ -141,6 +142,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Whether the typed calls and upgrades that this node submits fail if a value would not read back as written.</summary>
     internal bool VerifyValues { get; init; }
+
+    /// <summary>The operations that a replica must not start.</summary>
+    internal IReadOnlyList<StopPoint> StopAt { get; init; }
 
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }

@@ -38,11 +38,8 @@ internal sealed class ReplicaHealth
     /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
     public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
 
-    /// <summary>The running replica's typed state machine, so that the node can name a handler that blocks it.</summary>
-    public WeakReference<IHasContract?> TypedMachine { get; } = new(null);
-
-    /// <inheritdoc cref="IHasContract.SlowCall"/>
-    public string? SlowCall => TypedMachine.TryGetTarget(out var machine) ? machine.SlowCall : null;
+    /// <summary>The running replica's state. Other threads may only read <see cref="ReplicatedState.RunningCall"/>.</summary>
+    public WeakReference<ReplicatedState?> State { get; } = new(null);
 
     /// <summary>The size of the last snapshot and of the log after it. A state machine's own files are not included.</summary>
     public long StateBytes { get; set; }

@@ -11,7 +11,7 @@ namespace AkkaPaxos.StateMachine;
 /// </param>
 /// <param name="Time">
 /// The leader's clock, in millisecond precision. It never decreases along the log, and pauses while a new leader's clock is behind. The
-/// Unix epoch if the log has no time yet.
+/// Unix epoch if the log has no time yet. Only an operator can set it back, with <c>akkapaxos reset-time</c>.
 /// </param>
 public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Time)
 {

@@ -33,6 +33,14 @@ internal interface IHasContract : IVersionedStateMachine
     /// <summary>Why this release would misread the state that it has just loaded; null if it would not.</summary>
     string? WhyUnreadable();
 
-    /// <summary>Names the command or query that has been running for seconds; null if there is none. Any thread may read it.</summary>
-    string? SlowCall => null;
+    /// <summary>The handler that is running, or has run out of memory; otherwise null. Any thread may read it.</summary>
+    RunningCall? RunningCall => null;
+
+    /// <summary>Names the commands among some executed operations, and the collections that they write.</summary>
+    IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => [];
+
+    /// <summary>Adapts the state to a log time that was set back (<see cref="TimeReset"/>).</summary>
+    void OnTimeReset(AppliedAt at)
+    {
+    }
 }

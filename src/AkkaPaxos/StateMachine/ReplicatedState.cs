@@ -22,6 +22,7 @@ public class ReplicatedState
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
     private AppliedAt _at = new(1, 0, DateTimeOffset.UnixEpoch); // of the commands that are executed now, or were last
+    private volatile Command? _executing;
     private ulong _configurationsChecksum;
     private ulong _answers; // see ExecutionDigest
     private long _answersFrom = 1;
@@ -66,8 +67,18 @@ public class ReplicatedState
     /// <summary>The lowest slot that is not executed, or whose outcome depends on a provisional skip.</summary>
     internal long FinalBelow => Skips.Provisional is [var first, ..] ? first.Slot : SlotOut;
 
-    /// <summary>The client's command that is being executed, also after it has thrown; otherwise null.</summary>
-    internal CommandId? Executing { get; private set; }
+    /// <summary>The log's time.</summary>
+    internal DateTimeOffset Time => _at.Time;
+
+    /// <summary>The commands that throw instead of starting, unless they are skipped (<c>akkapaxos.stop-at</c>).</summary>
+    internal IReadOnlyList<Skip> StopAt { get; set; } = [];
+
+    /// <summary>The client's command that is running or has thrown, or the typed query that is running. Any thread may read it.</summary>
+    internal RunningCall? RunningCall => (_executing, (_application as IHasContract)?.RunningCall) switch
+    {
+        ({ } command, var named) => (named ?? new($"operation {command.Id}")) with { Operation = new(SlotOut, command.Id) },
+        (null, var query) => query,
+    };
 
     /// <summary>Whether no operation has been executed yet.</summary>
     internal bool IsUnused => _sessions.Executed == 0;
@@ -126,7 +137,7 @@ public class ReplicatedState
         {
             _at = Next(value.Stamp);
             var commands = value.Commands;
-            Upgrade(commands);
+            ExecuteRecords(commands, value.Stamp);
             _sessions.At = _at;
             for (var i = 0; i < commands.Count; i++)
             {
@@ -145,22 +156,36 @@ public class ReplicatedState
         if (command.Client is Skip.Client or GroupVersion.Client) return default;
         if (skips.Count > 0 && new Skip(SlotOut, command.Id) is var skip && skips.Contains(skip) && _sessions.TrySkip(command))
             Skips.AddProvisional(skip);
-        Executing = command.Id;
+        _executing = command;
+        if (StopAt.Count > 0 && new Skip(SlotOut, command.Id) is var stop && StopAt.Contains(stop) && !skips.Contains(stop))
+            throw new OperationCanceledException("the operation is listed in akkapaxos.stop-at");
         var answer = ExecuteOnce(command);
-        Executing = null;
+        _executing = null;
         return answer;
     }
 
-    // Upgrade records come first, so that all operations of a slot have one version.
-    private void Upgrade(IReadOnlyList<Command> commands)
+    // These records come first, so that all operations of a slot have one version and one time.
+    private void ExecuteRecords(IReadOnlyList<Command> commands, Stamp? stamp)
     {
         for (var i = 0; i < commands.Count; i++)
         {
-            if (commands[i].Client != GroupVersion.Client) continue;
-            GroupVersion.Execute(commands[i], _at);
-            _at = _at with { Version = GroupVersion.Current, IsRevised = GroupVersion.IsRevised };
-            if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
+            if (TimeReset.IsRecord(commands[i])) ResetTime(commands[i], stamp);
+            else if (commands[i].Client == GroupVersion.Client) Upgrade(commands[i]);
         }
+    }
+
+    private void Upgrade(Command record)
+    {
+        GroupVersion.Execute(record, _at);
+        _at = _at with { Version = GroupVersion.Current, IsRevised = GroupVersion.IsRevised };
+        if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
+    }
+
+    private void ResetTime(Command record, Stamp? stamp)
+    {
+        if (stamp is not var (_, time) || TimeReset.IsDone(record, Time)) return;
+        _at = _at with { Time = time };
+        (_application as IHasContract)?.OnTimeReset(_at);
     }
 
     // A leader may have found in a slot what an earlier one proposed there, behind slots with proposals of its own.
@@ -202,7 +227,8 @@ public class ReplicatedState
 
     /// <summary>Gets a command's result if it is already known.</summary>
     public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer)
-        || (command.Client == GroupVersion.Client && GroupVersion.Covers(command))
+        || (TimeReset.IsRecord(command) ? TimeReset.IsDone(command, Time)
+            : command.Client == GroupVersion.Client && GroupVersion.Covers(command))
         || (command.Client == Skip.Client && Skips.Covers(command, SlotOut));
 
     /// <summary>Answers a read from the application's state.</summary>

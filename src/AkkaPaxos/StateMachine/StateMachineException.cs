@@ -14,7 +14,10 @@ public sealed class StateMachineException(long slot, Exception cause)
     public long Slot { get; } = slot;
 
     /// <summary>The command for which <c>Apply</c> threw; null if another method did.</summary>
-    internal CommandId? Command { get; init; }
+    internal CommandId? Command => Call?.Operation?.Command;
+
+    /// <summary>What was running.</summary>
+    internal RunningCall? Call { get; init; }
 }
 
 /// <summary>A snapshot was not saved. The log is kept, so nothing is lost.</summary>

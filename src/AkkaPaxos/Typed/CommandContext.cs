@@ -44,19 +44,14 @@ public sealed class CommandContext : QueryContext
     public void Schedule(string name, TimeSpan delay, ICommand command)
     {
         ArgumentOutOfRangeException.ThrowIfEqual(delay, Timeout.InfiniteTimeSpan); // it is negative, and would fire at once
-        Schedule(name, Time + delay, command);
+        _timers.Schedule(name, Time + delay, command, Transaction.At.IsRevised ? Time.ToUnixTimeMilliseconds() : 0);
     }
 
     /// <inheritdoc cref="Schedule(string, TimeSpan, ICommand)"/>
     /// <param name="name">The timer's name.</param>
     /// <param name="dueTime">The time at which it fires. A time in the past fires at once.</param>
     /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, that is logged and not retried.</param>
-    public void Schedule(string name, DateTimeOffset dueTime, ICommand command)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentNullException.ThrowIfNull(command);
-        _timers.Schedule(name, dueTime, command);
-    }
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command) => _timers.Schedule(name, dueTime, command, startedMs: 0);
 
     /// <summary>Cancels a timer, so that it never fires.</summary>
     /// <returns>False if no timer of this name was pending.</returns>

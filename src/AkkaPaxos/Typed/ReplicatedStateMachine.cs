@@ -112,7 +112,11 @@ public abstract class ReplicatedStateMachine
 
     string? IHasContract.WhyUnreadable() => Executor.WhyUnreadable();
 
-    string? IHasContract.SlowCall => Executor.SlowCall;
+    RunningCall? IHasContract.RunningCall => Executor.RunningCall;
+
+    IEnumerable<string> IHasContract.Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => Executor.Describe(operations);
+
+    void IHasContract.OnTimeReset(AppliedAt at) => Executor.Timers.RestartDelays(at);
 
     void IVersionedStateMachine.Upgrade(int fromVersion, AppliedAt at) => Executor.Upgrade(fromVersion, at);
 

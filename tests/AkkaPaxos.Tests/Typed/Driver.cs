@@ -90,6 +90,8 @@ internal class Open : ReplicatedStateMachine
 
     public void Handle<TCommand>(Action<TCommand, CommandContext> handler) where TCommand : ICommand => Command(handler);
 
+    public void Reply<TCommand, TResult>(TResult result) where TCommand : ICommand<TResult> => Command<TCommand, TResult>((_, _) => result);
+
     public void Answer<TQuery, TResult>(Func<TQuery, TResult> handler) where TQuery : IQuery<TResult> => Query(handler);
 
     public void ConvertTimers<TCommand>(int version, Func<TCommand, ICommand> convert) where TCommand : ICommand =>

@@ -124,4 +124,32 @@ public sealed class MixedReleaseTests
         Assert.All([renamed, new Open()],
             other => Assert.Throws<LogTruncatedException>(() => new CallCodec(other.Contract).Logged(logged)));
     }
+
+    private sealed record Refund : ICommand<Pay>;
+
+    [WireName("Refund")]
+    private sealed record Refund2 : ICommand<Pay2>;
+
+    [Fact]
+    public void Old_caller_does_not_misread_a_result_whose_property_was_replaced()
+    {
+        _old.Machine.Reply<Refund, Pay>(new(500));
+        _new.Machine.Reply<Refund2, Pay2>(new(500, 5));
+        Pay Call() => new CallCodec(_old.Machine.Contract).Result<Pay>(_new.Parse(_new.Apply(_old.Encode(new Refund()))));
+        Assert.Equal(500, Call().Cents);
+        _new.Upgrade(2);
+        Assert.Contains("has replaced", Assert.Throws<FormatException>(Call).Message);
+    }
+
+    [WireName("All")]
+    private sealed record All<T> : IQuery<System.Collections.Immutable.ImmutableHashSet<T>>;
+
+    [Fact]
+    public void Change_inside_a_result_that_could_not_be_stored_is_refused()
+    {
+        _old.Machine.Answer<All<Pay>, System.Collections.Immutable.ImmutableHashSet<Pay>>(_ => []);
+        _new.Machine.Answer<All<RenamedPay>, System.Collections.Immutable.ImmutableHashSet<RenamedPay>>(_ => []);
+        Assert.Empty(_old.Query(new All<Pay>()));
+        Refused("differs", () => _old.QueryAt(_new, new All<Pay>()));
+    }
 }

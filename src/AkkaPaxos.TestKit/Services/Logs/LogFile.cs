@@ -70,6 +70,8 @@ internal static class LogFile
             WriteBytes(json, "content", call.Content);
             // Every field of a call is needed, because its bytes seed context.Random.
             if (call.Version > 0) json.WriteNumber("callerVersion", call.Version);
+            if (call.EncodedAt > 0) json.WriteNumber("encodedAt", call.EncodedAt);
+            if (call.StartedMs > 0) json.WriteString("started", TimeText(DateTimeOffset.FromUnixTimeMilliseconds(call.StartedMs)));
             if (call.Since > 0) json.WriteNumber("since", call.Since);
             if (call.Until > 0) json.WriteNumber("until", call.Until);
             if (call.IdempotencyKey.Length > 0)
@@ -182,6 +184,8 @@ internal static class LogFile
             return new RecordedEntry(at, Call: null, reply, line.Hash("checksum")) { FromVersion = line.Version("upgradeFrom") };
         var call = new Call { Name = line.Text("command"), Content = line.Bytes("content"), Verify = line.Has("verified") };
         if (line.Has("callerVersion")) call.Version = line.Version("callerVersion");
+        if (line.Has("encodedAt")) call.EncodedAt = line.Version("encodedAt");
+        if (line.Has("started")) call.StartedMs = line.Time("started").ToUnixTimeMilliseconds();
         if (line.Has("since")) call.Since = line.Version("since");
         if (line.Has("until")) call.Until = line.Version("until");
         if (line.Has("entity")) call.Entity = line.Text("entity");

@@ -78,7 +78,7 @@ public sealed class RecordedLog
                 throw new ArgumentException($"the command in slot {at.Slot} at version {at.Version} is out of order, or too new for "
                     + $"{release.Contract.Machine}; pass the log of one group, and the release that executed it");
             if (at.Version > replica.At.Version) log.AddIfNew(replica.Upgrade(at), release.Contract);
-            var call = release.Codec.Command(command, options: null);
+            var call = release.Codec.Command(command, options: null, at.Version);
             (call.Entity, call.Groups) = (entityId, entityId.Length > 0 ? 1 : 0);
             log.AddIfNew(replica.Apply(call, at), release.Contract);
         }

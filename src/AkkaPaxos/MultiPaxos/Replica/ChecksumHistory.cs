@@ -10,7 +10,9 @@ namespace AkkaPaxos.MultiPaxos;
 /// Where two replicas differ, a majority says which one is right. Under load no two replicas report from the same slot, so each also
 /// reports its checksum at agreed slots.
 /// </remarks>
-internal sealed class ChecksumHistory(NodeId self)
+/// <param name="self">This node.</param>
+/// <param name="commandsIn">Describes the commands from one slot up to another, if the state machine can.</param>
+internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<string>> commandsIn)
 {
     private const int Kept = 4096;
     private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
@@ -70,14 +72,19 @@ internal sealed class ChecksumHistory(NodeId self)
             Doubt = null;
             return;
         }
+        var suspects = Suspects(differ[0].Key);
         foreach (var (slot, reports) in differ)
             if (reports.Values.Any(report => !report.Matches(At(slot)) && majority.IsMetBy(Alike(report).ToHashSet())))
-                throw new StateDivergedException($"{Difference(slot, reports)}, which a majority agrees with");
+                throw new StateDivergedException($"{Difference(slot, reports)}, which a majority agrees with{suspects}");
         var (last, of) = differ[^1];
-        Doubt = Difference(last, of);
+        Doubt = Difference(last, of) + suspects;
         if (!voters.All(v => v == self || of.ContainsKey(v))) return;
-        throw new InvariantViolationException("R3", $"{Doubt}, and no majority agrees on a state");
+        throw new InvariantViolationException("R3", $"{Difference(last, of)}, and no majority agrees on a state{suspects}");
     }
+
+    private string Suspects(long firstDifferent) =>
+        string.Join(", ", commandsIn(_rightUpTo, firstDifferent).Order(StringComparer.Ordinal)) is not { Length: > 0 } commands ? ""
+        : $"; the difference arose in slots {Math.Max(1, _rightUpTo)} to {firstDifferent - 1}, so check the determinism of {commands}";
 
     private void Note(NodeId from, StateChecksum report)
     {

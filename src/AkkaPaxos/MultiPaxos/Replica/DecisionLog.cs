@@ -36,7 +36,7 @@ internal sealed class DecisionLog
     {
         (_context, _settings) = (context, context.Settings);
         _newState = () => newState(NewApplication(context));
-        _checksums = new ChecksumHistory(context.Self);
+        _checksums = new ChecksumHistory(context.Self, CommandsIn);
         State = _newState();
         Resume();
     }
@@ -207,7 +207,7 @@ internal sealed class DecisionLog
         catch (Exception e) when (e is not UnsupportedVersionException)
         {
             State.ThrowIfStorageFault(e);
-            throw new StateMachineException(decision.Slot, e) { Command = State.Executing };
+            throw new StateMachineException(decision.Slot, e) { Call = State.RunningCall };
         }
         finally
         {
@@ -279,6 +279,13 @@ internal sealed class DecisionLog
         if (!IsUnverified) _checksums.Compare(other, _context.Membership.Latest.Voters);
     }
 
+    private IEnumerable<string> CommandsIn(long fromSlot, long belowSlot) => (State.Application as IHasContract)?.Describe(
+        from slot in _executedSlots
+        where slot.Key >= fromSlot && slot.Key < belowSlot
+        from command in slot.Value.Value.Commands
+        where command.Client > 0
+        select command.Operation) ?? [];
+
     // ---- snapshots ----
 
     /// <summary>Goes on from the files that the application keeps itself, where it does; returns whether they held a state.</summary>
@@ -298,7 +305,8 @@ internal sealed class DecisionLog
     public void Resume()
     {
         Uncaptured = 0;
-        _context.Health.TypedMachine.SetTarget(State.Application as IHasContract);
+        _context.Health.State.SetTarget(State);
+        State.StopAt = [.. _settings.StopAt.Where(point => point.Group == _context.Group).Select(point => point.Operation)];
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.
         foreach (var old in _decided.Keys.Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList())
             Forget(old);

@@ -254,6 +254,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         _log.State.ThrowIfFilesFailed();
         if (message is Tick) ScheduleTick();
+        else if (message is QueryRequest && _context.Ticks.IsQuiescent) _context.Ticks.Wake(); // so that the node notices if it never ends
         if (!_recovery.IsLoaded)
         {
             if (message is Flush or LongAnswer) Stash.Stash(); // there is at most one of each, and it is never resent

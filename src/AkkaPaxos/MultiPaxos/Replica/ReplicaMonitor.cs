@@ -13,6 +13,7 @@ internal sealed class ReplicaMonitor(
         log.Uncaptured, requests.Queued, proposals.Count, leadership.Via, log.AtAgreedSlot)
     {
         Epoch = log.State.Epoch,
+        Time = log.State.Time,
         HasFiles = log.State.HasFiles,
         IsRecalling = isReplaying,
         Digest = log.Checksum.Digest,

@@ -9,11 +9,14 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
     private const int MaxKeyLength = 1024;
 
     /// <summary>Encodes a command with all its properties. Replicas ignore those that the group's version lacks.</summary>
+    /// <remarks>A custom serializer knows one version at a time, so it needs the group's. Replicas refuse a wrong guess.</remarks>
     /// <exception cref="ArgumentException">The command has no handler, or an option is invalid.</exception>
-    public Proto.Call Command(ICommand command, CommandOptions? options)
+    public Proto.Call Command(ICommand command, CommandOptions? options, int groupVersion = int.MaxValue)
     {
         ArgumentNullException.ThrowIfNull(command);
-        var call = CallOf(contract.HandlerOf(command), command, contract.Version);
+        var encodedAt = contract.Codec.IsJson || contract.Version == 1 ? 0 : Math.Min(groupVersion, contract.Version);
+        var call = CallOf(contract.HandlerOf(command), command, encodedAt > 0 ? encodedAt : contract.Version);
+        call.EncodedAt = encodedAt;
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyLength, "options.IdempotencyKey.Length");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);
@@ -32,8 +35,13 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
     }
 
     /// <summary>Decodes the result of a reply, or throws its exception.</summary>
-    public TResult Result<TResult>(Proto.Reply reply) =>
-        contract.Codec.Decode<TResult>(Succeeded(reply).Result.Span, CodecRules.AllVersions);
+    public TResult Result<TResult>(Proto.Reply reply)
+    {
+        var result = contract.Codec.Decode<TResult>(Succeeded(reply).Result.Span, CodecRules.AllVersions);
+        return reply.OtherRelease && contract.Codec.IsJson && OutdatedCommands.HasReplacedProperty(
+            contract.Codec.Encode(result, new(contract.Version, contract.Version)), reply.Result.Memory)
+            ? throw new FormatException("the group's version has replaced one of its properties; finish the deployment") : result;
+    }
 
     /// <summary>Returns a reply, or throws its exception.</summary>
     public static Proto.Reply Succeeded(Proto.Reply reply) => reply.Status == Proto.Status.Ok ? reply : throw Replies.ExceptionOf(reply);

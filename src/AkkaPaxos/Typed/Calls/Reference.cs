@@ -29,7 +29,7 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 
     public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
         codec.Result<TResult>(await SendAsync(codec.Query(query), options?.Timeout, options?.Consistency ?? ReadConsistency.Linearizable,
-            options: null, cancellationToken).ConfigureAwait(false));
+            command: null, options: null, cancellationToken).ConfigureAwait(false));
 
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
 
@@ -46,10 +46,10 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
     }
 
     private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
-        SendAsync(codec.Command(command, options), options?.Timeout, read: null, options, cancellationToken);
+        SendAsync(codec.Command(command, options), options?.Timeout, read: null, command, options, cancellationToken);
 
-    private async Task<Proto.Reply> SendAsync(
-        Proto.Call call, TimeSpan? timeout, ReadConsistency? read, CommandOptions? options, CancellationToken cancellationToken)
+    private async Task<Proto.Reply> SendAsync(Proto.Call call, TimeSpan? timeout, ReadConsistency? read, ICommand? command,
+        CommandOptions? options, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -60,14 +60,21 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
             var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
             var epoch = options?.Epoch is { } given ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
             isCommandSent = read is null;
-            var pending = !isCommandSent ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
-                : epoch is { } required ? group.Submit(call.ToByteArray(), required, deadline.Token)
-                : group.Submit(call.ToByteArray(), deadline.Token);
-            var reply = Proto.Reply.Parser.ParseFrom((await pending.ConfigureAwait(false)).Span);
+            var reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
+            while (reply.EncodeAt > 0) // it ends, because versions only grow
+            {
+                (call.Content, call.EncodedAt) = (codec.Command(command!, options, reply.EncodeAt).Content, reply.EncodeAt);
+                reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
+            }
             VerifyRoute(reply);
             if (reply.MasterEpoch > 0) throw new EpochOverException(call.MasterEpoch, reply.MasterEpoch);
             if (reply.KeyReused) ReportReusedKey(call, group, options);
             return reply;
+
+            Task<ReadOnlyMemory<byte>> Send() =>
+                read is not null ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
+                : epoch is { } required ? group.Submit(call.ToByteArray(), required, deadline.Token)
+                : group.Submit(call.ToByteArray(), deadline.Token);
         }
         catch (OperationCanceledException e)
         {

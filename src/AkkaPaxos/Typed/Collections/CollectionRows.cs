@@ -16,6 +16,9 @@ internal sealed class CollectionRows(
 
     public Format Format => format;
 
+    /// <summary>The commands that have written it in this process, for the report of a divergence.</summary>
+    public HashSet<string> Writers { get; } = [];
+
     /// <summary>The header of a map (0 and the count) or queue (the numbers of the first item, and of the next to be added).</summary>
     public (long Start, long End) Extent
     {
@@ -36,6 +39,7 @@ internal sealed class CollectionRows(
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
         unsaved.OnWrite(name);
+        Writers.Add(transaction.Command);
         if (value.IsEmpty) return transaction.Replace(KeyOf(key), value);
         if (!format.Versions.Contains(transaction.At.Version))
             throw new InvalidOperationException($"{format.Subject} does not exist at the group's version {transaction.At.Version}; check "

@@ -11,8 +11,6 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal sealed class Executor
 {
-    private const int SlowCallSeconds = 5;
-
     private readonly Contract _contract;
     private readonly StateStore _store;
     private readonly IdempotencyKeys _idempotencyKeys;
@@ -21,7 +19,7 @@ internal sealed class Executor
     private long _slot;
     private int _ordinal; // of the current operation in its slot
     private volatile Proto.Call? _running;
-    private long _runningSinceMs;
+    private long _runs;
 
     public Executor(Contract contract, StateStore store)
     {
@@ -42,12 +40,16 @@ internal sealed class Executor
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
 
-    /// <inheritdoc cref="IHasContract.SlowCall"/>
-    public string? SlowCall =>
-        _running is not { } call || Environment.TickCount64 - Volatile.Read(ref _runningSinceMs) < SlowCallSeconds * 1000 ? null
-        : (Transaction.IsReadOnly ? $"query {call.Name}" : $"command {call.Name} in slot {_slot}")
-            + $" has been running for more than {SlowCallSeconds} s{(call.Entity.Length > 0 ? $" on entity \"{call.Entity}\"" : "")}; "
-            + $"if it never ends, {(Transaction.IsReadOnly ? "restart this node" : "deploy a release whose handler throws instead")}";
+    /// <inheritdoc cref="IHasContract.RunningCall"/>
+    public RunningCall? RunningCall =>
+        _running is { } call ? new($"{(Transaction.IsReadOnly ? "query" : "command")} {call.Name}", call.Entity, _runs) : null;
+
+    /// <inheritdoc cref="IHasContract.Describe"/>
+    public IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) =>
+        from name in operations.Select(operation => Parse(operation).Name).Distinct()
+        where name.Length > 0
+        let written = string.Join(", ", _collections.Where(rows => rows.Writers.Contains(name)).Select(rows => rows.Format.Subject))
+        select Contract.CommandSubject(name) + (written.Length > 0 ? $" (writes {written})" : "");
 
     public CollectionRows AddCollection(string name, Format format)
     {
@@ -70,11 +72,13 @@ internal sealed class Executor
         if (_contract.Find(call.Name) is not { IsCommand: true } handler)
             throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "
                 + $"and if the class was renamed, mark it [WireName(\"{call.Name}\")]");
-        Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify);
+        Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, handler.Name);
         try
         {
             _formats.AddMissingDetails();
-            return Execute(handler, call, operation).ToByteArray();
+            var reply = Execute(handler, call, operation);
+            reply.OtherRelease |= at.IsRevised && !reply.Result.IsEmpty && call.Version > 0 && call.Version < at.Version;
+            return reply.ToByteArray();
         }
         finally
         {
@@ -86,6 +90,9 @@ internal sealed class Executor
     {
         if (AdvanceMasterEpoch(call) is var latest && latest > call.MasterEpoch)
             return new Proto.Reply { Status = Proto.Status.Refused, Message = "its master's epoch is over", MasterEpoch = latest };
+        if (call.EncodedAt > 0 && Transaction.At.IsRevised && Math.Min(call.Version, Transaction.At.Version) is var wanted
+            && wanted != call.EncodedAt)
+            return new Proto.Reply { Status = Proto.Status.Refused, Message = "it is encoded for another version", EncodeAt = wanted };
         var hasKey = call.IdempotencyKey.Length > 0;
         if (hasKey && _idempotencyKeys.Find(call) is { } earlier) return earlier;
         if (call.Version > 0 && call.Version < Transaction.At.Version && IsOutdated(handler, call))
@@ -137,6 +144,7 @@ internal sealed class Executor
         }
         finally
         {
+            _running = null; // the replica survives a query that throws
             Transaction.End();
         }
     }
@@ -160,7 +168,7 @@ internal sealed class Executor
     private Proto.Reply Run(Handler handler, Proto.Call call, QueryContext context)
     {
         var reply = new Proto.Reply();
-        _runningSinceMs = Environment.TickCount64;
+        _runs++;
         _running = call;
         var failure = Attempt((handler, call, context, reply), static run =>
         {
@@ -168,6 +176,7 @@ internal sealed class Executor
                 : run.handler.Decode(run.call.Content.Span, CodecRules.AllVersions);
             run.reply.Result = UnsafeByteOperations.UnsafeWrap(run.handler.Run(message, run.context));
         });
+        _running = null;
         return failure is null ? reply : Replies.Failure(failure);
     }
 
@@ -189,7 +198,6 @@ internal sealed class Executor
         }
         finally
         {
-            _running = null;
             if (isLocalized) CultureInfo.CurrentCulture = culture;
         }
         _store.ThrowIfFailed(); // the handler may have caught or wrapped a storage fault

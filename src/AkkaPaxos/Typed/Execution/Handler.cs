@@ -31,12 +31,16 @@ internal sealed class Handler
     /// <summary>Deserializes a message.</summary>
     public required Func<ReadOnlySpan<byte>, CodecRules, object> Decode { get; init; }
 
+    /// <summary>Deserializes a command's result; null if it has none.</summary>
+    public Func<ReadOnlySpan<byte>, object?>? DecodeResult { get; private init; }
+
     /// <summary>Handles a message, and returns its serialized result.</summary>
     public required Func<object, QueryContext, byte[]> Run { get; init; }
 
     public static Handler OfCommand<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler, ValueCodec codec) =>
         Of<TCommand>(handler, codec, isCommand: true, typeof(TResult),
-            (command, context) => codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules));
+            (command, context) => codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules),
+            bytes => codec.Decode<TResult>(bytes, CodecRules.AllVersions));
 
     public static Handler OfCommand<TCommand>(Action<TCommand, CommandContext> handler, ValueCodec codec)
     {
@@ -66,7 +70,8 @@ internal sealed class Handler
     }
 
     private static Handler Of<TMessage>(
-        Delegate handler, ValueCodec codec, bool isCommand, Type? result, Func<object, QueryContext, byte[]> run) =>
+        Delegate handler, ValueCodec codec, bool isCommand, Type? result, Func<object, QueryContext, byte[]> run,
+        Func<ReadOnlySpan<byte>, object?>? decodeResult = null) =>
         new(typeof(TMessage), handler)
         {
             IsCommand = isCommand,
@@ -74,6 +79,7 @@ internal sealed class Handler
             Encode = (message, rules) => codec.Encode((TMessage)message, rules),
             Decode = (bytes, rules) =>
                 codec.Decode<TMessage>(bytes, rules) ?? throw new FormatException($"the {typeof(TMessage)} is null"),
+            DecodeResult = decodeResult,
             Run = run,
         };
 

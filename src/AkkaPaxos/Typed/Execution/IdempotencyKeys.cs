@@ -18,7 +18,7 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         if (kept.Name != call.Name)
             return Replies.Refusal($"idempotency key \"{call.IdempotencyKey}\" was already used for command {kept.Name}; use a new key");
         // Another version encodes the same command differently.
-        kept.Reply.KeyReused = kept.Version > 0 && kept.Version == call.Version && kept.ContentHash != HashOf(call);
+        kept.Reply.KeyReused = kept.Version > 0 && kept.Version == VersionOf(call) && kept.ContentHash != HashOf(call);
         if (kept.Reply.Status != Proto.Status.Threw) return kept.Reply;
         kept.Reply.Message = $"command {call.Name} {Replies.Repeated} \"{call.IdempotencyKey}\"";
         if (transaction.Find(ExceptionKeyOf(KeyOf(call))) is { IsEmpty: false } type)
@@ -42,13 +42,15 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         var key = KeyOf(call);
         if (transaction.At.IsRevised)
         {
-            (kept.Version, kept.ContentHash) = (call.Version, HashOf(call));
+            (kept.Version, kept.ContentHash) = (VersionOf(call), HashOf(call));
             if (reply.Status == Proto.Status.Threw) transaction.Replace(ExceptionKeyOf(key), Encoding.UTF8.GetBytes(reply.ExceptionType));
         }
         else kept.Reply.ExceptionType = reply.ExceptionType;
         transaction.Replace(key, kept.ToByteArray());
         transaction.Replace(Keys.Join(Keys.RepliesByExpiry, Keys.Number(now + call.KeyLifetimeMs), key.AsSpan(1)), key);
     }
+
+    private static int VersionOf(Proto.Call call) => call.EncodedAt > 0 ? call.EncodedAt : call.Version;
 
     private static ulong HashOf(Proto.Call call) => XxHash3.HashToUInt64(call.Content.Span);
 

@@ -10,8 +10,11 @@ namespace AkkaPaxos.Typed;
 /// <remarks>It compares JSON instead of declarations, because some replicas may have deleted the removed property already.</remarks>
 internal static class OutdatedCommands
 {
-    public static bool Includes(Handler handler, Proto.Call call, AppliedAt at) => Format.IsReplacement(
-        PathsIn(call.Content.Memory), PathsIn(handler.Encode(handler.DecodeCommand(call, at), new CodecRules(at.Version, at.Version))));
+    public static bool Includes(Handler handler, Proto.Call call, AppliedAt at) =>
+        HasReplacedProperty(call.Content.Memory, handler.Encode(handler.DecodeCommand(call, at), new CodecRules(at.Version, at.Version)));
+
+    public static bool HasReplacedProperty(ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) =>
+        !before.Span.SequenceEqual(after.Span) && Format.IsReplacement(PathsIn(before), PathsIn(after));
 
     private static HashSet<string> PathsIn(ReadOnlyMemory<byte> json)
     {

@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using System.Reflection;
 using System.Text;
 using AkkaPaxos.MultiPaxos;
 
@@ -64,7 +65,20 @@ internal sealed class QueryFormat
         catch (Exception e) when (!e.IsOutOfMemory())
         {
             // A query may use types that cannot be stored, such as an unordered collection.
-            return [.. type.GetProperties().Select(property => property.Name).Order(StringComparer.Ordinal)];
+            return [.. Members(type, "$", version, [])];
         }
+    }
+
+    private static IEnumerable<string> Members(Type type, string path, int version, HashSet<Type> seen)
+    {
+        if (type.IsArray || JsonShape.IsFromFramework(type))
+            return (type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments)
+                .SelectMany(item => Members(item, path, version, seen));
+        if (!seen.Add(type)) return [];
+        return type.GetMembers().Where(member => member is PropertyInfo or FieldInfo && VersionRange.Of(member).Contains(version))
+            .OrderBy(member => member.Name, StringComparer.Ordinal).SelectMany(member => member is FieldInfo { IsLiteral: true } constant
+                ? [$"{path}: {member.Name} = {(type.IsEnum ? constant.GetRawConstantValue() : "")}"]
+                : Members((member as PropertyInfo)?.PropertyType ?? ((FieldInfo)member).FieldType, $"{path}.{member.Name}", version, seen)
+                    .Prepend($"{path}.{member.Name}"));
     }
 }

@@ -21,8 +21,10 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private long _changes;
 
-    public void Schedule(string name, DateTimeOffset dueTime, ICommand command)
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs)
     {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(command);
         var (handler, version) = (contract.HandlerOf(command), transaction.At.Version);
         if (Contract.WhyUnavailable(handler.Name, handler.Versions, version) is { } why) throw new InvalidOperationException(why);
         var call = new Proto.Call
@@ -33,6 +35,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
             Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, transaction.Rules)),
             Verify = transaction.Rules.Verifies,
             Timer = name,
+            StartedMs = startedMs,
             // Rounded up, so that it is never early.
             DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1),
         };
@@ -41,8 +44,27 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
         formats.Record(contract.FormatOf(handler));
+        Store(call, operation);
+    }
+
+    /// <summary>Restarts the delays that began after a time to which the log was set back. No timer fires early by that.</summary>
+    public void RestartDelays(StateMachine.AppliedAt at)
+    {
+        var now = at.Time.ToUnixTimeMilliseconds();
+        // Each moves to an earlier key, so the enumeration does not meet it again.
+        foreach (var call in Pending().Where(call => call.StartedMs > now))
+        {
+            transaction.Begin(at, call.Entity, isReadOnly: false, verifies: false);
+            (call.DueMs, call.StartedMs) = (now + call.DueMs - call.StartedMs, now);
+            Store(call, call.ToByteArray());
+            transaction.End();
+        }
+    }
+
+    private void Store(Proto.Call call, byte[] operation)
+    {
         var key = KeyByDueTime(call);
-        if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
+        if (transaction.Replace(KeyByName(call.Timer), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
         transaction.Replace(key, operation);
         _changes++;
     }

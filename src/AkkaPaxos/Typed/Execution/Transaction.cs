@@ -39,8 +39,12 @@ internal sealed class Transaction(StateStore store)
 
     public bool IsReadOnly { get; private set; }
 
-    public void Begin(AppliedAt at, string entity, bool isReadOnly, bool verifies)
+    /// <summary>The name of the running command; empty in a query or an upgrade.</summary>
+    public string Command { get; private set; } = "";
+
+    public void Begin(AppliedAt at, string entity, bool isReadOnly, bool verifies, string command = "")
     {
+        Command = command;
         (At, Entity, IsReadOnly, _thread) = (at, entity, isReadOnly, Environment.CurrentManagedThreadId);
         _verifies = verifies && (at.IsRevised || isReadOnly); // a query needs no agreement with other replicas
     }

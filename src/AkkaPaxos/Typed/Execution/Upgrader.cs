@@ -43,7 +43,7 @@ internal sealed class Upgrader(
             var (command, due) = (affected[timer.Name], DateTimeOffset.FromUnixTimeMilliseconds(timer.DueMs));
             Transaction.Entity = timer.Entity;
             if (contract.TimerUpgradeTo(at.Version, command) is not { } convert) outdated.Add(timer);
-            else Run(context => context.Schedule(timer.Timer, due, convert(command.DecodeCommand(timer, at))));
+            else Run(_ => executor.Timers.Schedule(timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs));
         }
         return outdated;
     }

@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Collections.Concurrent;
-using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using AkkaPaxos.MultiPaxos;
@@ -96,11 +95,9 @@ internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules r
 
         private static Type? CustomComparer(object collection, TypeLayout layout)
         {
-            if (layout.Comparer is not { PropertyType.GenericTypeArguments: [var key] } property) return null;
-            var comparer = property.GetValue(collection);
-            var usual = (layout.IsSorted ? typeof(Comparer<>) : typeof(EqualityComparer<>)).MakeGenericType(key)
-                .GetProperty(nameof(Comparer.Default), BindingFlags.Public | BindingFlags.Static)!.GetValue(null);
-            return comparer == usual || (!layout.IsSorted && comparer == StringComparer.Ordinal) ? null : comparer?.GetType();
+            var comparer = layout.DefaultComparer is null ? null : layout.Comparer!.GetValue(collection);
+            return comparer == layout.DefaultComparer || (!layout.IsSorted && comparer == StringComparer.Ordinal) ? null
+                : comparer?.GetType();
         }
 
         // Local times become UTC, and unpaired surrogates are replaced, as documented.

@@ -33,6 +33,9 @@ internal sealed class TypeLayout
         IsHashOrdered = JsonShape.IsUnordered(type) && type.GetMethod("Push") is null;
         Comparer = type.GetProperties().FirstOrDefault(property => property is { Name: "Comparer" or "KeyComparer", CanRead: true });
         IsSorted = Comparer is not null && Is(Comparer.PropertyType, typeof(IComparer<>));
+        if (Comparer is { PropertyType.GenericTypeArguments: [var key] })
+            DefaultComparer = (IsSorted ? typeof(Comparer<>) : typeof(EqualityComparer<>)).MakeGenericType(key)
+                .GetProperty(nameof(Comparer<>.Default), BindingFlags.Public | BindingFlags.Static)!.GetValue(null);
     }
 
     /// <summary>Whether it is an enum, or a type of .NET that is neither a tuple nor a collection.</summary>
@@ -60,6 +63,8 @@ internal sealed class TypeLayout
     public bool IsHashOrdered { get; }
 
     public PropertyInfo? Comparer { get; }
+
+    public object? DefaultComparer { get; }
 
     public bool IsSorted { get; }
 

@@ -1,0 +1,31 @@
+using System.CommandLine;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary><c>akkapaxos reset-time</c>: sets a log time that is in the future back to the clocks.</summary>
+internal static class ResetTimeCommand
+{
+    public static Command Create(Terminal terminal)
+    {
+        var options = new EndpointOptions();
+        var command = new Command("reset-time", """
+            Sets a log time that is in the future back to the clocks.
+            Correct all clocks first. It applies to every group that an endpoint holds.
+            Timers that were given a delay at the wrong time start again. Times that the
+            application has stored remain.
+            """);
+        options.AddTo(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoints = options.Open(parsed);
+            foreach (var endpoint in endpoints.All)
+            {
+                var seconds = await endpoints.ForSlowRequest([endpoint]).WriteJson<Dictionary<string, long>>("/reset-time", cancel);
+                var lines = seconds.Where(group => group.Value > 0).Select(group => $"group {group.Key} was set back by {group.Value} s");
+                foreach (var line in lines.DefaultIfEmpty("no group's time is in the future"))
+                    terminal.Text.WriteLine($"{endpoint}: {line}");
+            }
+        });
+        return command;
+    }
+}

@@ -1,0 +1,59 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Compares a group's log time with the clocks, and sets it back on an operator's request.</summary>
+internal sealed class LogTime(Paxos group, ITimeProvider clock)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(40);
+
+    /// <inheritdoc cref="NodeStatus.ClockSkew"/>
+    public TimeSpan ClockSkew
+    {
+        get
+        {
+            var local = clock.Now;
+            return local - group.Settings.Membership.Clocks.Correct(local, clock.MonotonicClock, MaxSkew);
+        }
+    }
+
+    private TimeSpan MaxSkew => group.Settings.Protocol.MaxClockSkew;
+
+    private IActorRef Replica => group.Peers.Replica(group.Settings.NodeId);
+
+    public string? Warning(ReplicaStatus? replica) => replica is null || MaxSkew == TimeSpan.Zero || !IsAhead(replica.Time) ? null
+        : $"the log's time of group {group.Settings.Group} is {replica.Time:u}, which is in the future, so timers wait; once all clocks "
+            + "are correct, run `akkapaxos reset-time`";
+
+    /// <inheritdoc cref="Paxos.ResetLogTimeAsync"/>
+    public async Task<TimeSpan> ResetAsync(CancellationToken cancellationToken)
+    {
+        DateTimeOffset? wrong = null;
+        for (; ; await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false))
+        {
+            group.ThrowIfStopped();
+            if (!group.Settings.Roles.Contains("replica")) return TimeSpan.Zero;
+            var replica = await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellationToken).ConfigureAwait(false);
+            if (replica is not { IsLed: true, IsRecalling: false, Doubt: null }) continue;
+            if (!IsAhead(replica.Time))
+            {
+                if (wrong is not null)
+                    group.Logger.Warning("the log's time of group {0} was reset from {1:u}", group.Settings.Group, wrong);
+                return (wrong ?? replica.Time) - replica.Time;
+            }
+            if (!group.Settings.Membership.Version.HasTypedRevision)
+                throw new InvalidOperationException($"a member of group {group.Settings.Group} has not reported that it supports a reset "
+                    + "of the log's time; start every member with this release, or remove it");
+            wrong ??= replica.Time;
+            Replica.Tell(new Request([TimeReset.RecordOf(replica.Time)]), ActorRefs.Nobody);
+        }
+    }
+
+    // Two tolerated clocks may be twice the skew apart. The members' time lags briefly after a pause, so the local clock must agree.
+    private bool IsAhead(DateTimeOffset logTime) =>
+        2 * MaxSkew + Margin is var tolerance && logTime - clock.Now > tolerance && logTime - group.Now > tolerance;
+}
