@@ -63,6 +63,7 @@ internal sealed class GroupRunner(HeldGroup group) : UntypedActor
     {
         Ticks = group.Ticks,
         LivePeers = group.Host.LivePeers,
+        Versions = group.Host.Cluster.Versions,
         ReusesChildren = true,
         IsErasable = true,
     };

@@ -95,6 +95,12 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
 
     public PlacementMutant? Mutant { get; }
 
+    /// <summary>Creates the entities' state machine on a machine; null for the simulator's own store.</summary>
+    public Func<Machine, StateMachine.IStateMachine>? NewEntities { get; init; }
+
+    /// <summary>The versions of that state machine that the nodes support.</summary>
+    public MultiPaxos.MemberVersions? Versions { get; init; }
+
     /// <summary>The settings that each group of each node copies.</summary>
     public PaxosSettings Template { get; }
 

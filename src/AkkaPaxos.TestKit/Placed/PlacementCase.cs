@@ -32,7 +32,7 @@ internal sealed record PlacementCase(int Seed)
     private const int EntitiesPerGroup = 3;
     private const int MaxPendingPerGroup = 10;
     // Slow timers and a small window keep a run cheap. Frequent snapshots make moves transfer state.
-    private const string Protocol = """
+    public const string Protocol = """
         leader { heartbeat-interval = 150ms, timeout = 450ms }
         resend-interval = 250ms, progress-interval = 200ms, window = 4
         snapshot { slots = 30, keep-slots = 5 }

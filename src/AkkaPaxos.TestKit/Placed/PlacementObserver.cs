@@ -53,7 +53,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
     public DiskMemory DiskOf(Machine machine, string group) => _disks.GetValueOrDefault((machine, group)).Records ?? DiskMemory.Empty;
 
     public IStateMachine NewStateMachine(Machine machine, string group) => group == ClusterMap.PlacementGroup
-        ? new PlacementStateMachine() : new SimulatedStore(machine.Node.Name, LogOn(machine, group)!, NoFaults);
+        ? new PlacementStateMachine()
+        : cluster.NewEntities?.Invoke(machine) ?? new SimulatedStore(machine.Node.Name, LogOn(machine, group)!, NoFaults);
 
     /// <summary>The group and the role of a persistence id.</summary>
     public (string Group, string Role) OwnerOf(string persistenceId)

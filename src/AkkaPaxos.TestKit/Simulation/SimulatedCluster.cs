@@ -52,12 +52,7 @@ public sealed class SimulatedCluster
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now => _world.Driver.Now;
 
-    /// <inheritdoc cref="SimulatedWorld.SkippedTime"/>
-    internal TimeSpan SkippedTime
-    {
-        get => _world.SkippedTime;
-        set => _world.SkippedTime = value;
-    }
+    internal SimulatedWorld World => _world;
 
     /// <summary>The violations of invariants and other checks; empty if there are none.</summary>
     public IReadOnlyList<Violation> Violations => _world.Observer.Violations;

@@ -177,4 +177,50 @@ public sealed class SimulatorTests
         RecordedLog.Load(path).Replay(() => new Careless(StringComparer.Ordinal), state => Assert.Equal(2, state.Version));
         File.Delete(path);
     }
+
+    private sealed record Pay(int Cents) : ICommand<int>;
+
+    [WireName("Pay")]
+    private sealed record Pay2([Until(2)] int Cents, [Since(2)] int Euros) : ICommand<int>;
+
+    private sealed class Wallet : ReplicatedEntity
+    {
+        public Wallet(Func<Pay2, int, int>? centsOf = null) : base(centsOf is null ? 1 : 2)
+        {
+            var sum = Value<int>("sum");
+            if (centsOf is null) Command<Pay, int>((pay, _) => sum.Value += pay.Cents);
+            else Command<Pay2, int>((pay, context) => sum.Value += centsOf(pay, context.Version));
+        }
+    }
+
+    private static RecordedLog Deploy(Func<Pay2, int, int> centsOf, SimulatorOptions options) =>
+        Simulator.Run(() => new Wallet(centsOf), _ => new Pay2(500, 5), options with
+        {
+            Model = () =>
+            {
+                Dictionary<string, int> sums = [];
+                return logged => sums[logged.EntityId] = sums.GetValueOrDefault(logged.EntityId) + ((Pay2)logged.Command).Cents;
+            },
+        });
+
+    private static int RightCents(Pay2 pay, int version) => version < 2 ? pay.Cents : 100 * pay.Euros;
+
+    [Fact]
+    public void Model_catches_a_property_that_all_replicas_lose() => Assert.Contains("returned 0, but the model returned 500",
+        Assert.Throws<SimulationFailedException>(() => Deploy((pay, _) => 100 * pay.Euros, Short with { UpgradeFrom = 1 })).Message);
+
+    [Fact]
+    public void Deployment_on_a_placed_group_mixes_callers_and_replicas_of_both_releases()
+    {
+        var options = Short with { Seed = 2, PreviousRelease = () => new Wallet() };
+        var log = TextOf(Deploy(RightCents, options));
+        Assert.All(["\"callerVersion\":1", "\"callerVersion\":2", "\"upgradeFrom\":1", "idempotencyKey"],
+            part => Assert.Contains(part, log));
+        Assert.Contains("previous release", Assert.Throws<SimulationFailedException>(() => Deploy((_, _) => 1, options)).Message);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void Correct_deployment_passes_many_seeds() =>
+        Assert.InRange(Deploy(RightCents, new() { Runs = 12, PreviousRelease = () => new Wallet() }).Count, 50, 200);
 }

@@ -17,6 +17,8 @@ internal sealed class DeterminismCheck(MachineFactory release, SimulatorOptions 
     private readonly LocalReplica _restarted = new(release);
     private readonly LocalReplica _longRunning = new(release);
 
+    public CallerCheck Callers { get; } = new(release.Contract, options.Model?.Invoke());
+
     public RecordedLog Log { get; } = new();
 
     /// <summary>The first failed check; null if there is none.</summary>
@@ -45,6 +47,7 @@ internal sealed class DeterminismCheck(MachineFactory release, SimulatorOptions 
         // Other exceptions are ordinary outcomes, but this one shows a bug in a type.
         if (entry.Reply.Message.EndsWith(RoundTripCheck.OptOut, StringComparison.Ordinal))
             Problem ??= $"{entry.Subject} failed: {entry.Reply.Message}";
+        Problem ??= Callers.Check(entry);
         foreach (var entityId in entry.Call is { } call ? [call.Entity] : release.Contract.IsEntity ? options.EntityIds : [""])
             CheckInvariant(entry, entityId);
     }
@@ -79,6 +82,8 @@ internal sealed class DeterminismCheck(MachineFactory release, SimulatorOptions 
 
     private void Report(string? difference)
     {
-        if (difference is not null) Problem ??= $"{difference}; {Advice}";
+        if (difference is not null)
+            Problem ??= $"{difference}; {Advice}"
+                + (options.PreviousRelease is null ? "" : ", and keep the previous release's behavior with context.Version");
     }
 }

@@ -33,6 +33,8 @@ public static class Simulator
         if (options.UpgradeFrom < 1 || options.UpgradeFrom >= release.Contract.Version)
             throw new ArgumentException(
                 $"UpgradeFrom must be at least 1 and below {release.Contract.Version}, the version of the class", nameof(options));
+        var previous = options.PreviousRelease is null ? null : new MachineFactory(options.PreviousRelease);
+        if (previous is not null) RequireDeployable(previous.Contract, release.Contract, options);
         var log = Run(options.Seed);
         var recordedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         for (var i = 1; i < options.Runs; i++) Run(unchecked(options.Seed + i));
@@ -45,9 +47,19 @@ public static class Simulator
 
         RecordedLog Run(int seed)
         {
-            using var run = new SimulatorRun(seed, release, options);
+            using var run = new SimulatorRun(seed, release, previous, options);
             return run.Execute(generate);
         }
+    }
+
+    private static void RequireDeployable(Typed.Contract previous, Typed.Contract next, SimulatorOptions options)
+    {
+        if (options.UpgradeFrom is not null || previous.Version > next.Version || previous.IsEntity != next.IsEntity)
+            throw new ArgumentException("PreviousRelease excludes UpgradeFrom, and needs the same base class and no higher version",
+                nameof(options));
+        if (previous.HashAt(previous.Version) != next.HashAt(previous.Version))
+            throw new SimulationFailedException(options.Seed, $"{next.Machine.Name} has changed the commands, results or collections of "
+                + $"version {previous.Version}, so running nodes would refuse it; raise the version, and use [Since] and [Until]");
     }
 }
 

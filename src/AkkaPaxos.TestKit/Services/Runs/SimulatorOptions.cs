@@ -28,6 +28,18 @@ public sealed record SimulatorOptions
     public int? UpgradeFrom { get; init; }
 
     /// <summary>
+    /// Creates the class that is deployed today; null for none. The run then deploys the new class node by node on a placed group, with
+    /// callers and replicas of both releases. Of <see cref="Faults"/>, only those of messages apply.
+    /// </summary>
+    public Func<ReplicatedStateMachine>? PreviousRelease { get; init; }
+
+    /// <summary>
+    /// Creates a model for each run; null for none. The model gets every command that succeeds, in log order and as it was generated, and
+    /// returns the result that it must have. It also gets the commands of timers.
+    /// </summary>
+    public Func<Func<LoggedCommand, object?>>? Model { get; init; }
+
+    /// <summary>
     /// Whether the run fails if a handler changes a value that it has read, and does not assign it back. By default that prints a warning.
     /// </summary>
     public bool FailOnUnsavedChange { get; init; }
