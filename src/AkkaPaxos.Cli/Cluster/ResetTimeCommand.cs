@@ -21,7 +21,8 @@ internal static class ResetTimeCommand
             foreach (var endpoint in endpoints.All)
             {
                 var seconds = await endpoints.ForSlowRequest([endpoint]).WriteJson<Dictionary<string, long>>("/reset-time", cancel);
-                var lines = seconds.Where(group => group.Value > 0).Select(group => $"group {group.Key} was set back by {group.Value} s");
+                var lines = seconds.Where(group => group.Value > 0)
+                    .Select(group => $"group {group.Key} was set back by {TimeSpan.FromSeconds(group.Value):d' d 'h' h 'm' min'}");
                 foreach (var line in lines.DefaultIfEmpty("no group's time is in the future"))
                     terminal.Text.WriteLine($"{endpoint}: {line}");
             }

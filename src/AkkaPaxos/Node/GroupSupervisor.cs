@@ -34,6 +34,9 @@ internal sealed record RolesStatus(
     /// <summary>The node's part in skipping operations.</summary>
     public SkipAgreement? Skips { get; init; }
 
+    /// <inheritdoc cref="SlowCallWatch.Problem"/>
+    public string? SlowCall { get; init; }
+
     /// <summary>What the state machine threw, if that has stopped the replica; otherwise null.</summary>
     public StateMachineException? Failure { get; init; }
 }
@@ -631,6 +634,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Versions = _versions,
             Skips = _skips,
             Failure = ApplyFailure,
+            SlowCall = _slowCall.Problem,
         };
 
     private StateMachineException? ApplyFailure =>

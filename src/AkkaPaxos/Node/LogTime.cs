@@ -26,8 +26,8 @@ internal sealed class LogTime(Paxos group, ITimeProvider clock)
     private IActorRef Replica => group.Peers.Replica(group.Settings.NodeId);
 
     public string? Warning(ReplicaStatus? replica) => replica is null || MaxSkew == TimeSpan.Zero || !IsAhead(replica.Time) ? null
-        : $"the log's time of group {group.Settings.Group} is {replica.Time:u}, which is in the future, so timers wait; once all clocks "
-            + "are correct, run `akkapaxos reset-time`";
+        : $"the log's time is in the future ({replica.Time:yyyy-MM-dd}), so timers wait; once all clocks are correct, "
+            + "run `akkapaxos reset-time`";
 
     /// <inheritdoc cref="Paxos.ResetLogTimeAsync"/>
     public async Task<TimeSpan> ResetAsync(CancellationToken cancellationToken)

@@ -22,6 +22,18 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        try
+        {
+            await SkipAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (NodeFailedException e) when (e.ReplicaFailure is StateMachineException { InnerException: OperationStoppedException } next)
+        {
+            await new OperationSkip(paxos, next.Slot, absent).RunAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SkipAsync(CancellationToken cancellationToken)
+    {
         if (absent.Where(node => !Members.Contains(node)).ToList() is [var stranger, ..])
             throw Refused($"node {stranger} is not a member; the members are {string.Join(", ", Members)}");
         var roles = await paxos.AskRoles(cancellationToken).ConfigureAwait(false) ?? throw Refused($"node {Self} does not answer");
@@ -43,6 +55,9 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
                     throw Pending(lost, "has become unreachable");
                 if (waited.Elapsed > PromiseTimeout) throw Pending(silent[0], "has not agreed to it");
             }
+            if ((await paxos.AskRoles(cancellationToken).ConfigureAwait(false))?.SlowCall is { } slow)
+                throw new OutcomeUnknownException(
+                    $"the skip in slot {slot} is pending, so keep any akkapaxos.stop-at and add to it: {slow}");
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
             ThrowIfFailedOtherwise(agreement, skip);
         }
@@ -71,7 +86,7 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
         null => roles.Skips!.Planned.FindLast(skip => skip.Slot == slot) ?? throw Refused(
             roles.Skips.Own.Recorded.Any(skip => skip.Slot == slot) ? "it has already been skipped"
             : $"the replica of node {Self} has not stopped because of an exception in that slot"
-                + (roles.Problem is { } problem ? $"; {problem}" : "")),
+                + (roles.SlowCall is { } problem ? $"; {problem}" : "")),
     };
 
     // Returns the members that must promise to leave the operation out.

@@ -70,9 +70,6 @@ public class ReplicatedState
     /// <summary>The log's time.</summary>
     internal DateTimeOffset Time => _at.Time;
 
-    /// <summary>The commands that throw instead of starting, unless they are skipped (<c>akkapaxos.stop-at</c>).</summary>
-    internal IReadOnlyList<Skip> StopAt { get; set; } = [];
-
     /// <summary>The client's command that is running or has thrown, or the typed query that is running. Any thread may read it.</summary>
     internal RunningCall? RunningCall => (_executing, (_application as IHasContract)?.RunningCall) switch
     {
@@ -155,10 +152,9 @@ public class ReplicatedState
         if (command.Client == Skip.Client && Skips.Execute(command)) SnapshotDueAt = SlotOut + 1;
         if (command.Client is Skip.Client or GroupVersion.Client) return default;
         if (skips.Count > 0 && new Skip(SlotOut, command.Id) is var skip && skips.Contains(skip) && _sessions.TrySkip(command))
-            Skips.AddProvisional(skip);
+            Skips.AddProvisional(skip, command);
         _executing = command;
-        if (StopAt.Count > 0 && new Skip(SlotOut, command.Id) is var stop && StopAt.Contains(stop) && !skips.Contains(stop))
-            throw new OperationCanceledException("the operation is listed in akkapaxos.stop-at");
+        if (Skips.StopAt.Count > 0 && !_sessions.TryAnswer(command, out _)) Skips.ThrowIfStopped(SlotOut, command);
         var answer = ExecuteOnce(command);
         _executing = null;
         return answer;

@@ -33,6 +33,9 @@ internal sealed record Skip(long Slot, CommandId Command)
     public static Skip FromProto(Consensus.Proto.Skip skip) => new(skip.Slot, new CommandId(skip.Client, skip.Sequence));
 }
 
+/// <summary>The replica did not start an operation, because an operator means to skip it.</summary>
+internal sealed class OperationStoppedException(string message) : Exception(message);
+
 /// <summary>The part of the replicated state that lists the commands that were left out.</summary>
 /// <remarks>
 /// A skip's record follows the command in the log, and a replica must get past the command to reach it. So a skip is provisional at first.
@@ -41,6 +44,10 @@ internal sealed record Skip(long Slot, CommandId Command)
 internal sealed class SkippedOperations
 {
     private readonly List<Skip> _provisional = [];
+    private readonly List<Command> _stopped = []; // the provisional ones that are in StopAt
+
+    /// <summary>This node's <c>akkapaxos.stop-at</c>. Stopping changes no state, so nodes may differ in it.</summary>
+    public IReadOnlyList<Skip> StopAt { get; set; } = [];
 
     /// <summary>The skips whose records have yet to be executed, in log order.</summary>
     public IReadOnlyList<Skip> Provisional => _provisional;
@@ -48,7 +55,20 @@ internal sealed class SkippedOperations
     /// <summary>The skips that are final, in the order of their records.</summary>
     public ImmutableList<Skip> Recorded { get; private set; } = [];
 
-    public void AddProvisional(Skip skip) => _provisional.Add(skip);
+    public void AddProvisional(Skip skip, Command command)
+    {
+        if (_provisional.Count == 0) _stopped.Clear();
+        _provisional.Add(skip);
+        if (StopAt.Contains(skip)) _stopped.Add(command);
+    }
+
+    /// <summary>Throws for a listed command, and for its copies before the skip's record. Each would cost another restart.</summary>
+    public void ThrowIfStopped(long slot, Command command)
+    {
+        if (StopAt.Contains(new Skip(slot, command.Id))
+            || (_provisional.Count > 0 && _stopped.Exists(other => other.Operation.Span.SequenceEqual(command.Operation.Span))))
+            throw new OperationStoppedException($"akkapaxos.stop-at applies to operation {command.Id}");
+    }
 
     /// <summary>Executes a skip record. It does nothing if it is a duplicate, or if this state has executed the command.</summary>
     /// <returns>Whether it made a skip final.</returns>

@@ -119,4 +119,25 @@ public sealed class TypedFaultTests : ReleaseTestBase
     }
 
     private sealed record Ring(int Number) : ICommand;
+
+    [Fact]
+    public async Task One_skip_covers_the_listed_operations_and_their_copies()
+    {
+        Size = 1;
+        List<int> rung = [];
+        var slots = string.Join(',', Enumerable.Range(1, 9).SelectMany(slot => (string[])[$"g/{slot}/1/100", $"g/{slot}/1/102"]));
+        Open Create()
+        {
+            var machine = new Open();
+            machine.Handle<Ring>((ring, _) => rung.Add(ring.Number));
+            return machine;
+        }
+        var paxos = await Start(1, Create, $"akkapaxos {{ group = g, stop-at = \"{slots}\" }}");
+        await Run(1);
+        var encoder = new Driver<Open>(Create());
+        Command[] batch = [.. ((int[])[1, 1, 2, 3]).Select((number, i) => new Command(1, 100 + i, 1, encoder.Encode(new Ring(number))))];
+        paxos.Peers.Replica(new NodeId(1)).Tell(new MultiPaxos.Request(batch), Akka.Actor.ActorRefs.Nobody);
+        await paxos.SkipOperationAsync((await paxos.Until(status => status.FailedSlot is not null)).FailedSlot!.Value, Soon);
+        Assert.Equal([3], rung);
+    }
 }

@@ -306,7 +306,7 @@ internal sealed class DecisionLog
     {
         Uncaptured = 0;
         _context.Health.State.SetTarget(State);
-        State.StopAt = [.. _settings.StopAt.Where(point => point.Group == _context.Group).Select(point => point.Operation)];
+        State.Skips.StopAt = [.. _settings.StopAt.Where(point => point.Group == _context.Group).Select(point => point.Operation)];
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.
         foreach (var old in _decided.Keys.Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList())
             Forget(old);
