@@ -29,7 +29,7 @@ internal sealed class Help(IReadOnlyList<(string Title, Command[] Commands)> gro
         var width = command.Subcommands.Max(c => c.Name.Length);
         foreach (var (title, commands) in isProgram ? groups : [("Commands", [.. command.Subcommands])])
         {
-            output.WriteLine($"\n{title}:");
+            output.WriteLine($"{gap}{title}:");
             foreach (var one in commands)
                 output.WriteLine($"  {one.Name.PadRight(width)}  {one.Description!.Split('\n')[0].TrimEnd('\r')}");
         }
