@@ -145,4 +145,10 @@ public sealed class ScheduleSearchTests
     [Fact]
     public void A_search_in_which_no_operation_completes_is_inconclusive() =>
         Assert.Equal(Verdict.Inconclusive, Find(Cluster + "sync 5s\n", Limits with { States = 0, Depth = 0 }).Verdict);
+
+    public sealed class SameAcceptor(RoleContext context) : Acceptor(context);
+
+    [Fact]
+    public void A_custom_acceptor_also_gets_the_search_of_states() =>
+        Assert.Contains(" states with ", Find(Cluster + Set<SameAcceptor>("role.acceptor"), Limits with { States = 3 }).Summary);
 }

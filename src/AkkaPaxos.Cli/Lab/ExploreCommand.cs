@@ -31,7 +31,7 @@ internal static class ExploreCommand
         var depth = new Option<int?>("--depth")
         {
             Description = "Search all schedules of Multi-Paxos with up to N faults, reorderings and extra requests, and check reads too. "
-                + "Default for custom roles or invariants: 1.",
+                + "Default for added roles, custom replicas and custom invariants: 1.",
             HelpName = "N"
         };
         var load = new LoadOption();
@@ -76,6 +76,7 @@ internal static class ExploreCommand
                 foreach (var line in result.Drawing!.TrimEnd('\n').Split('\n')) terminal.Text.WriteLine($"# {line}");
                 throw new CliException($"{path}: {violation}");
             }
+            if (budget is null && Reading(path, () => SampleSchedules(path, limit)) is { } sampled) Report(terminal, path, sampled);
             if (!result.IsComplete)
                 throw new CliException($"{path}: no violation in {size}, but the search timed out; increase --time", 3);
             terminal.Text.WriteLine($"{path}: no violation in {size}\nBounds: {result.Bounds}");
@@ -103,11 +104,14 @@ internal static class ExploreCommand
         terminal.Text.WriteLine(summary);
     }
 
+    private static Finding? SampleSchedules(string path, TimeSpan time) =>
+        ViolationSearch.SampleSchedules(new ScenarioDraft(LoadOption.ReadScenario(path)), new() { Time = time }, CancellationToken.None);
+
     private static bool ChoosesBounds(string path)
     {
         var draft = new ScenarioDraft(LoadOption.ReadScenario(path));
         return !draft.Lines.Any(line => line.Statement is Propose or ChangeMembers or Ask)
-            || ViolationSearch.NeedsSchedules(draft.Protocol);
+            || Explorer.WhyUnsupported(draft.Protocol) is not null;
     }
 
     private static Option<int> Number(string name, string description, int value) =>

@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.Exploration;
 /// Looks for a run that continues a scenario and violates an invariant. It adds the requests, clients, proposers and elections that a
 /// violation needs, and widens the bounds of the <see cref="Explorer"/> step by step. In single-decree Paxos it tries random runs first,
 /// which reach violations that are too deep for an exhaustive search. The random seed is fixed. For custom roles of Multi-Paxos
-/// it searches schedules instead of states; see <see cref="SearchLimits.Depth"/>.
+/// it also searches schedules; see <see cref="SearchLimits.Depth"/>.
 /// </summary>
 public sealed class ViolationSearch
 {
@@ -34,8 +34,10 @@ public sealed class ViolationSearch
     private Finding Run(ScenarioDraft draft, bool isExhaustive)
     {
         var protocol = draft.Protocol;
-        if (protocol is MultiPaxosProtocol && (_limits.Depth is not null || NeedsSchedules(protocol))) return SearchSchedules(draft);
+        if (protocol is MultiPaxosProtocol && (_limits.Depth is not null || Explorer.WhyUnsupported(protocol) is not null))
+            return SearchSchedules(draft);
         if (_limits.Depth is not null) return new Finding(Verdict.NotSupported, "No search: a depth applies only to protocol multipaxos.");
+        if (SampleSchedules(draft, _limits, _cancellationToken) is { } sampled) return sampled;
         var note = "";
         if (draft.Lines.FirstOrDefault(l => !Explorer.CanFollow(protocol, l.Statement)) is { } line)
         {
@@ -64,9 +66,22 @@ public sealed class ViolationSearch
             $"No violation found, which is not a proof. Searched: {string.Join("; ", _searched)}.{omitted}{note}");
     }
 
-    /// <summary>Whether a protocol has the user's roles or invariants. The search of states would leave out its reads and timers.</summary>
-    internal static bool NeedsSchedules(Protocol protocol) =>
-        Explorer.WhyUnsupported(protocol) is not null || protocol is MultiPaxosProtocol { Variant.HasCustomRoles: true };
+    /// <summary>
+    /// Tries random schedules on a custom acceptor or leader, whose reads and timers the search of states leaves out. Returns null if there
+    /// is no violation, or no such role.
+    /// </summary>
+    internal static Finding? SampleSchedules(ScenarioDraft draft, SearchLimits limits, CancellationToken cancellationToken)
+    {
+        if (draft.Protocol is not MultiPaxosProtocol { Variant.HasCustomRoles: true }) return null;
+        try
+        {
+            return new ScheduleSearch(new ScheduleSpace(draft, cancellationToken), limits).Sample();
+        }
+        catch (InvalidOperationException)
+        {
+            return null; // The roles never become quiet, which the search of states does not need.
+        }
+    }
 
     private Finding SearchSchedules(ScenarioDraft draft)
     {

@@ -18,7 +18,7 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
     /// <exception cref="InvalidOperationException">The roles never become quiet, or are not deterministic.</exception>
     public Finding Run()
     {
-        if (Sample(Math.Min(MaxRandomRuns, limits.States), limits.Time / 2) is { } sampled) return sampled;
+        if (Sample() is { } sampled) return sampled;
         var searched = "";
         for (var depth = 0; depth <= (limits.Depth ?? 1); depth++)
         {
@@ -30,6 +30,9 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
         return space.HasCompletedOperations ? NothingFound(Verdict.NoViolation, "which is not a proof", searched)
             : NothingFound(Verdict.Inconclusive, "but no run completed its clients' writes and reads", searched);
     }
+
+    /// <summary>Tries random schedules for up to half of the time.</summary>
+    public Finding? Sample() => Sample(Math.Min(MaxRandomRuns, limits.States), limits.Time / 2);
 
     /// <summary>Tries random schedules, from a fixed seed; null if none violates an invariant.</summary>
     public Finding? Sample(int runs, TimeSpan time)
