@@ -101,9 +101,7 @@ internal sealed class MultiPaxosProtocol : Protocol
 
     /// <summary>Whether a violation that the network reports fails a scenario that does not expect it.</summary>
     public bool Enforces(SteppingNetwork network, string invariant) => invariant == WordHistory.Invariant ? !network.Checks.IsProvoked
-        : (Variant.Checker is not null || Declared.Experiment is not null)
-        && (invariant is "R1" or "failure" || (invariant == "R2" && ClassOf("replica") == typeof(Replica))
-            || Checker?.Invariants.ContainsKey(invariant) == true);
+        : (Variant.Checker is not null || Declared.Experiment is not null) && network.Checks.HoldsForEveryVariant(invariant);
 
     /// <summary>Whether a client has the result of a write and, if reads are checked, of a read.</summary>
     public bool HasCompletedOperations(SteppingNetwork network)

@@ -144,35 +144,37 @@ internal sealed class ClusterObserver(
     public void NotifySent(string from, string to, object message) =>
         Notify((from, to, message), static (own, e) => own.OnSent(e.from, e.to, e.message));
 
+    public void NotifyConverged() => Notify(0, static (own, _) => own.OnConverged());
+
+    private void Notify<T>(T argument, Action<ProtocolChecker, T> call) => Ask<(T Argument, Action<ProtocolChecker, T> Call), object>(
+        (argument, call), static (own, e) =>
+        {
+            e.Call(own, e.Argument);
+            return null;
+        });
+
     // The checker runs inside a role or a journal, where its exception would look like a crash or a failed write.
-    private void Notify<T>(T argument, Action<ProtocolChecker, T> call)
+    private TResult? Ask<T, TResult>(T argument, Func<ProtocolChecker, T, TResult?> call)
     {
-        if (Checker is not { } own) return;
+        if (Checker is not { } own) return default;
         try
         {
-            call(own, argument);
+            return call(own, argument);
         }
         catch (Exception e)
         {
-            CheckerThrew(e);
+            Violated((e as InvariantViolationException)?.Invariant ?? "failure", $"the checker {checker!.Name} threw: {e}");
+            return default;
         }
     }
 
-    private bool IsChosen(PValue pvalue, IReadOnlySet<NodeId> acceptors, Configuration governing)
-    {
-        try
-        {
-            return Checker?.IsChosen(pvalue, acceptors, governing) ?? governing.Phase2.IsMetBy(acceptors);
-        }
-        catch (Exception e) when (checker is not null)
-        {
-            CheckerThrew(e);
-            return false;
-        }
-    }
+    private bool IsChosen(PValue pvalue, IReadOnlySet<NodeId> acceptors, Configuration governing) =>
+        Ask((pvalue, acceptors, governing), static bool? (own, e) => own.IsChosen(e.pvalue, e.acceptors, e.governing))
+        ?? governing.Phase2.IsMetBy(acceptors);
 
-    private void CheckerThrew(Exception e) =>
-        Violated((e as InvariantViolationException)?.Invariant ?? "failure", $"the checker {checker!.Name} threw: {e}");
+    private bool IsAdopted(Ballot ballot, IReadOnlySet<NodeId> acceptors, Configuration governing) =>
+        Ask((ballot, acceptors, governing), static bool? (own, e) => own.IsAdopted(e.ballot, e.acceptors, e.governing))
+        ?? governing.Phase1.IsMetBy(acceptors);
 
     // ---- acceptors: what is on disk ----
 
@@ -366,7 +368,7 @@ internal sealed class ClusterObserver(
     /// <param name="toName">The name of the receiving actor.</param>
     private void CheckMessage(string node, object message, ActorPath? sender, int start, string to, string toName)
     {
-        if ((Skips?.Invoke(message) ?? Checker?.SkippedBy(message)) is { } skipped) Skipped(node, skipped);
+        if ((Skips?.Invoke(message) ?? Ask(message, static (own, m) => own.SkippedBy(m))) is { } skipped) Skipped(node, skipped);
         switch (message)
         {
             case Prepare m when sender is not null:
@@ -673,7 +675,7 @@ internal sealed class ClusterObserver(
             () => $"{to} is asked to accept {pvalue.Ballot} in slot {pvalue.Slot}, governed by {governing}");
         var by = _adopted.GetValueOrDefault(pvalue.Ballot) ?? [];
         var acceptors = Counted(governing, by);
-        Check("M1", Checker?.IsAdopted(pvalue.Ballot, acceptors, governing) ?? governing.Phase1.IsMetBy(acceptors),
+        Check("M1", IsAdopted(pvalue.Ballot, acceptors, governing),
             () =>
             $"slot {pvalue.Slot}, governed by {governing}, has a commander under {pvalue.Ballot}, adopted by only "
                 + string.Join(", ", by));

@@ -261,7 +261,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
     /// <summary>Makes the checks that need a whole run.</summary>
     public void CheckWhole()
     {
-        foreach (var group in _groups) group.Observer.Checker?.OnConverged();
+        foreach (var group in _groups) group.Observer.NotifyConverged();
         foreach (var group in _groups) Unexplained = ClientHistory.Check(group.Clients, group.Observer) ?? Unexplained;
         if (_wasCalm)
             Observer.Check("dead letters", DeadLetters == 0,
@@ -294,11 +294,7 @@ internal sealed partial class ClusterWorld : SimulatedWorld
         Events.Add(new RoleFailed(Now, node.Name, role, cause));
         if (HandleApplicationFailure(node, role, cause)) return;
         var why = cause is SerializationException ? cause.Message : $"{cause}";
-        // A checker runs inside the role whose message it observes.
-        var isOfChecker = new System.Diagnostics.StackTrace(cause).GetFrames()
-            .Any(frame => frame.GetMethod()?.DeclaringType?.IsAssignableTo(typeof(ProtocolChecker)) == true);
-        var culprit = isOfChecker ? $"the checker {_settings.Checker?.Name} threw" : $"{node.Name}/{role}";
-        Observer.Violated(cause is InvariantViolationException known ? known.Invariant : "failure", $"{culprit}: {why}");
+        Observer.Violated(cause is InvariantViolationException known ? known.Invariant : "failure", $"{node.Name}/{role}: {why}");
     }
 
     public override void OnRecoveryFailed(SimulatedNode node, string role, Exception cause)

@@ -77,7 +77,7 @@ internal sealed class SteppingChecks(SteppingNetwork network)
     }
 
     // A custom replica may execute a slot without a vote: in Mencius, the slot's owner can skip it.
-    private bool HoldsForEveryVariant(string invariant) =>
+    public bool HoldsForEveryVariant(string invariant) =>
         invariant is "R1" or "failure" || (invariant == "R2" && !_hasCustomReplica)
         || Observer!.Checker?.Invariants.ContainsKey(invariant) == true;
 }
