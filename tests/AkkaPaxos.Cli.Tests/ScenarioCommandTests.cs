@@ -64,6 +64,18 @@ public sealed class ScenarioCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Rewrite_keeps_the_byte_order_mark_and_the_line_endings()
+    {
+        static byte[] Saved(string output) =>
+            System.Text.Encoding.UTF8.GetBytes($"\uFEFF{Declarations}propose c -> p1 V\n----\n{output}\n".ReplaceLineEndings("\r\n"));
+        File.WriteAllBytes(_file, Saved("something else"));
+
+        Assert.Equal(0, (await CommandLine.Run("scenario", "run", _file, "--rewrite")).Code);
+
+        Assert.Equal(Saved("sent: c -> p1 Request(V)"), File.ReadAllBytes(_file));
+    }
+
+    [Fact]
     public async Task Trace_refuses_a_format_that_there_is_not_before_it_asks_anyone()
     {
         var outcome = await CommandLine.Run("trace", "--endpoints", "127.0.0.1:1", "--slots", "1", "--format", "png");

@@ -23,7 +23,7 @@ internal static class ScenarioCommands
             load.Load(parsed);
             var (path, rewrites) = (parsed.GetRequiredValue(file), parsed.GetValue(rewrite));
             var run = Of(path);
-            if (rewrites) File.WriteAllText(path, run.Rewritten);
+            if (rewrites) TextFile.Rewrite(path, run.Rewritten);
             Report(terminal, path, run.Problems.Where(p => !(rewrites && p.IsOutput)));
             terminal.Text.WriteLine($"{path}: ok");
         });

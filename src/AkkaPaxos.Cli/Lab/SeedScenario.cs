@@ -40,7 +40,7 @@ internal static class SeedScenario
             text.WriteLine($"a short scenario with the same roles:\n{scenario}");
             var directory = folder is null ? Directory.CreateTempSubdirectory("akkapaxos-") : Directory.CreateDirectory(folder);
             var file = Path.Combine(directory.FullName, $"{invariant.Replace(' ', '-')}-{run.Seed}.scenario");
-            File.WriteAllText(file, ScenarioRun.Of(ScenarioFile.Parse(file, scenario)).Rewritten);
+            TextFile.Write(file, ScenarioRun.Of(ScenarioFile.Parse(file, scenario)).Rewritten);
             var load = ValuesOf(run, "--load").SelectMany(assembly => (string[])["--load", assembly]);
             text.WriteLine($"to step through the scenario: akkapaxos play {ReplayOptions.ForShell([file, .. load])}");
         }
@@ -54,7 +54,9 @@ internal static class SeedScenario
     private static Finding? Find(SimulationCase run, Experiment? experiment, CancellationToken cancel)
     {
         var nodes = run.Quorums is null ? Math.Min(3, run.Nodes) : run.Nodes;
-        return Search(Declare(run, experiment, nodes), Runs / 3) ?? Search(WithDrawnSettings(Declare(run, experiment, nodes), run), Runs)
+        var plain = Declare(run, experiment, nodes);
+        var tuned = WithDrawnSettings(plain, run);
+        return (tuned == plain ? null : Search(plain, Runs / 3)) ?? Search(tuned, Runs)
             ?? (nodes < run.Nodes ? Search(Declare(run, experiment, run.Nodes), Runs / 3) : null);
 
         Finding? Search(ScenarioDraft draft, int runs) => new ScheduleSearch(new ScheduleSpace(draft, cancel), new()).Sample(runs, MaxTime);

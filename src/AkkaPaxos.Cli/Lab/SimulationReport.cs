@@ -118,28 +118,14 @@ internal sealed partial class SimulationReport(Terminal terminal)
         try
         {
             Directory.CreateDirectory(folder);
-            WriteWhole(file, $"# {FirstLine(small)}\n{OptionsOf(small.Case)}\n");
+            TextFile.Write(file, $"# {FirstLine(small)}\n{OptionsOf(small.Case)}\n");
             terminal.Text.WriteLine($"saved as {file}");
             if (small.Unexplained is { } history)
-                WriteWhole(Path.ChangeExtension(file, ".html"), HistoryPage.Draw(history, $"seed {small.Case.Seed}"));
+                TextFile.Write(Path.ChangeExtension(file, ".html"), HistoryPage.Draw(history, $"seed {small.Case.Seed}"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             terminal.Error.WriteLine($"warning: --keep {folder}: {e.Message}; use the command below to replay the run");
-        }
-    }
-
-    private static void WriteWhole(string file, string text)
-    {
-        var partial = $"{file}.partial";
-        try
-        {
-            File.WriteAllText(partial, text);
-            File.Move(partial, file, overwrite: true);
-        }
-        finally
-        {
-            File.Delete(partial);
         }
     }
 

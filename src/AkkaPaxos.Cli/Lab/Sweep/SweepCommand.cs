@@ -102,25 +102,12 @@ internal static class SweepCommand
         try
         {
             foreach (var file in ResultsIn(directory).Where(File.Exists)) File.Delete(file);
-            foreach (var (name, text) in files) WriteWhole(Path.Combine(directory, name), text);
+            foreach (var (name, text) in files) TextFile.Write(Path.Combine(directory, name), text);
             return files.ConvertAll(file => file.Name);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CliException($"--out: cannot write to {directory}: {e.Message}", 2);
-        }
-    }
-
-    private static void WriteWhole(string path, string text)
-    {
-        try
-        {
-            File.WriteAllText(path, text);
-        }
-        catch (IOException) when (File.Exists(path))
-        {
-            File.Delete(path);
-            throw;
         }
     }
 
