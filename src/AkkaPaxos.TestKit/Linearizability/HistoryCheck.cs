@@ -25,6 +25,9 @@ public sealed record HistoryReport(
     /// <summary>The number of lines of the file that were skipped: other output of a log, and events of the nemesis.</summary>
     public int SkippedLines { get; internal init; }
 
+    /// <summary>Whether every operation of the file failed or is still open.</summary>
+    internal bool HasNoResult { get; init; }
+
     /// <summary>Creates the report for a result.</summary>
     /// <param name="model">The model of the check.</param>
     /// <param name="count">The number of operations in the history.</param>
@@ -73,7 +76,7 @@ public static class HistoryCheck
             "queue" => Check(new QueueModel(), new QueueForm(), events, limit),
             _ => Check(new LockModel(), new LockForm(), events, limit),
         };
-        return report with { SkippedLines = skipped };
+        return report with { SkippedLines = skipped, HasNoResult = events.All(e => e.Type != HistoryEventType.Ok) };
     }
 
     private static HistoryReport Check<TState, TCall, TResult>(

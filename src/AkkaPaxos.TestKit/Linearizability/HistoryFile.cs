@@ -67,7 +67,7 @@ internal static partial class HistoryFile
         private string? Next()
         {
             Line++;
-            if (text.ReadLine() is { } line) return line;
+            if (text.ReadLine() is { } line) return line.Contains('\e') ? Color().Replace(line, "") : line;
             Line--;
             return null;
         }
@@ -189,6 +189,10 @@ internal static partial class HistoryFile
     // Matches an object whose first key is followed by a colon, and an array whose first item is followed by a comma and a string.
     [GeneratedRegex("""\A(?:\{\s*(?:"[^"\\]*"\s*:|\})|\[\s*(?:[0-9]+|"[^"\\]*")\s*,\s*")""", RegexOptions.CultureInvariant)]
     private static partial Regex IsJson();
+
+    // A log that was copied from a terminal.
+    [GeneratedRegex(@"\e\[[0-9;]*m")]
+    private static partial Regex Color();
 
     // The start of a tuple, or of a vector of events.
     [GeneratedRegex("""\A\[\s*(?:\z|[\[({#;"]|[^\s,\]]+(?:[\s,]+[:"]|[\s,]*\z))""")]

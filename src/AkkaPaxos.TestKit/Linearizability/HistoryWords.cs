@@ -16,6 +16,7 @@ public static class HistoryWords
         if (report.SkippedLines > 0) size += FormattableString.Invariant($", {report.SkippedLines:N0} lines skipped");
         switch (report.Verdict)
         {
+            case Verdict.Ok when report.HasNoResult: return $"ok: {size}; but no operation succeeded, so this shows nothing\n";
             case Verdict.Ok: return $"ok: {size}\n";
             case Verdict.Unknown: return $"unknown: {size}; the search reached its limit without a verdict\n";
         }

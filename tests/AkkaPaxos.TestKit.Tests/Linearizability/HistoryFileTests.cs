@@ -322,4 +322,10 @@ public class HistoryFileTests
     [InlineData("[1 16]", "[1N 0x10]")]
     public void Equal_values_may_be_spelled_differently(string one, string other) =>
         Assert.Equal(HistoryValue.Text(EdnGrammar.Value(one, 1)), HistoryValue.Text(EdnGrammar.Value(other, 1)));
+
+    [Theory]
+    [InlineData("\e[32m0\t:invoke\t:write\t1\e[0m\n\e[1;32m0\t:ok\t:write\t1\e[m\n", "steps\n")]
+    [InlineData("[0 :invoke :write 1]\n[0 :fail :write 1]\n", "no operation succeeded, so this shows nothing\n")]
+    public void A_verdict_ignores_colors_and_reports_a_history_without_results(string text, string end) =>
+        Assert.EndsWith(end, HistoryWords.Of(HistoryCheck.Check(new StringReader(text), "register")));
 }
