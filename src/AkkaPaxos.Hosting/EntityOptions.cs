@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Hosting;
 
-/// <summary>How entities are spread over a cluster. Every instance must use the same values, and none of them can change later.</summary>
+/// <summary>How entities are spread over a cluster. Every instance must use the same values. Only the replicas can change later.</summary>
 public sealed class EntityOptions
 {
     /// <summary>
