@@ -213,7 +213,8 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
             "protocol multipaxos\nexperiment epaxos\nclients c\nnodes n1 n2 n3\npropose c -> r1 X\ndeliver Request\n"));
 
         Assert.Equal(["c", "r1", "r2", "r3"], await page.Texts(".role .name"));
-        Assert.Equal(["linearizability", "EP1", "EP2", "EP3", "EP4", "EP5", "EP6"], await page.Texts("#lamps small"));
+        Assert.Contains("no read is stale", (await page.Texts("#lamps li"))[0]);
+        Assert.Equal(["EP1", "EP2", "EP3", "EP4", "EP5", "EP6"], await page.Texts("#lamps small"));
         Assert.Equal(["PreAccept(R1.1, X, {})", "PreAccept(R1.1, X, {})"], await page.Texts("#labels text"));
     }
 

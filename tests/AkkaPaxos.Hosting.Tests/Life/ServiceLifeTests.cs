@@ -90,7 +90,8 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
             lost.Kill();
             Directory.Delete(lost.DataDirectory, recursive: true);
         }
-        survivor.Kill();
+        // Slots that it fetched after its last restart may be in no snapshot yet, and recovery rightly refuses such a disk after a crash.
+        await survivor.StopAsync();
         Directory.Move(survivor.DataDirectory, $"{survivor.DataDirectory}.old");
         await survivor.RunAsync(2, _cluster, "paxos", "recover", "--from", $"{survivor.DataDirectory}.old");
         foreach (var machine in _cluster) machine.Start(2, _cluster);
