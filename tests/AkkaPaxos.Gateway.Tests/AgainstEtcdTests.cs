@@ -12,7 +12,10 @@ namespace AkkaPaxos.Gateway.Tests;
 public sealed partial class AgainstEtcdTests : IAsyncLifetime
 {
     // These seeds have found differences before.
-    private static readonly int[] Kept = [];
+    private static readonly int[] Kept = [1130809965];
+
+    public static IEnumerable<object[]> KeptSeeds =>
+        RealEtcd.Programs.SelectMany((object[] row) => Kept.Select(seed => (object[])[row[0], seed]));
 
     private readonly FakeNode _node = new();
     private HttpGateway _gateway = null!;
@@ -43,9 +46,16 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
     public async Task Requests_are_answered_alike(string program)
     {
         await Start(program);
-        foreach (var kept in Kept) await Compare(new RandomRequests(kept), 1000, $"seed {kept}");
         var seed = Circles.Seed;
         await Compare(new RandomRequests(seed), 500, $"seed {seed}, to be kept");
+    }
+
+    // A seed repeats its requests only on an empty store.
+    [TheoryWithEtcd, MemberData(nameof(KeptSeeds))]
+    public async Task Requests_of_a_kept_seed_are_answered_alike(string program, int seed)
+    {
+        await Start(program);
+        await Compare(new RandomRequests(seed), 1000, $"seed {seed}");
     }
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Circle", "outer")]

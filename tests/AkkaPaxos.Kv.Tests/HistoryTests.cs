@@ -258,4 +258,21 @@ public sealed class HistoryTests
     private EventsResponse Execute(EventsRequest asked) => _store.Execute(new Operation { Events = asked }).Events;
 
     private static IEnumerable<string> Keys(EventsResponse events) => events.Events.Select(e => e.Kv.Key.ToStringUtf8());
+
+    [Theory]
+    [InlineData(-1, 0, null)]
+    [InlineData(-1, 99, FutureText)]
+    [InlineData(-2, 99, CompactedText)]
+    [InlineData(99, -2, FutureText)]
+    public void A_transaction_checks_revisions_alike_before_and_after_the_first_command(long first, long second, string? error)
+    {
+        var read = KvOperations.Encode(Op(new TxnRequest { Success = { Op(Range(first)), Op(Range(second)) } }));
+        var restored = new Store();
+        restored.Machine.Restore(new Store().Parts().Single());
+        foreach (var store in (Store[])[new(), restored, _store])
+        {
+            Assert.Equal(error, KvOperations.Decode(store.Machine.Query(read)).Error?.Message);
+            Assert.Equal(error, KvOperations.Decode(store.Machine.Apply(read)).Error?.Message);
+        }
+    }
 }

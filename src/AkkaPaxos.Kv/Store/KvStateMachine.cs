@@ -143,11 +143,11 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, 
         if (mayWrite && request is null && !KvRules.Writes(op)) return Refused(KvErrors.QueryAsWrite());
         if (mayWrite && op.Rules > 0 && !_hasHistory)
         {
+            _keys.BeginHistory(HistoryStart);
             _hasHistory = true;
-            _keys.BeginHistory(_revision == 1 ? -1 : _revision + 1);
         }
         if (Refusal(op, request) is { } refused) return Refused(refused);
-        _readable = _hasHistory && op.Rules > 0 ? Math.Min(_keys.Compacted, _revision) : _revision;
+        _readable = op.Rules > 0 ? Math.Min(HistoryStart, _revision) : _revision;
         _answerBytes = 0;
         _sharedSize = !mayWrite && op.InProcess ? 0 : null;
         try
@@ -394,7 +394,7 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, 
     private Error? CheckLease(RequestOp op) =>
         op.RequestPut is { Lease: not 0 } put && _leases.Find(put.Lease) is null ? KvErrors.LeaseNotFound() : null;
 
-    // As with etcd, a revision below 0 is the latest one for a range by itself, and a compacted one in a transaction.
+    // As with etcd, a revision below 0 is the latest one for a range by itself, but is compared like any other in a transaction.
     private Error? CheckRange(RequestOp op) =>
         op.RequestRange is not { Revision: not 0 } range ? null
         : range.Revision > _revision ? KvErrors.FutureRevision()
@@ -522,7 +522,10 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, 
     }
 
     /// <summary>The lowest revision that can be read, and watched from; 0 where all can.</summary>
-    private long Compacted => _hasHistory ? Math.Max(0, _keys.Compacted) : _revision == 1 ? 0 : _revision + 1;
+    private long Compacted => Math.Max(0, HistoryStart);
+
+    // As with etcd, it is -1 from the start until the first compaction.
+    private long HistoryStart => _hasHistory ? _keys.Compacted : _revision == 1 ? -1 : _revision + 1;
 
     private Result Events(EventsRequest asked)
     {
