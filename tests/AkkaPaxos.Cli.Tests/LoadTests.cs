@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Node;
 using Microsoft.CodeAnalysis;
@@ -186,8 +184,8 @@ public sealed class LoadTests : IDisposable
             }
 
         // The cluster's claims on its ports have ended with it, so another test could take them: see LocalPorts.
-        var claims = nodes.SelectMany(node => Regex.Matches(File.ReadAllText(Path.Combine(node, "node.conf")), @"\b[23]\d{4}\b"))
-            .Select(port => $"127.0.0.1:{port}").Distinct().Select(at => new UdpClient(IPEndPoint.Parse(at))).ToList();
+        var ports = nodes.SelectMany(node => Regex.Matches(File.ReadAllText(Path.Combine(node, "node.conf")), @"\b[23]\d{4}\b"));
+        foreach (var port in ports.Select(match => int.Parse(match.Value)).Distinct()) Ports.Claim(port);
         var restarted = nodes.ConvertAll(node => new LocalNodeProcess(
             [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "node", "--config", Path.Combine(node, "node.conf"), .. options],
             Path.Combine(node, "node.log")));
@@ -199,7 +197,6 @@ public sealed class LoadTests : IDisposable
         {
             restarted.ForEach(node => node.RequestStop());
             restarted.ForEach(node => node.WaitForExit());
-            claims.ForEach(claim => claim.Dispose());
         }
         var (code, output) = await Run(["journal", "verify", "--data-directory", Path.Combine(nodes[0], "data"), "--load", mine]);
         Assert.True(code == 0, output);

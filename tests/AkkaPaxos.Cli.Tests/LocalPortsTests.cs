@@ -23,4 +23,7 @@ public sealed class LocalPortsTests
         server.Start();
         Assert.Equal(SocketError.AddressAlreadyInUse, Assert.Throws<SocketException>(() => new UdpClient(at)).SocketErrorCode);
     }
+
+    [Fact]
+    public void A_given_port_cannot_be_claimed_again() => Assert.Throws<SocketException>(() => Ports.Claim(Ports.Free()));
 }

@@ -50,6 +50,16 @@ public sealed class RunnerTests
         Assert.Contains("Promise(", replayed.Drawing);
     }
 
+    // Fewer nodes have another schedule, so not every failing seed also fails with three.
+    [Fact]
+    public void Shrinking_removes_nodes()
+    {
+        var failures = Enumerable.Range(1, 200).Select(seed => new SimulationCase(seed) { Mutant = Mutant, Nodes = 5 }.Run())
+            .Where(run => run.Violation is not null);
+
+        Assert.Contains(failures.Take(20), failed => Shrinker.Shrink(failed, mostRuns: 40).Smallest.Case.Nodes == 3);
+    }
+
     [Fact]
     public void What_holds_cannot_be_made_smaller() =>
         Assert.Throws<ArgumentException>(() => Shrinker.Shrink(new SimulationCase(1) { Time = TimeSpan.FromSeconds(1) }.Run()));

@@ -10,4 +10,7 @@ public static class Ports
 
     /// <summary>Several such, all different.</summary>
     public static int[] Free(int count) => LocalPorts.Free(count);
+
+    /// <summary>Keeps other tests from getting a port whose process has ended.</summary>
+    public static void Claim(int port) => LocalPorts.Claim(port);
 }

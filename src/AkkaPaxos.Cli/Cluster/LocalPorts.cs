@@ -21,11 +21,12 @@ internal static class LocalPorts
     /// <exception cref="SocketException">There are not enough free ports.</exception>
     public static int[] Free(int count) => [.. Enumerable.Range(0, count).Select(_ => Claim())];
 
-    private static int Claim()
+    /// <summary>Claims the given port, or else any free one, until this process ends.</summary>
+    public static int Claim(int? port = null)
     {
         for (var tried = 0; ; tried++)
         {
-            var at = new IPEndPoint(IPAddress.Loopback, Thousands[Random.Shared.Next(Thousands.Length)] + Random.Shared.Next(1000));
+            var at = new IPEndPoint(IPAddress.Loopback, port ?? Thousands[Random.Shared.Next(Thousands.Length)] + Random.Shared.Next(1000));
             var claim = new Socket(at.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             try
             {

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Http.Json;
+using AkkaPaxos.Gateway;
 using Xunit.Abstractions;
 
 namespace AkkaPaxos.Hosting.Tests.Life;
@@ -87,15 +89,30 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
         {
             await load.ProgressAsync();
             await Ready(load, survivor);
+            if (lost == _cluster[1]) await SnapshotsCoverExecutedSlots(load, survivor);
             lost.Kill();
             Directory.Delete(lost.DataDirectory, recursive: true);
         }
-        // Slots that it fetched after its last restart may be in no snapshot yet, and recovery rightly refuses such a disk after a crash.
-        await survivor.StopAsync();
+        survivor.Kill();
         Directory.Move(survivor.DataDirectory, $"{survivor.DataDirectory}.old");
         await survivor.RunAsync(2, _cluster, "paxos", "recover", "--from", $"{survivor.DataDirectory}.old");
         foreach (var machine in _cluster) machine.Start(2, _cluster);
         foreach (var machine in _cluster) await Ready(load, machine);
+    }
+
+    // Recovery refuses the disk of a node that crashed after it fetched slots and before its next snapshot.
+    private static async Task SnapshotsCoverExecutedSlots(BookingLoad load, Machine machine)
+    {
+        var executed = (await Groups()).ToDictionary(group => group.Group, group => group.SlotOut);
+        Assert.Equal(3, executed.Count);
+        await Eventually.Holds(async () => (await Groups()).All(group => group.SnapshotSlot >= executed[group.Group]),
+            () => $"node {machine.Id} has no snapshots at {string.Join(", ", executed)}");
+
+        async Task<NodeReport[]> Groups()
+        {
+            var status = (await load.Http.GetFromJsonAsync<NodeReport>($"{machine.Url}/paxos/status"))!;
+            return [status, .. status.Groups!];
+        }
     }
 
     private async Task RestoreOnNewMachines(BookingLoad load, string backup)
