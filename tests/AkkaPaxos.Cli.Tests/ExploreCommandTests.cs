@@ -56,6 +56,22 @@ public sealed class ExploreCommandTests : IDisposable
         Assert.Equal(0, (await CommandLine.Run("scenario", "run", _file)).Code);
     }
 
+    public sealed class SameAcceptor(MultiPaxos.RoleContext context) : MultiPaxos.Acceptor(context);
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Schedules_and_states_share_the_timeout_and_are_both_reported()
+    {
+        File.WriteAllText(_file, "protocol multipaxos\nclients c1 c2\nnodes n1 n2 n3 n4 n5\n"
+            + $"set role.acceptor {typeof(SameAcceptor).FullName}, AkkaPaxos.Cli.Tests\n"
+            + "elect l1\nelect l2\npropose c1 -> r1 X\npropose c2 -> r2 Y\n");
+        var clock = System.Diagnostics.Stopwatch.StartNew();
+
+        var outcome = await CommandLine.Run("explore", _file, "--time", "20");
+
+        Assert.Matches(" states, .*, [1-9][0-9,]* random schedules?, but the search timed out", outcome.Error);
+        Assert.InRange(clock.Elapsed.TotalSeconds, 20, 30);
+    }
+
     public static TheoryData<string> WrongBeginnings =>
         [.. Beginnings.All.Where(b => b.Text.Contains("mutant ") || b.Title.StartsWith("Incorrect")).Select(b => b.Title)];
 

@@ -150,5 +150,53 @@ public sealed class ScheduleSearchTests
 
     [Fact]
     public void A_custom_acceptor_also_gets_the_search_of_states() =>
-        Assert.Contains(" states with ", Find(Cluster + Set<SameAcceptor>("role.acceptor"), Limits with { States = 3 }).Summary);
+        Assert.Matches("Searched: 3 random schedules; .* states with ",
+            Find(Cluster + Set<SameAcceptor>("role.acceptor"), Limits with { States = 3 }).Summary);
+
+    public sealed class FailsOnce(RoleContext context) : Acceptor(context)
+    {
+        private static int _accepts;
+
+        protected override void OnCommand(object message) =>
+            base.OnCommand(message is Accept && _accepts++ == 0 ? throw new NotSupportedException() : message);
+    }
+
+    [Fact]
+    public void A_violation_that_does_not_repeat_is_reported()
+    {
+        var found = Find(Cluster + Set<FailsOnce>("role.acceptor"), Limits with { States = 3 });
+        Assert.Contains("a run does not repeat", found.Summary);
+        Assert.Equal(Verdict.NotSupported, found.Verdict);
+    }
+
+    public sealed class NeverQuiet(RoleContext context) : Acceptor(context)
+    {
+        private readonly IActorRef _next = context.Peers.Acceptor(new NodeId(context.Self.Value % 3 + 1));
+
+        protected override void OnCommand(object message)
+        {
+            if (message is Confirm) _next.Tell(message);
+            else base.OnCommand(message);
+        }
+    }
+
+    [Fact]
+    public void The_verdict_reports_a_schedule_that_did_not_finish() =>
+        Assert.Matches(@"random schedules? \(the next one did not finish: .*quiet.* states with ",
+            Find(Cluster + Set<NeverQuiet>("role.acceptor"), Limits with { States = 10 }).Summary);
+
+    public sealed class ThrowsWhenAsked : ProtocolChecker
+    {
+        public override bool IsChosen(PValue pvalue, IReadOnlySet<NodeId> acceptors, Configuration governing) =>
+            throw new KeyNotFoundException();
+    }
+
+    [Fact]
+    public void An_exception_in_a_checkers_quorum_rule_is_a_problem_of_the_scenario()
+    {
+        var text = Cluster + Set<ThrowsWhenAsked>("checker") + "elect l1\npropose c1 -> r1 X\nrun until quiet\n";
+        var run = ScenarioRun.Of(ScenarioFile.Parse("run", text));
+        Assert.NotEmpty(run.AllChosen);
+        Assert.Contains(run.Problems, problem => problem.Text.Contains("ThrowsWhenAsked threw"));
+    }
 }

@@ -99,4 +99,10 @@ public sealed class ViolationSearchTests
         Assert.Throws<OperationCanceledException>(
             () => ViolationSearch.Find(ScenarioFile.Parse("run", Synod("synod")), Limits, new CancellationToken(true)));
     }
+
+    [Theory]
+    [InlineData("deliver r9 -> r1", null)]
+    [InlineData("deliver c -> r1", 0)]
+    public void The_line_number_of_an_error_counts_expected_output(string command, int? depth) => Assert.Equal(8,
+        Assert.Throws<ScenarioException>(() => Find($"{Cluster}waiting\n----\nnothing\n\n{command}", Limits with { Depth = depth })).Line);
 }

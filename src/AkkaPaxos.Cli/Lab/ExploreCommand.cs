@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Globalization;
 using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Exploration;
@@ -54,20 +55,24 @@ internal static class ExploreCommand
             if (budget is not null && parsed.GetValue(widen)) throw new CliException($"--widen chooses the budgets; omit {budget.Name}", 2);
             int? maxDepth = parsed.GetValue(depth) is { } deviations ? Checked(depth, deviations, 100) : null;
             if (budget is not null && maxDepth is not null) throw new CliException($"--depth limits all faults; omit {budget.Name}", 2);
-            if (parsed.GetValue(widen) || maxDepth is not null || (budget is null && Reading(path, () => ChoosesBounds(path))))
+            var scenario = Reading(path, () => LoadOption.ReadScenario(path));
+            var (draft, limits) = (new ScenarioDraft(scenario), new SearchLimits { Time = limit, Depth = maxDepth });
+            if (parsed.GetValue(widen) || maxDepth is not null || (budget is null && Reading(path, () => ChoosesBounds(draft))))
             {
-                var limits = new SearchLimits { Time = limit, Depth = maxDepth };
-                Report(terminal, path, Reading(path, () => ViolationSearch.Find(LoadOption.ReadScenario(path), limits)));
+                Report(terminal, path, Reading(path, () => ViolationSearch.Find(scenario, limits)));
                 return;
             }
+            var clock = Stopwatch.StartNew();
+            var sampled = budget is null ? Reading(path, () => ViolationSearch.SampleSchedules(draft, limits, default)) : null;
+            if (sampled is { Verdict: not Verdict.NoViolation }) Report(terminal, path, sampled);
             var settings = new ExplorationSettings
             {
                 Drops = Checked(drops, parsed.GetValue(drops), 1000),
                 Crashes = parsed.GetValue(crashes) is { } given ? Checked(crashes, given, 1000) : null,
                 Retries = Checked(retries, parsed.GetValue(retries), 1000),
-                Time = limit,
+                Time = limit - clock.Elapsed,
             };
-            var result = Reading(path, () => Explorer.Explore(LoadOption.ReadScenario(path), settings));
+            var result = Reading(path, () => Explorer.Explore(scenario, settings));
             var size = string.Create(CultureInfo.InvariantCulture,
                 $"{result.States:N0} states, {result.Steps:N0} transitions, {result.RoleSteps:N0} distinct role transitions");
             if (result.Violation is { } violation)
@@ -76,7 +81,7 @@ internal static class ExploreCommand
                 foreach (var line in result.Drawing!.TrimEnd('\n').Split('\n')) terminal.Text.WriteLine($"# {line}");
                 throw new CliException($"{path}: {violation}");
             }
-            if (budget is null && Reading(path, () => SampleSchedules(path, limit)) is { } sampled) Report(terminal, path, sampled);
+            if (sampled is not null) size += $", {sampled.Summary}";
             if (!result.IsComplete)
                 throw new CliException($"{path}: no violation in {size}, but the search timed out; increase --time", 3);
             terminal.Text.WriteLine($"{path}: no violation in {size}\nBounds: {result.Bounds}");
@@ -104,15 +109,8 @@ internal static class ExploreCommand
         terminal.Text.WriteLine(summary);
     }
 
-    private static Finding? SampleSchedules(string path, TimeSpan time) =>
-        ViolationSearch.SampleSchedules(new ScenarioDraft(LoadOption.ReadScenario(path)), new() { Time = time }, CancellationToken.None);
-
-    private static bool ChoosesBounds(string path)
-    {
-        var draft = new ScenarioDraft(LoadOption.ReadScenario(path));
-        return !draft.Lines.Any(line => line.Statement is Propose or ChangeMembers or Ask)
-            || Explorer.WhyUnsupported(draft.Protocol) is not null;
-    }
+    private static bool ChoosesBounds(ScenarioDraft draft) =>
+        !draft.Lines.Any(line => line.Statement is Propose or ChangeMembers or Ask) || Explorer.WhyUnsupported(draft.Protocol) is not null;
 
     private static Option<int> Number(string name, string description, int value) =>
         new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => value };

@@ -8,10 +8,10 @@ internal sealed class ScenarioDraft
 {
     private readonly List<string> _lines;
     private readonly ScenarioFile _parsed;
+    private readonly ScenarioFile? _written; // with its output, so that errors have the user's line numbers
 
-    public ScenarioDraft(ScenarioFile file) : this(file.Name, file.With([.. file.Lines.Select(_ => (IReadOnlyList<string>)[])]))
-    {
-    }
+    public ScenarioDraft(ScenarioFile file) : this(file.Name, file.With([.. file.Lines.Select(_ => (IReadOnlyList<string>)[])])) =>
+        _written = File == _parsed ? file : null;
 
     private ScenarioDraft(string name, string text) =>
         (_parsed, _lines, Text) = (ScenarioFile.Parse(name, text), [.. text.TrimEnd('\n').Split('\n')], text);
@@ -31,7 +31,7 @@ internal sealed class ScenarioDraft
     /// <exception cref="ScenarioException">It is invalid, or one of its commands fails.</exception>
     public ScenarioRun Run()
     {
-        var run = ScenarioRun.Of(File);
+        var run = ScenarioRun.Of(_written ?? File);
         return run.FailedCommand is not { } failed ? run
             : throw new ScenarioException(File.Name, failed.Line, 1, failed.Text.Split('\n', 2)[^1].Trim());
     }

@@ -35,9 +35,11 @@ public sealed class ViolationSearch
     {
         var protocol = draft.Protocol;
         if (protocol is MultiPaxosProtocol && (_limits.Depth is not null || Explorer.WhyUnsupported(protocol) is not null))
-            return SearchSchedules(draft);
+            return SearchSchedules(draft, _limits, search => search.Run(), _cancellationToken);
         if (_limits.Depth is not null) return new Finding(Verdict.NotSupported, "No search: a depth applies only to protocol multipaxos.");
-        if (SampleSchedules(draft, _limits, _cancellationToken) is { } sampled) return sampled;
+        var sampled = SampleSchedules(draft, _limits, _cancellationToken);
+        if (sampled is { Verdict: not Verdict.NoViolation }) return sampled;
+        if (sampled is not null) _searched.Add(sampled.Summary);
         var note = "";
         if (draft.Lines.FirstOrDefault(l => !Explorer.CanFollow(protocol, l.Statement)) is { } line)
         {
@@ -61,33 +63,27 @@ public sealed class ViolationSearch
         }
         if (found is not null) return found with { Summary = found.Summary + note };
         if (_searched.Count == 0) return new Finding(Verdict.Inconclusive, "The search reached its limit before it checked any run.");
-        var omitted = protocol is SynodProtocol ? "" : " Reads, snapshots, membership changes, timeouts and progress were not searched.";
+        var omitted = protocol is SynodProtocol ? ""
+            : sampled is null ? " Reads, snapshots, membership changes, timeouts and progress were not searched."
+            : " Only the random schedules have reads and timeouts. Snapshots, membership changes and progress were not searched.";
         return new Finding(_hasCompleteLevel ? Verdict.NoViolation : Verdict.Inconclusive,
             $"No violation found, which is not a proof. Searched: {string.Join("; ", _searched)}.{omitted}{note}");
     }
 
     /// <summary>
     /// Tries random schedules on a custom acceptor or leader, whose reads and timers the search of states leaves out. Returns null if there
-    /// is no violation, or no such role.
+    /// is no such role.
     /// </summary>
-    internal static Finding? SampleSchedules(ScenarioDraft draft, SearchLimits limits, CancellationToken cancellationToken)
-    {
-        if (draft.Protocol is not MultiPaxosProtocol { Variant.HasCustomRoles: true }) return null;
-        try
-        {
-            return new ScheduleSearch(new ScheduleSpace(draft, cancellationToken), limits).Sample();
-        }
-        catch (InvalidOperationException)
-        {
-            return null; // The roles never become quiet, which the search of states does not need.
-        }
-    }
+    internal static Finding? SampleSchedules(ScenarioDraft draft, SearchLimits limits, CancellationToken cancellationToken) =>
+        draft.Protocol is MultiPaxosProtocol { Variant.HasCustomRoles: true }
+            ? SearchSchedules(draft, limits, search => search.RunRandom(), cancellationToken) : null;
 
-    private Finding SearchSchedules(ScenarioDraft draft)
+    private static Finding SearchSchedules(
+        ScenarioDraft draft, SearchLimits limits, Func<ScheduleSearch, Finding> run, CancellationToken cancellationToken)
     {
         try
         {
-            return new ScheduleSearch(new ScheduleSpace(draft, _cancellationToken), _limits).Run();
+            return run(new ScheduleSearch(new ScheduleSpace(draft, cancellationToken), limits));
         }
         catch (InvalidOperationException e)
         {

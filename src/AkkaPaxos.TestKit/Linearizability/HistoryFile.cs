@@ -64,12 +64,11 @@ internal static partial class HistoryFile
             return isIndented;
         }
 
-        private string? Next()
+        private string? Next(bool isInString = false)
         {
+            if (text.ReadLine() is not { } line) return null;
             Line++;
-            if (text.ReadLine() is { } line) return line.Contains('\e') ? Color().Replace(line, "") : line;
-            Line--;
-            return null;
+            return !line.Contains('\e') ? line : isInString ? Color().Replace($"\"{line}", "$1")[1..] : Color().Replace(line, "$1");
         }
 
         private void Add(HistoryEvent? e)
@@ -146,7 +145,7 @@ internal static partial class HistoryFile
                     return end;
                 }
                 value.Append('\n');
-                line = Next() ?? throw new HistoryFormatException(begins,
+                line = Next(nesting.IsInString) ?? throw new HistoryFormatException(begins,
                     $"the value that starts here is not closed: expected {Closing(value[0])}");
             }
         }
@@ -190,8 +189,8 @@ internal static partial class HistoryFile
     [GeneratedRegex("""\A(?:\{\s*(?:"[^"\\]*"\s*:|\})|\[\s*(?:[0-9]+|"[^"\\]*")\s*,\s*")""", RegexOptions.CultureInvariant)]
     private static partial Regex IsJson();
 
-    // A log that was copied from a terminal.
-    [GeneratedRegex(@"\e\[[0-9;]*m")]
+    // A log that was copied from a terminal has color codes. In a string, which group 1 matches, they are part of the value.
+    [GeneratedRegex("""(\\["\\]|"(?:[^"\\]|\\.)*"?)|\e\[[0-9;]*[mK]""")]
     private static partial Regex Color();
 
     // The start of a tuple, or of a vector of events.

@@ -23,6 +23,7 @@ internal sealed class MultiPaxosProtocol : Protocol
     private readonly Dictionary<(string Node, string Role), ActorBase> _actors = [];
     private readonly Type _application;
     private readonly bool _useStamps;
+    private ClusterObserver? _observer;
     private long _tokens;
     private int _reads;
     private WordHistory? _history; // null for a custom state machine
@@ -76,7 +77,7 @@ internal sealed class MultiPaxosProtocol : Protocol
     public Variant Variant { get; }
 
     /// <summary>The run's checker, once the nodes have started; null if the variant has none.</summary>
-    public ProtocolChecker? Checker { get; private set; }
+    public ProtocolChecker? Checker => _observer?.Checker;
 
     public ProtocolSettings Settings => _settings;
 
@@ -93,7 +94,8 @@ internal sealed class MultiPaxosProtocol : Protocol
     public override bool IsQuorum(long slot, string ballot, IReadOnlySet<string> acceptors)
     {
         var (governing, ids) = (_log.History.At(slot), acceptors.Select(a => new NodeId(Declarations.Number(a))).ToHashSet());
-        return Checker?.IsChosen(_log.Accepted(slot).First(p => $"{p.Ballot}" == ballot), ids, governing) ?? governing.Phase2.IsMetBy(ids);
+        return Checker is null ? governing.Phase2.IsMetBy(ids)
+            : _observer!.IsChosen(_log.Accepted(slot).First(p => $"{p.Ballot}" == ballot), ids, governing);
     }
 
     public override SteppingNetwork NewNetwork() =>
@@ -131,7 +133,7 @@ internal sealed class MultiPaxosProtocol : Protocol
                 $"n{id}", start => MultiPaxosNode.Contexts(start, id.Value, NewMembership(), _settings, () => Application(start.Name), 1,
                     Variant.Classes, DiskOf(id.Value, start.DisksLost)).Select(role => Observed(start.Name, role.Role)),
                 holdOwnMessages: true);
-        Checker = network.RunningChecker;
+        _observer = network.Checks.Observer;
         if (!ChecksReads) return;
         _history = new WordHistory(what => network.Checks.Observer!.Violated(WordHistory.Invariant, what));
         network.Happened += _history.Observe;

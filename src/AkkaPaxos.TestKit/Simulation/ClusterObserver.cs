@@ -168,7 +168,7 @@ internal sealed class ClusterObserver(
         }
     }
 
-    private bool IsChosen(PValue pvalue, IReadOnlySet<NodeId> acceptors, Configuration governing) =>
+    public bool IsChosen(PValue pvalue, IReadOnlySet<NodeId> acceptors, Configuration governing) =>
         Ask((pvalue, acceptors, governing), static bool? (own, e) => own.IsChosen(e.pvalue, e.acceptors, e.governing))
         ?? governing.Phase2.IsMetBy(acceptors);
 

@@ -45,9 +45,6 @@ public sealed class SteppingNetwork
     /// </summary>
     public IReadOnlyList<Violation> Violations => _world.Checks.Violations;
 
-    /// <summary>The run's instance of <see cref="Checker"/>; null if there is none.</summary>
-    internal ProtocolChecker? RunningChecker => _world.Checks.Observer?.Checker;
-
     internal SteppingChecks Checks => _world.Checks;
 
     /// <summary>Whether a crashed node's actor system serves later nodes, which makes many short runs much faster.</summary>

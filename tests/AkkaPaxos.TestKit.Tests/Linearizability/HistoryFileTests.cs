@@ -325,7 +325,21 @@ public class HistoryFileTests
 
     [Theory]
     [InlineData("\e[32m0\t:invoke\t:write\t1\e[0m\n\e[1;32m0\t:ok\t:write\t1\e[m\n", "steps\n")]
+    [InlineData("0\t:invoke\t:write\t1\n0\t\e[01;31m\e[K:ok\e[m\e[K\t:write\t1\n", "steps\n")] // grep --color
     [InlineData("[0 :invoke :write 1]\n[0 :fail :write 1]\n", "no operation succeeded, so this shows nothing\n")]
     public void A_verdict_ignores_colors_and_reports_a_history_without_results(string text, string end) =>
         Assert.EndsWith(end, HistoryWords.Of(HistoryCheck.Check(new StringReader(text), "register")));
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("\\\"")]
+    [InlineData("two\nlines")]
+    public void A_color_code_in_a_string_is_part_of_the_value(string start)
+    {
+        Assert.NotEqual(Read($"\"{start}\e[31m\""), Read($"\"{start}\e[32m\""));
+        Assert.Equal(Read($"\"{start}\""), Read($"\e[31m\"{start}\"\e[0m"));
+
+        static string? Read(string value) =>
+            HistoryValue.Text(HistoryFile.Read(new StringReader($"[0 :invoke :write {value}]")).Events[0].Value);
+    }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using AkkaPaxos.TestKit.Scenarios;
 
 namespace AkkaPaxos.TestKit.Exploration;
 
@@ -12,7 +13,7 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private int _randomRuns, _schedules;
-    private bool _isTruncated;
+    private bool _isTruncated, _hasViolation;
 
     /// <summary>Tries random schedules for up to half of the time, and then all schedules up to the depth.</summary>
     /// <exception cref="InvalidOperationException">The roles never become quiet, or are not deterministic.</exception>
@@ -31,8 +32,23 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
             : NothingFound(Verdict.Inconclusive, "but no run completed its clients' writes and reads", searched);
     }
 
-    /// <summary>Tries random schedules for up to half of the time.</summary>
-    public Finding? Sample() => Sample(Math.Min(MaxRandomRuns, limits.States), limits.Time / 2);
+    /// <summary>Tries only the random schedules. Without a violation, the summary is a phrase that reports how many ran.</summary>
+    /// <exception cref="InvalidOperationException">A violation does not repeat.</exception>
+    public Finding RunRandom()
+    {
+        try
+        {
+            return Sample() ?? Passed("");
+        }
+        catch (InvalidOperationException e) when (!_hasViolation) // roles that never become quiet can still get the search of states
+        {
+            return Passed($" (the next one did not finish: {ScenarioRun.FirstLine(e.Message)})");
+        }
+
+        Finding Passed(string caveat) => new(Verdict.NoViolation, ExplorationResult.Counted(_randomRuns, "random schedule") + caveat);
+    }
+
+    private Finding? Sample() => Sample(Math.Min(MaxRandomRuns, limits.States), limits.Time / 2);
 
     /// <summary>Tries random schedules, from a fixed seed; null if none violates an invariant.</summary>
     public Finding? Sample(int runs, TimeSpan time)
@@ -41,7 +57,7 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
         {
             using var run = new ScheduleRun(space);
             Wander(run, new Random(_randomRuns));
-            if (run.Violation is not null) return ScheduleShrinker.Explain(space, run.Steps);
+            if (_hasViolation |= run.Violation is not null) return ScheduleShrinker.Explain(space, run.Steps);
         }
         return null;
     }
