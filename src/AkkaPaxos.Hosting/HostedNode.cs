@@ -91,8 +91,9 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             // Mistakes are found before anything is opened.
             var groups = PaxosSettings.OfGroups(config, factory);
             if (OwnsActorSystem) CreateStateMachines(groups);
-            ClusterOfOne.RefuseIfDataIsElsewhere(groups[0], config);
-            var system = CreateActorSystem(groups[0]);
+            var node = new NodeSettings(groups);
+            ClusterOfOne.RefuseIfDataIsElsewhere(node, config);
+            var system = CreateActorSystem(node);
             if (!system.Settings.Setup.Get<NodeHostSetup>().HasValue)
                 throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
                     + "AddPaxos, or resolve ActorSystem after the host has started");
@@ -112,7 +113,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
     }
 
-    private ActorSystem CreateActorSystem(PaxosSettings node)
+    private ActorSystem CreateActorSystem(NodeSettings node)
     {
         try
         {
@@ -142,7 +143,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
                     + "move its options to the configuration section AkkaPaxos");
             _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
             AddSetup(akka, new NodeHostSetup(_ => StateMachineFactory.For(services)));
-            HostLogger.AddTo(akka, services, OwnsActorSystem);
+            HostLogger.AddTo(akka, services);
             return akka;
         }
     }

@@ -25,8 +25,7 @@ public sealed class NodeConfigTests : IDisposable
     private string Conf => Path.Combine(_folder, "my.conf");
 
     private static Config Defaults =>
-        ConfigurationFactory.FromResource("AkkaPaxos.Cli.node-defaults.conf", typeof(NodeConfig).Assembly)
-            .WithFallback(PaxosSettings.DefaultConfig()).WithFallback(GatewaySettings.DefaultConfig)
+        NodeConfig.Defaults.WithFallback(PaxosSettings.DefaultConfig()).WithFallback(GatewaySettings.DefaultConfig)
             .WithFallback(UpkeepSettings.DefaultConfig);
 
     private Config Load(string hocon, params string[] settings)

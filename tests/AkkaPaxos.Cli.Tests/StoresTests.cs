@@ -52,7 +52,7 @@ public sealed class StoresTests : NodeTestBase
         var config = NodeConfig.Of(HoconFile.Load(Config(), set));
         var settings = new PaxosSettings(config);
         Directory.CreateDirectory(Data);
-        var stores = await Stores.Open(config, settings, line => Assert.Fail(line), CancellationToken.None);
+        var stores = await Stores.Open(config, new NodeSettings([settings]), line => Assert.Fail(line), CancellationToken.None);
         var (seen, noted) = (new ConcurrentDictionary<string, int>(), new MultiDataOptionsSetup());
         foreach (var plugin in (string[])["akka.persistence.journal.sql", "akka.persistence.snapshot-store.sql"])
         {

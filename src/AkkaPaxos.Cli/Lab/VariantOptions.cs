@@ -34,13 +34,9 @@ internal sealed class VariantOptions
     public IEnumerable<Option> All => [_roles, _checker, _exempt, _set];
 
     /// <summary>The keys of <c>--set</c> that the simulator's standard roles ignore, although a real node would not.</summary>
-    public static IEnumerable<string> IgnoredKeys(Config? config)
-    {
-        var known = new KnownKeys(PaxosSettings.DefaultConfig(), "akkapaxos");
-        return config is null ? [] : MisplacedKeys.Leaves([], config.Root).Select(leaf => HoconText.Join(leaf.Path))
-            .Except(SimulationCase.ProtocolKeys)
-            .Where(key => known.Contains(key) || key.StartsWith("akkapaxos.role.", StringComparison.Ordinal));
-    }
+    public static IEnumerable<string> IgnoredKeys(Config? config) => config is null ? []
+        : MisplacedKeys.Leaves([], config.Root).Select(leaf => HoconText.Join(leaf.Path)).Except(SimulationCase.ProtocolKeys)
+            .Where(key => PaxosSettings.Keys.Contains(key) || key.StartsWith("akkapaxos.role.", StringComparison.Ordinal));
 
     /// <summary>Names the settings of an experiment that only its own roles, or only real nodes, can read.</summary>
     public static void WarnOfNotSimulated(string name, Config? config, TextWriter text)

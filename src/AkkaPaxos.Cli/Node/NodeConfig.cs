@@ -11,7 +11,7 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>
 /// Makes the configuration of a node from three layers: the user's file with environment variables and the options <c>--set</c>, the
-/// settings that follow from node id and members, and node-defaults.conf.
+/// settings that follow from node id and members, and <see cref="Defaults"/>.
 /// </summary>
 internal static class NodeConfig
 {
@@ -47,8 +47,9 @@ internal static class NodeConfig
     public static bool IsAlone(HoconFile user) =>
         !user.HasFile && !user.Config.HasPath("akkapaxos.node-id") && !user.Config.HasPath("akkapaxos.members");
 
-    /// <summary>The content of node-defaults.conf.</summary>
-    public static Config Defaults => ConfigurationFactory.FromResource("AkkaPaxos.Cli.node-defaults.conf", typeof(NodeConfig).Assembly);
+    /// <summary>program.conf, with node-defaults.conf as fallback.</summary>
+    public static Config Defaults =>
+        ConfigurationFactory.FromResource("AkkaPaxos.Cli.program.conf", typeof(NodeConfig).Assembly).WithFallback(NodeDefaults.All);
 
     /// <summary>
     /// A node's configuration for an actor system that only works on the node's stores, without a network and without a log.
@@ -78,10 +79,9 @@ internal static class NodeConfig
         if (node.IsInMemory || IsInMemory(user.Config)) config = InMemory.WithFallback(config);
         var isLog = IsLog(user.Config, config, node.DataDirectory);
         Durability.RequireAlike(config.WithFallback(StoresIn("", isLog)));
-        var own = node.Membership.Members.Single(m => m.Id == node.NodeId);
-        if (!Address.TryParse(own.Address, out var address) || address.Host is null || address.Port is null)
+        if (!Address.TryParse(node.Address, out var address) || address.Host is null || address.Port is null)
             throw new SettingException("akkapaxos.members",
-                $"akkapaxos.members: the address of node {own.Id}, \"{own.Address}\", is not like akka.tcp://akkapaxos@host:port");
+                $"akkapaxos.members: the address of node {node.NodeId}, \"{node.Address}\", is not like akka.tcp://akkapaxos@host:port");
         var log = Section.Of(config, "akkapaxos.log");
         var logLevel = log.Text("level").Equals("WARN", StringComparison.OrdinalIgnoreCase) ? "WARNING" : log.Text("level");
         if (!IsLevel(logLevel)) throw log.Wrong("level", OneOf(LogLevels));

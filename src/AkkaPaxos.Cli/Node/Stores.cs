@@ -26,9 +26,9 @@ internal static class Stores
         new(config.WithFallback(PaxosSettings.DefaultConfig()), settings, warn,
             RuntimeFeature.IsDynamicCodeSupported ? new PostgresServer() : null);
 
-    /// <summary>Opens the stores for a command that works on one group, and does its own locking.</summary>
-    public static Task<ActorSystemSetup> Open(Config config, PaxosSettings settings, Action<string> report, CancellationToken cancel) =>
-        Open(Create(config, new NodeSettings([settings]), report), config, settings.IsDurabilityRelaxed, report, cancel);
+    /// <summary>Opens the stores for a command that does its own locking.</summary>
+    public static Task<ActorSystemSetup> Open(Config config, NodeSettings settings, Action<string> report, CancellationToken cancel) =>
+        Open(Create(config, settings, report), config, settings.IsDurabilityRelaxed, report, cancel);
 
     /// <param name="storage">The storage to open.</param>
     /// <param name="config">The node's configuration.</param>

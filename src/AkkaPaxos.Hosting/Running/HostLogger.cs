@@ -23,7 +23,7 @@ internal sealed partial class HostLogger : UntypedActor, IRequiresMessageQueue<I
     private readonly QuietLogFilter _routine = new();
 
     /// <summary>Makes this the actor system's logger, unless the user has chosen loggers.</summary>
-    public static void AddTo(AkkaConfigurationBuilder akka, IServiceProvider services, bool ownsActorSystem)
+    public static void AddTo(AkkaConfigurationBuilder akka, IServiceProvider services)
     {
         if (akka.Configuration.Value.HasPath("akka.loggers")) return;
         var isDebug = services.GetRequiredService<ILogger<Paxos>>().IsEnabled(LogLevel.Debug);
@@ -37,8 +37,6 @@ internal sealed partial class HostLogger : UntypedActor, IRequiresMessageQueue<I
               logger-startup-timeout = 60s
             }
             """, HoconAddMode.Append);
-        // Messages to a node that is down become dead letters, and the roles resend them.
-        if (ownsActorSystem) akka.AddHocon("akka { log-dead-letters = off, log-dead-letters-during-shutdown = off }", HoconAddMode.Append);
     }
 
     protected override void OnReceive(object message)

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Node;
@@ -25,13 +24,12 @@ internal static class ClusterOfOne
     public static Config Settings(Config config, HostSettings user, IReadOnlyList<ConfigurationEntry> entries, string system)
     {
         var hasId = user.Has(NodeId) || config.GetString(NodeId) is not (null or "0");
-        var hasMembers = config.GetValue(Members) is { } members && members.Values.Any(part => part is not HoconArray { Count: 0 });
-        var hasGroupMembers = NodeConfiguration.GroupNames(config)
-            .Any(name => config.HasPath($"akkapaxos.groups.{HoconText.Key(name)}.members"));
-        if (hasId && !hasMembers && !hasGroupMembers)
+        var hasMembers = GroupSections.HasMembers(config, group: null)
+            || GroupSections.Names(config).Any(name => config.HasPath($"{GroupSections.PathOf(name)}.members"));
+        if (hasId && !hasMembers)
             throw new SettingException(Members, $"{NodeId} is set, but {Members} is not; list every node, like "
                 + "AkkaPaxos:Members:1 = 10.0.0.1:4053, or remove both for a cluster of one");
-        if (hasId || hasMembers || hasGroupMembers || user.Has(Members)) return Config.Empty;
+        if (hasId || hasMembers || user.Has(Members)) return Config.Empty;
         if (StrayKeys.OfCluster(entries) is { } stray)
             throw new ConfigurationException($"{stray.Name}: nothing reads this key, so the node would run as a cluster of one; set "
                 + $"{NodeId} and {Members}, or remove it");
@@ -39,12 +37,12 @@ internal static class ClusterOfOne
     }
 
     /// <summary>Whether a node has no network address.</summary>
-    public static bool Is(PaxosSettings node) => !HasHost(node.Address);
+    public static bool Is(NodeSettings node) => !HasHost(node.Address);
 
     /// <summary>Refuses settings that leave work to other nodes, because a cluster of one has none.</summary>
     public static void RequireSelfSufficient(PaxosSettings group)
     {
-        if (!Is(group)) return;
+        if (HasHost(group.Address)) return;
         if (NeededRoles.Except(group.Roles).FirstOrDefault() is { } missing)
             throw group.Wrong("roles", $" lacks {missing}, which a cluster of one needs; remove the setting");
         if (group.Protocol.LeaderPriority == 0)
@@ -52,7 +50,7 @@ internal static class ClusterOfOne
     }
 
     /// <summary>Refuses to start an empty cluster of one next to the data of a node whose settings have probably gone missing.</summary>
-    public static void RefuseIfDataIsElsewhere(PaxosSettings node, Config config)
+    public static void RefuseIfDataIsElsewhere(NodeSettings node, Config config)
     {
         if (!Is(node) || node.IsInMemory || config.GetString("akkapaxos.data-directory") is { Length: > 0 }
             || NodeConfiguration.HasData(node.DataDirectory) || !Directory.Exists("data")) return;
@@ -68,6 +66,7 @@ internal static class ClusterOfOne
     public static async Task ReconcileAsync(Paxos group, ILogger log, CancellationToken stopping)
     {
         var settings = group.Settings;
+        var isAlone = !HasHost(settings.Address);
         if (settings.NodeId.Value != 1 || !settings.Roles.Contains("replica")) return;
         try
         {
@@ -80,7 +79,7 @@ internal static class ClusterOfOne
             if (LacksSettings())
                 group.Fail(new NodeFailedException("AkkaPaxos:NodeId and AkkaPaxos:Members are not set, but its data belongs to a cluster "
                     + $"of the nodes {string.Join(", ", settings.Membership.Latest.Ids)}; set them"));
-            if (Is(settings) || settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
+            if (isAlone || settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
             await group.Reconfigure([new(MemberChangeKind.Update, self.Id, settings.Address)], cancellation: stopping)
                 .ConfigureAwait(false);
             log.LogInformation("group {Group} was a cluster of one and is now at {Address}; add nodes with `akkapaxos member add`",
@@ -96,7 +95,7 @@ internal static class ClusterOfOne
                 settings.Group, settings.Address, e.Message);
         }
 
-        bool LacksSettings() => Is(settings) && settings.Membership.Members.Count > 1;
+        bool LacksSettings() => isAlone && settings.Membership.Members.Count > 1;
     }
 
     private static bool HasHost(string address) => Address.Parse(address).Host is not null;

@@ -26,7 +26,7 @@ internal sealed partial class HostSettings
     /// <exception cref="ConfigurationException">A value is malformed, or a group does not exist.</exception>
     public HostSettings(IEnumerable<ConfigurationEntry> entries, Config declared, string system)
     {
-        string[] groups = [.. NodeConfiguration.GroupNames(declared)];
+        string[] groups = [.. GroupSections.Names(declared)];
         (_groups, _system) = ([.. groups], system);
         var settings = entries.Select(Translate).GroupBy(setting => setting.Key).Select(same => (same.Key, Value: ValueOf([.. same])));
         try
@@ -41,7 +41,7 @@ internal sealed partial class HostSettings
         // A mistyped name would add a group that inherits the default state machine.
         foreach (var name in _groups.Except(groups))
         {
-            var group = $"{Ours}.groups.{HoconText.Key(name)}";
+            var group = GroupSections.PathOf(name);
             if (!Config.HasPath(group) || Config.HasPath($"{group}.state-machine")) continue;
             throw new ConfigurationException($"{EntryOf(group)!.Name}: " + (KnownKeys.Fold(name) == "default"
                 ? "put the default group's settings directly under AkkaPaxos; named groups inherit them"
@@ -63,9 +63,9 @@ internal sealed partial class HostSettings
     /// <summary>The same error, with keys named as the user wrote them, or would write them.</summary>
     public ConfigurationException Explain(ConfigurationException error)
     {
-        if (error is UnknownKeyException unknown)
+        if (error is UnknownKeyException { Unknown: var unknown })
             return _written.TryGetValue(unknown.Key, out var entry)
-                ? new(UnknownKeyException.Describe(entry.Name, Spell(unknown.Nearest, entry))) : error;
+                ? new(UnknownKey.Describe(entry.Name, Spell(unknown.Nearest, entry))) : error;
         var message = InUsersSpelling(error.Message);
         if (IsCauseOf(error))
             message = message.Replace(TextMistakes.VariableAdvice, "variables are not expanded here", StringComparison.Ordinal);
@@ -90,7 +90,7 @@ internal sealed partial class HostSettings
 
     private static string Spell(string key, ConfigurationEntry? like)
     {
-        if (like is { IsVariable: true }) return key.ToUpperInvariant().Replace(".", "__", StringComparison.Ordinal).Replace('-', '_');
+        if (like is { IsVariable: true }) return HoconFile.VariableOf(key);
         if (like is not null && !like.Name.Contains(':')) return key;
         var path = key.Split('.');
         return string.Join(':', path.Select((name, index) => index == 0 ? ConfigurationEntry.Section
@@ -106,7 +106,7 @@ internal sealed partial class HostSettings
         {
             _ when !entry.IsIn(Ours) => AkkaKey(entry.Path),
             [_, var groups, var name, .. var rest] when KnownKeys.Fold(groups) == "groups" =>
-                OwnKey($"{Ours}.groups.{HoconText.Key(GroupNamed(name, entry))}", rest),
+                OwnKey(GroupSections.PathOf(GroupNamed(name, entry)), rest),
             _ => OwnKey(Ours, entry.Path[1..]),
         };
         // PaxosOptions has this name for it.
@@ -121,9 +121,9 @@ internal sealed partial class HostSettings
     {
         for (var length = names.Length; length > 0; length--)
         {
-            if (UnknownKeys.Known.Respell(string.Join('.', [Ours, .. names[..length]])) is not { } known) continue;
+            if (HostKeys.Known.Respell(string.Join('.', [Ours, .. names[..length]])) is not { } known) continue;
             var key = section + known[Ours.Length..];
-            return UnknownKeys.Known.IsList(known) ? (key, names[length..]) : (Append(key, names[length..]), []);
+            return HostKeys.Known.IsList(known) ? (key, names[length..]) : (Append(key, names[length..]), []);
         }
         return (Append(section, names), []);
     }
@@ -184,14 +184,14 @@ internal sealed partial class HostSettings
     private static string Scalar(string key, string value) =>
         Clock().IsMatch(value) && TimeSpan.TryParse(value, CultureInfo.InvariantCulture, out var duration)
             ? FormattableString.Invariant($"{duration.TotalMilliseconds:0.####}ms")
-            : Choices.Contains(key[(key.LastIndexOf('.') + 1)..]) && value.All(char.IsAsciiLetter) ? value.ToLowerInvariant()
+            : Choices.Contains(KnownKeys.NameOf(key)) && value.All(char.IsAsciiLetter) ? value.ToLowerInvariant()
             : IsHocon(key, value.Trim()) ? value : HoconText.Quote(value.Trim());
 
     // A value is literal, unless it is a quoted string, or a list or section for a key that can have one.
     private static bool IsHocon(string key, string value) => value switch
     {
         ['"', .. var text, '"'] => !text.Contains('"'),
-        ['[' or '{', ..] => UnknownKeys.Known.DefaultOf(key) is null || key == $"{Ours}.groups",
+        ['[' or '{', ..] => HostKeys.Known.DefaultOf(key) is null || key == $"{Ours}.groups",
         _ => false,
     };
 

@@ -21,7 +21,7 @@ internal static class MasterLeases
     /// <param name="builder">Has the master services.</param>
     public static Config Settings(Config config, HostSettings user, PaxosBuilder builder)
     {
-        var names = NodeConfiguration.GroupNames(config);
+        var names = GroupSections.Names(config);
         Dictionary<string, string> settings = [];
         foreach (var (name, service) in builder.MasterServices)
         {
@@ -30,7 +30,7 @@ internal static class MasterLeases
                 throw new ConfigurationException($"AddMasterService<{service.Name}>: there is no "
                     + $"{(isDefault ? "default group" : $"group {name}")}; add it with AddStateMachine"
                     + (names.Count > 0 ? $", or name one of {string.Join(", ", names)}" : ""));
-            var group = isDefault ? Node : PathOf(name!);
+            var group = isDefault ? Node : GroupSections.PathOf(name);
             if (IsSet(group, Lease))
             {
                 if (SectionOf(group, Lease).DurationOrOff(Lease) > TimeSpan.Zero) continue;
@@ -42,7 +42,7 @@ internal static class MasterLeases
         }
         // Named groups would inherit what the default group got.
         if (settings.ContainsKey($"{Node}.{Lease}"))
-            foreach (var group in names.Select(PathOf))
+            foreach (var group in names.Select(GroupSections.PathOf))
                 foreach (var key in (string[])[Timeout, Lease]) settings.TryAdd($"{group}.{key}", SectionOf(group, key).Text(key));
         return settings.Count == 0 ? Config.Empty : string.Join('\n', settings.Select(s => $"{s.Key} = {HoconText.Quote(s.Value)}"));
 
@@ -51,8 +51,6 @@ internal static class MasterLeases
         bool IsSet(string group, string key) => user.Config.HasPath($"{group}.{key}") || user.Config.HasPath($"{Node}.{key}")
             || SectionOf(group, key).Text(key) != PaxosSettings.DefaultConfig().GetString($"{Node}.{key}");
     }
-
-    private static string PathOf(string group) => $"{Node}.groups.{HoconText.Key(group)}";
 
     private static string Text(TimeSpan duration) => FormattableString.Invariant($"{duration.TotalMilliseconds:0.####}ms");
 }

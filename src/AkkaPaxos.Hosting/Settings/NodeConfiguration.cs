@@ -15,24 +15,9 @@ internal static class NodeConfiguration
     // Settings that allow constructors with parameters. They are only validated, and create no state machine.
     private static readonly StateMachineSetup AnyConstructor = new(_ => throw new InvalidOperationException());
 
-    // As in `akkapaxos node`: a port is not shared with another process, and a connection that a partition has silenced is reopened.
-    private const string OwnRemoting = """
-        akka.remote {
-          transport-failure-detector { heartbeat-interval = 1s, acceptable-heartbeat-pause = 4s }
-          dot-netty.tcp { tcp-reuse-addr = off, connection-timeout = 5s }
-        }
-        """;
-
-    // A minority may hold the majority of some groups, so it keeps running; AkkaMembership removes unreachable members. While one
-    // is unreachable, the others cannot agree that a node is leaving, so a stopping node waits only briefly. With Akka's scheduler,
-    // elections would time out while many groups start.
-    private const string OwnCluster = """
-        akka {
-          scheduler.implementation = "AkkaPaxos.Threads.TicklessScheduler, AkkaPaxos"
-          cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
-          coordinated-shutdown.phases { cluster-leave.timeout = 2s, cluster-exiting.timeout = 2s, cluster-exiting-done.timeout = 1s }
-        }
-        """;
+    // With one of these, the user decides how the Akka cluster forms or splits, and may rely on Akka's default downing provider.
+    private static readonly string[] UserClusterKeys =
+        ["akka.cluster.seed-nodes", "akka.cluster.split-brain-resolver", "akka.cluster.auto-down-unreachable-after"];
 
     /// <summary>For <c>AddPaxos</c>: the host's configuration and the builder override HOCON.</summary>
     public static HostSettings Apply(AkkaConfigurationBuilder akka, PaxosBuilder builder, bool ownsActorSystem)
@@ -45,17 +30,15 @@ internal static class NodeConfiguration
         try
         {
             var config = settings.Config.WithFallback(declared);
-            UnknownKeys.Refuse(config, UnknownKeys.Policy.RefuseAll);
-            if (GroupNames(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
+            HostKeys.Refuse(config, HostKeys.Policy.RefuseAll);
+            if (GroupSections.Names(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
                 throw new ConfigurationException("the node has no state machine; call AddStateMachine or AddEntities after AddPaxos");
             RefuseOtherStateMachines(builder, settings);
             config = WithIdentity(config, akka);
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
             StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
-            if (ownsActorSystem) config = config.WithFallback(OwnRemoting);
-            if (ownsActorSystem && PlacementDefaults.IsWanted(config)) config = AkkaMembership.TakeOver(config.WithFallback(OwnCluster));
-            foreach (var group in Complete(akka, config).Groups) ClusterOfOne.RequireSelfSufficient(group);
+            foreach (var group in Complete(akka, config, ownsActorSystem).Groups) ClusterOfOne.RequireSelfSufficient(group);
             return settings;
         }
         catch (ConfigurationException e)
@@ -73,8 +56,8 @@ internal static class NodeConfiguration
         try
         {
             var config = code.WithFallback(variables.Config).WithFallback(hocon);
-            UnknownKeys.Refuse(config, UnknownKeys.Policy.AllowOwnSections);
-            RefuseMovedData(Complete(akka, WithIdentity(config, akka)).Shared, code.WithFallback(hocon));
+            HostKeys.Refuse(config, HostKeys.Policy.AllowOwnSections);
+            RefuseMovedData(Complete(akka, WithIdentity(config, akka), ownsActorSystem: false), code.WithFallback(hocon));
         }
         catch (ConfigurationException e) when (variables.IsCauseOf(e))
         {
@@ -82,12 +65,8 @@ internal static class NodeConfiguration
         }
     }
 
-    /// <summary>The names in <c>akkapaxos.groups</c>.</summary>
-    public static IReadOnlyList<string> GroupNames(Config config) =>
-        config.HasPath("akkapaxos.groups") ? Section.Of(config, "akkapaxos.groups").Names() : [];
-
     private static Config WithIdentity(Config config, AkkaConfigurationBuilder akka) =>
-        PlacementDefaults.WithIdentity(config, PlacementDefaults.AddressIn(config, SystemNameOf(akka)));
+        PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, SystemNameOf(akka)));
 
     private static void RefuseOtherStateMachines(PaxosBuilder builder, HostSettings settings)
     {
@@ -111,15 +90,19 @@ internal static class NodeConfiguration
         .GetField("ActorSystemName", BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)?.GetValue(akka) as string
         ?? HostSettings.DefaultSystemName;
 
-    private static NodeSettings Complete(AkkaConfigurationBuilder akka, Config config)
+    private static NodeSettings Complete(AkkaConfigurationBuilder akka, Config config, bool ownsActorSystem)
     {
-        // Akka's own hook would stop the actor system at SIGTERM, while the host still has requests in flight. The host stops it later.
-        config = config.WithFallback(PaxosSettings.DefaultConfig())
-            .WithFallback("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off");
+        config = config.WithFallback(PaxosSettings.DefaultConfig()).WithFallback(NodeDefaults.AnySystem);
         var node = new NodeSettings(PaxosSettings.OfGroups(config, AnyConstructor));
-        if (Address.Parse(node.Shared.Address) is { Host: { } host, Port: { } port })
+        if (ownsActorSystem) config = config.WithFallback(NodeDefaults.OwnSystem);
+        if (ownsActorSystem && (node.HasPlacement || (node.JoinCluster && !UserClusterKeys.Any(config.HasPath))))
+            config = AkkaMembership.TakeOver(config.WithFallback(NodeDefaults.OwnCluster));
+        if (Address.Parse(node.Address) is { Host: { } host, Port: { } port })
         {
-            config = config.WithFallback(Remoting(host, port, node.Shared.JoinCluster || node.HasPlacement ? "cluster" : "remote"));
+            config = config.WithFallback(NodeDefaults.Remoting).WithFallback($$"""
+                akka.actor.provider = {{(node.JoinCluster || node.HasPlacement ? "cluster" : "remote")}}
+                akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(host)}}, port = {{port}} }
+                """);
             if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);
@@ -129,7 +112,7 @@ internal static class NodeConfiguration
     }
 
     // Earlier releases ignored variables in a host, so a node may have run without this one. It must not start empty somewhere else.
-    private static void RefuseMovedData(PaxosSettings node, Config withoutVariables)
+    private static void RefuseMovedData(NodeSettings node, Config withoutVariables)
     {
         const string Key = "akkapaxos.data-directory";
         var before = withoutVariables.GetString(Key) is { Length: > 0 } set ? set : Path.Combine("data", $"node-{node.NodeId}");
@@ -140,21 +123,4 @@ internal static class NodeConfiguration
 
     /// <summary>Whether a node has run in a directory.</summary>
     public static bool HasData(string directory) => File.Exists(Path.Combine(directory, "node.lock"));
-
-    // By default Akka avoids an unreachable peer for 5 s, and its frames are too small for a node's largest message.
-    private static string Remoting(string host, int port, string provider) => $$"""
-        akka {
-          actor.provider = {{provider}}
-          remote {
-            retry-gate-closed-for = 100ms
-            dot-netty.tcp {
-              hostname = {{host.ToHocon()}}
-              port = {{port}}
-              maximum-frame-size = 4 MiB
-              send-buffer-size = 8 MiB
-              receive-buffer-size = 8 MiB
-            }
-          }
-        }
-        """;
 }

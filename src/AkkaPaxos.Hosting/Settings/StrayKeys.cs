@@ -38,7 +38,7 @@ internal static partial class StrayKeys
     private static string? MeantKey(ConfigurationEntry entry) =>
         DataDirectoryKey().IsMatch(KnownKeys.Fold(entry.Name)) ? "akkapaxos.data-directory"
         : entry.Name.Split([":", "__"], StringSplitOptions.None).SkipWhile(part => KnownKeys.Fold(part) != "akkapaxos").ToArray()
-            is [_, var name, ..] ? UnknownKeys.Known.Respell($"akkapaxos.{name}") : null;
+            is [_, var name, ..] ? HostKeys.Known.Respell($"akkapaxos.{name}") : null;
 
     // Such as Paxos:NodeId or AKKAPAXOS_NODE_ID.
     [GeneratedRegex(@"pax[a-z]{0,3}(nodeid|members\d*(id|address)?)$")]

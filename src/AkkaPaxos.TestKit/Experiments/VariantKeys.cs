@@ -10,8 +10,6 @@ internal static class VariantKeys
 {
     private const string Root = "akkapaxos";
 
-    private static readonly KnownKeys Known = new(PaxosSettings.DefaultConfig(), Root);
-
     /// <summary>Describes the first key that nothing reads; null if there is none.</summary>
     /// <param name="config">The settings.</param>
     /// <param name="hasCustomRoles">Such roles may read any key, so only one that resembles a standard key is refused.</param>
@@ -19,11 +17,11 @@ internal static class VariantKeys
     public static string? FindMistake(Config config, bool hasCustomRoles, string text = "") => (
         from path in PathsOf(config)
         let key = HoconText.Join(path)
-        where !IsOfNode(path) && !text.Contains($"${{{path[0]}}}") && !text.Contains($"${{{key}}}")
+        where !IsOfNode(path, config) && !text.Contains($"${{{path[0]}}}") && !text.Contains($"${{{key}}}")
         let names = path.Length > 1 && KnownKeys.IsTypo(path[0], Root) ? path[1..] : path
         let isOfExperiment = names is ["checker" or "invariants" or "faults"] or ["mutants" or "experiment", _, ..]
         let nearest = isOfExperiment ? HoconText.Join(["experiment", .. names.Except(["experiment"])])
-            : Known.Nearest(HoconText.Join([Root, .. names]))
+            : PaxosSettings.Keys.Nearest(HoconText.Join([Root, .. names]))
         where !hasCustomRoles || isOfExperiment || Resembles(names, nearest.Split('.')[1..])
         select $"{key}: unknown key; did you mean {nearest}?").FirstOrDefault();
 
@@ -36,8 +34,8 @@ internal static class VariantKeys
             or [Root, "load" or "roles" or "recover"]));
 
     // Real nodes check the sections whose defaults are in other assemblies.
-    private static bool IsOfNode(string[] path) =>
-        Known.Contains(HoconText.Join(path)) || path is [Root, "gateway" or "groups" or "journal" or "kv" or "log", ..];
+    private static bool IsOfNode(string[] path, Config config) =>
+        path[0] == Root && (UnknownKey.Find(path, config, PaxosSettings.Keys) is null || MisplacedKeys.OtherSections.Contains(path[1]));
 
     private static bool Resembles(string[] names, string[] known) => known.Length > 0 && (names is ["akka", ..]
         || KnownKeys.IsTypo(string.Concat(names), string.Concat(known)) || (names is [var only] && KnownKeys.IsTypo(only, known[^1])));

@@ -36,8 +36,9 @@ internal static class FileChecks
     /// <exception cref="HoconException">A key is misplaced.</exception>
     public static void RefuseStrayKeys(TreeObject root, KnownKeys known, IReadOnlySet<string> variables)
     {
-        foreach (var (key, field) in root.All().Where(f => f.Field.Value is not TreeObject))
+        foreach (var (path, field) in root.All().Where(f => f.Field.Value is not TreeObject))
         {
+            var key = HoconText.Join(path);
             var first = key.Split('.')[0];
             if (first == "akkapaxos" || (first != "akka" && variables.Contains(first))) continue;
             var akkas = AkkaSettings.Respell(key) ?? AkkaSettings.Respell($"akka.{key}");

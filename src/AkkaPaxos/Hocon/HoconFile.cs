@@ -103,7 +103,8 @@ public sealed class HoconFile
     /// Where a key is set: <c>file:line:column</c>, <c>setting 'key=value'</c> or <c>environment variable NAME</c>; null if it is not set.
     /// </summary>
     /// <param name="key">The full key, such as <c>akkapaxos.leader.timeout</c>.</param>
-    public string? PlaceOf(string key) => _tree.All().Where(f => f.Key == key).Select(f => f.Field.At.ToString()).FirstOrDefault();
+    public string? PlaceOf(string key) =>
+        _tree.All().Where(f => HoconText.Join(f.Path) == key).Select(f => f.Field.At.ToString()).FirstOrDefault();
 
     /// <summary>
     /// One line for each thing that has no effect but may be intended: an optional include without a file, or an environment variable
@@ -114,26 +115,18 @@ public sealed class HoconFile
 
     /// <summary>Refuses keys below <c>akkapaxos</c> that nothing reads, and known keys in the wrong section.</summary>
     /// <param name="defaults">A configuration with every known key.</param>
-    /// <remarks>
-    /// A user may add roles to <c>akkapaxos.role</c>, and sections of any keys for them: with the name of such a role, or with a name that
-    /// resembles none of ours.
-    /// </remarks>
     /// <exception cref="HoconFileException">A key is unknown; the message names the known key that is most like it.</exception>
     internal void RequireKnownKeys(Config defaults)
     {
         var known = new KnownKeys(defaults, Ours);
-        string[] free = [$"{Ours}.role",
-            .. RolesOfUser().Select(name => $"{Ours}.{HoconText.Key(name)}").Where(section => !known.Contains(section))];
-        foreach (var (written, field) in _tree.All())
+        foreach (var (path, field) in _tree.All())
         {
-            var (group, key) = PartOfGroup(written);
-            if (group != Ours && key is $"{Ours}.count" or $"{Ours}.replicas") continue;
-            if (!key.StartsWith(Ours + ".", StringComparison.Ordinal) || known.Contains(key) || RetiredKeys.Contains(key)) continue;
-            if (free.Any(section => key == section || key.StartsWith(section + ".", StringComparison.Ordinal))) continue;
-            if (HasOwnRoles && IsInOwnSection(key, known)) continue;
-            var nearest = group + known.Nearest(key)[Ours.Length..];
-            throw new HoconFileException($"{field.At}: {written}: unknown key; the closest match is "
-                + (field.At.Source.IsVariable ? VariableOf(nearest) : nearest));
+            if (UnknownKey.Find(path, Config, known) is not { } unknown) continue;
+            // Custom roles may read any section whose name resembles none of ours.
+            if (HasOwnRoles && (unknown.Names.Length > 1 || field.Value is TreeObject)
+                && !KnownKeys.IsTypo(unknown.Names[0], known.Nearest(unknown.NodeSection)[Ours.Length..])) continue;
+            var nearest = field.At.Source.IsVariable ? VariableOf(unknown.Nearest) : unknown.Nearest;
+            throw new HoconFileException($"{field.At}: {UnknownKey.Describe(unknown.Key, nearest)}");
         }
         foreach (var name in _ignoredVariables)
             if (known.Respell(name) is not (null or Ours) and var key)
@@ -154,26 +147,11 @@ public sealed class HoconFile
     }
 
     /// <summary>Whether the user sets the class of a role, for the node or for a group.</summary>
-    internal bool HasOwnRoles => _tree.All().Any(f => PartOfGroup(f.Key).Key.StartsWith($"{Ours}.role.", StringComparison.Ordinal));
-
-    private bool IsInOwnSection(string key, KnownKeys known)
-    {
-        var section = string.Join('.', key.Split('.')[..2]);
-        var isSection = _tree.All().Any(field => field.Field.Value is TreeObject && PartOfGroup(field.Key).Key == section);
-        return isSection && !KnownKeys.IsTypo(section[Ours.Length..], known.Nearest(section)[Ours.Length..]);
-    }
-
-    // A group has the same keys as the node: akkapaxos.groups.orders.window is akkapaxos.window for the group "orders" alone.
-    private static (string Group, string Key) PartOfGroup(string key) => key.Split('.') is [Ours, "groups", .. var rest]
-        ? (string.Join('.', [Ours, "groups", .. rest.Take(1)]), string.Join('.', [Ours, .. rest.Skip(1)])) : (Ours, key);
+    internal bool HasOwnRoles => _tree.All().Any(f => f.Path is [Ours, "role", _] or [Ours, "groups", _, "role", _]);
 
     /// <summary>Says what is wrong with the configuration, and in front of that the place that sets the wrong key.</summary>
     internal string Describe(ConfigurationException e) =>
         ((e is SettingException wrong ? PlaceOf(wrong.Key) : null) ?? _path) is { } place ? $"{place}: {e.Message}" : e.Message;
-
-    private IEnumerable<string> RolesOfUser() =>
-        _tree.Fields.GetValueOrDefault(Ours)?.Value is TreeObject ours && ours.Fields.GetValueOrDefault("role")?.Value is TreeObject roles
-            ? roles.Fields.Keys : [];
 
     /// <summary>Turns a setting of the command line into a field of HOCON.</summary>
     private static string Field(string setting)
@@ -195,7 +173,7 @@ public sealed class HoconFile
     private static string KeyOf(string variable) => HoconText.Join(
         [Ours, .. variable[VariablePrefix.Length..].ToLowerInvariant().Replace('_', '-').Split("--")]);
 
-    private static string VariableOf(string key) => key.ToUpperInvariant().Replace(".", "__").Replace('-', '_');
+    internal static string VariableOf(string key) => key.ToUpperInvariant().Replace(".", "__").Replace('-', '_');
 
     private static void RefuseTextNull(TreeNode value, Place at)
     {

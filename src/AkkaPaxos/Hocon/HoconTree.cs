@@ -40,14 +40,14 @@ internal sealed class TreeObject : TreeNode
     public OrderedDictionary<string, TreeField> Fields { get; } = [];
 
     /// <summary>Every field of this object and of the objects in it, with its whole path. An object comes before its fields.</summary>
-    public IEnumerable<(string Key, TreeField Field)> All(string prefix = "")
+    public IEnumerable<(string[] Path, TreeField Field)> All(params string[] prefix)
     {
         foreach (var (name, field) in Fields)
         {
-            var key = prefix + HoconText.Key(name);
-            yield return (key, field);
+            string[] path = [.. prefix, name];
+            yield return (path, field);
             if (field.Value is not TreeObject o) continue;
-            foreach (var inner in o.All(key + ".")) yield return inner;
+            foreach (var inner in o.All(path)) yield return inner;
         }
     }
 

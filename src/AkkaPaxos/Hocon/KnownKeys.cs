@@ -45,7 +45,7 @@ internal sealed class KnownKeys
         foreach (var (name, inner) in value.GetObject().Items) Add($"{key}.{HoconText.Key(name)}", inner);
     }
 
-    private static string NameOf(string key) => key[(key.LastIndexOf('.') + 1)..];
+    public static string NameOf(string key) => key[(key.LastIndexOf('.') + 1)..];
 
     /// <summary>The number of letters to insert, remove, replace or swap with a neighbor (optimal string alignment).</summary>
     private static int Distance(string a, string b)

@@ -14,8 +14,8 @@ internal static class MisplacedKeys
 {
     private const string Ours = "akkapaxos";
 
-    // The defaults of these sections are in other assemblies.
-    private static readonly string[] OtherSections = ["gateway", "groups", "journal", "kv", "log"];
+    /// <summary>The sections whose defaults are in other assemblies.</summary>
+    public static readonly IReadOnlyList<string> OtherSections = ["gateway", "groups", "journal", "kv", "log"];
 
     /// <param name="config">A whole configuration.</param>
     /// <param name="known">The keys of <c>akkapaxos</c>.</param>
@@ -25,14 +25,9 @@ internal static class MisplacedKeys
         if (config.IsEmpty) return;
         foreach (var (path, value) in Leaves([], config.Root))
         {
-            var meant = path switch
-            {
-                [Ours, "role", ..] or [Ours, "groups", _, "role", ..] => null,
-                [Ours, var name, ..] when config.HasPath($"{Ours}.role.{HoconText.Key(name)}") && !known.Contains($"{Ours}.{name}") => null,
-                [Ours, "groups", var group, .. var rest] => Corrected(rest, known)?.Insert(Ours.Length, $".groups.{HoconText.Key(group)}"),
-                [Ours, .. var rest] => Corrected(rest, known),
-                _ => Relocated(path, known),
-            };
+            var meant = path[0] != Ours ? Relocated(path, known)
+                : UnknownKey.Find(path, config, known) is { } unknown && Corrected(unknown.Names, known) is { } correct
+                    ? unknown.InGroup(correct) : null;
             var key = HoconText.Join(path);
             // It is harmless if the right key has the same value, via a substitution or options bound to the same section.
             if (meant is null || Describe(config.GetValue(meant)) == Describe(value)) continue;

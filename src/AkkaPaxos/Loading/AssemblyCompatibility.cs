@@ -61,8 +61,8 @@ internal static class AssemblyCompatibility
         }
         catch (Exception e) when (e is TypeLoadException or MissingMemberException)
         {
-            throw new FileLoadException($"uses {name}, which AkkaPaxos {Paxos.Version} lacks, so it was built against a newer version; "
-                + "update the program, or rebuild the assembly against this version");
+            throw new FileLoadException($"uses {name}, which AkkaPaxos {LibraryVersion.Text} lacks, so it was built against a newer "
+                + "version; update the program, or rebuild the assembly against this version");
         }
     }
 }

@@ -4,33 +4,40 @@ using AkkaPaxos.Links;
 namespace AkkaPaxos.Node;
 
 /// <summary>The settings of a node as a whole: what its groups share, and what follows from all of them together.</summary>
-/// <param name="groups">The settings of each group; at least one.</param>
-internal sealed class NodeSettings(IReadOnlyList<PaxosSettings> groups)
+/// <remarks>The shared values are copied once. <see cref="PaxosSettings"/> refuses a group that overrides a node-wide key.</remarks>
+internal sealed class NodeSettings
 {
-    public IReadOnlyList<PaxosSettings> Groups => groups;
+    /// <param name="groups">The settings of each group; at least one.</param>
+    public NodeSettings(IReadOnlyList<PaxosSettings> groups)
+    {
+        var any = groups[0];
+        (Groups, NodeId, Address, JoinCluster) = (groups, any.NodeId, any.Address, any.JoinCluster);
+        (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
+    }
+
+    public IReadOnlyList<PaxosSettings> Groups { get; }
+    public NodeId NodeId { get; }
+    public string Address { get; }
+    public bool JoinCluster { get; }
+    public string DataDirectory { get; }
+    public bool IsInMemory { get; }
+    public bool IsDurabilityRelaxed { get; }
 
     /// <summary>The groups that have a member list instead of <c>replicas</c>, and so always run on this node.</summary>
-    public IEnumerable<PaxosSettings> FixedGroups => groups.Where(group => group.Placed is null);
+    public IEnumerable<PaxosSettings> FixedGroups => Groups.Where(group => group.Placed is null);
 
     /// <summary>Whether any group is placed.</summary>
-    public bool HasPlacement => groups.Any(group => group.Placed is not null);
-
-    /// <summary>For the node-wide keys. A group cannot override them, so they are the same in every group.</summary>
-    public PaxosSettings Shared => groups[0];
-
-    public NodeId NodeId => Shared.NodeId;
+    public bool HasPlacement => Groups.Any(group => group.Placed is not null);
 
     /// <summary>The groups share the links, whose buffers must fit the largest window.</summary>
-    public LinkSettings Links => groups.MaxBy(group => group.Protocol.UnderWayBytes)!.Links;
+    public LinkSettings Links => Groups.MaxBy(group => group.Protocol.UnderWayBytes)!.Links;
 
     /// <summary>The current members of all groups, each node once.</summary>
-    public IReadOnlyList<Member> Members => [.. groups.SelectMany(group => group.Membership.Members).DistinctBy(member => member.Id)];
+    public IReadOnlyList<Member> Members => [.. Groups.SelectMany(group => group.Membership.Members).DistinctBy(member => member.Id)];
 
     /// <summary>The hosts of all members, this node's first.</summary>
-    public string[] Hosts => RemotingAddress.Hosts(Shared.Address, Members.Select(member => member.Address));
+    public string[] Hosts => RemotingAddress.Hosts(Address, Members.Select(member => member.Address));
 
-    /// <summary>
-    /// Whether every group would rejoin with an empty disk. The groups share the disk, so it is replaced for all or none.
-    /// </summary>
-    public bool Recovers => groups.All(group => group.Recovers);
+    /// <summary>Whether every group would rejoin with an empty disk. They share the disk, so it is replaced for all or none.</summary>
+    public bool Recovers => Groups.All(group => group.Recovers);
 }

@@ -18,8 +18,6 @@ public sealed class PaxosSettings
     private const long AroundAMessage = 64 << 10;
     private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
-    private static readonly Lazy<KnownKeys> Known = new(() => new KnownKeys(DefaultConfig(), "akkapaxos"));
-    private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher", "admission"];
     // The groups of a node share what these settings describe.
     private static readonly string[] OfTheNode =
     [
@@ -52,7 +50,7 @@ public sealed class PaxosSettings
         var section = Section.Of(config, "akkapaxos");
         if (group is not null)
         {
-            _path = $"akkapaxos.groups.{HoconText.Key(group)}";
+            _path = GroupSections.PathOf(group);
             if (part > 0) PartOf = group;
             var own = Section.Of(config, _path);
             if (OfTheNode.FirstOrDefault(own.Config.HasPath) is { } shared)
@@ -73,7 +71,7 @@ public sealed class PaxosSettings
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
         Protocol = new ProtocolSettings(section.Config);
         // Each group prefers another node, so that their leaders spread by themselves.
-        var isPlaced = group is not null && config.HasPath($"{_path}.replicas");
+        var isPlaced = group is not null && GroupSections.IsPlaced(config, group);
         if (group is not null && !isPlaced && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
             && Membership.Members[place % Membership.Members.Count].Id == NodeId)
             Protocol = Protocol with { LeaderPriority = 2 };
@@ -138,7 +136,7 @@ public sealed class PaxosSettings
             throw Wrong("replicas", ": only entities are placed; set count, or remove this key");
         if (!Membership.Latest.Quorums.Equals(QuorumSystem.Majority))
             throw Wrong("quorums", ": groups with replicas need majorities; remove the setting");
-        if (StandardRoles.Except(Roles).FirstOrDefault() is { } missing)
+        if (RoleRegistry.StandardNames.Except(Roles).FirstOrDefault() is { } missing)
             throw Wrong("roles",
                 $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
         if (Protocol.LeaderPriority != 1) throw Wrong("leader.priority", ": the placement spreads the leaders; remove the setting");
@@ -172,7 +170,7 @@ public sealed class PaxosSettings
     /// <summary>Reads the settings of each group of a node whose state machines come from a factory.</summary>
     internal static IReadOnlyList<PaxosSettings> OfGroups(Config config, StateMachineSetup? factory)
     {
-        MisplacedKeys.Refuse(config, Known.Value);
+        MisplacedKeys.Refuse(config, Keys);
         var whole = config.WithFallback(DefaultConfig());
         if (PlacementDefaults.IsWanted(whole)) whole = PlacementDefaults.WithPlacementGroup(whole);
         var declared = Declared(whole);
@@ -190,7 +188,7 @@ public sealed class PaxosSettings
     private static List<(string? Name, int Part)> Declared(Config whole)
     {
         var section = Section.Of(whole, "akkapaxos");
-        var groups = whole.HasPath("akkapaxos.groups") ? section.Inner("groups").Names() : [];
+        var groups = GroupSections.Names(whole);
         if (groups.Contains(section.Text("group")))
             throw new SettingException("akkapaxos.groups",
                 $"akkapaxos.groups: akkapaxos.group already uses the name {section.Text("group")}; rename one of them");
@@ -208,6 +206,9 @@ public sealed class PaxosSettings
 
     /// <summary>reference.conf: every key of <c>akkapaxos</c> with its default, and the serializer's bindings.</summary>
     public static Config DefaultConfig() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);
+
+    /// <summary>The keys of <see cref="DefaultConfig"/>.</summary>
+    internal static KnownKeys Keys => field ??= new(DefaultConfig(), "akkapaxos");
 
     /// <summary>This node's id.</summary>
     public NodeId NodeId { get; private set; }
@@ -374,8 +375,7 @@ public sealed class PaxosSettings
         }
         catch (ArgumentException e)
         {
-            if (e.ParamName == nameof(quorums)) throw Wrong("quorums", $": {e.Message.Split(" (Parameter")[0]}", e);
-            throw Wrong("members", $": {e.Message.Split(" (Parameter")[0]}", e);
+            throw Wrong(e.ParamName == nameof(quorums) ? "quorums" : "members", $": {e.Message.Split(" (Parameter")[0]}", e);
         }
     }
 }

@@ -1,8 +1,4 @@
-using Akka.Actor;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
-using AkkaPaxos.Hocon;
-using AkkaPaxos.Links;
 using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
@@ -11,65 +7,17 @@ namespace AkkaPaxos.Node;
 internal static class PlacementDefaults
 {
     /// <summary>Whether any group has <c>replicas</c>.</summary>
-    public static bool IsWanted(Config config) => GroupNames(config).Any(name => config.HasPath($"{PathOf(name)}.replicas"));
+    public static bool IsWanted(Config config) => GroupSections.Names(config).Any(name => GroupSections.IsPlaced(config, name));
 
     /// <summary>Declares the placement group.</summary>
     /// <param name="config">A whole configuration, with its defaults.</param>
     /// <exception cref="SettingException">A setting is invalid.</exception>
     public static Config WithPlacementGroup(Config config) => ConfigurationFactory.ParseString($$"""
-        {{PathOf(ClusterMap.PlacementGroup)}} {
+        {{GroupSections.PathOf(ClusterMap.PlacementGroup)}} {
           state-machine = "{{typeof(PlacementStateMachine).FullName}}, AkkaPaxos"
           replicas = {{PlacementSettings.Read(config).Replicas}}
           quorums = majority
           leader.read-lease = off
         }
         """).WithFallback(config);
-
-    /// <summary>Makes a node without a member list its own only member, and finds its <see cref="NodeIdentity"/>.</summary>
-    /// <exception cref="SettingException">Some group needs a member list, or the address cannot identify a node.</exception>
-    public static Config WithIdentity(Config config, Address address)
-    {
-        if (!IsWanted(config) || HasMembers(config, "akkapaxos")) return config;
-        var unplaced = config.GetString("akkapaxos.state-machine") is { Length: > 0 } ? "the default group" : GroupNames(config)
-            .FirstOrDefault(name => !config.HasPath($"{PathOf(name)}.replicas") && !HasMembers(config, PathOf(name)));
-        if (unplaced is not null)
-            throw new SettingException("akkapaxos.members",
-                $"akkapaxos.members is not set, but {unplaced} has no replicas and so needs it; list every node that runs that group");
-        if (address is not { Host.Length: > 0, Port: > 0 })
-            throw new SettingException("akka.remote.dot-netty.tcp.hostname", "groups with replicas need a fixed network address; set "
-                + "akka.remote.dot-netty.tcp.hostname and akka.remote.dot-netty.tcp.port, and akka.cluster.seed-nodes");
-        var own = $"{RemotingAddress.Canonical(address)}";
-        var id = config.GetString("akkapaxos.node-id") is { } set and not "0" ? set : $"{FindId(config, own)}";
-        return ConfigurationFactory.ParseString($$"""
-            akkapaxos.node-id = {{HoconText.Quote(id)}}
-            akkapaxos.members = [{ id = {{HoconText.Quote(id)}}, address = {{HoconText.Quote(own)}} }]
-            """).WithFallback(config);
-    }
-
-    /// <summary>The address that an actor system with this name and configuration will have; it has no host if none is set.</summary>
-    public static Address AddressIn(Config config, string system) =>
-        (Tcp(config, "public-hostname") ?? Tcp(config, "hostname")) is { } host
-        && int.TryParse(Tcp(config, "public-port") ?? Tcp(config, "port"), out var port)
-            ? new Address("akka.tcp", system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port)
-            : new Address("akka", system);
-
-    private static Consensus.NodeId FindId(Config config, string address)
-    {
-        var section = Section.Of(config.WithFallback(PaxosSettings.DefaultConfig()), "akkapaxos");
-        if (section.Text("durability") == "memory") return NodeIdentity.OfAddress(address);
-        return section.DirectoryPath("data-directory") is { Length: > 0 } directory
-            ? DataFolder.FindOwner(directory) ?? NodeIdentity.OfAddress(address)
-            : NodeIdentity.InDefaultDirectory(NodeIdentity.DefaultParent, address, GroupNames(config));
-    }
-
-    private static string? Tcp(Config config, string key) =>
-        config.GetString($"akka.remote.dot-netty.tcp.{key}") is { Length: > 0 } value and not "0" ? value : null;
-
-    private static bool HasMembers(Config config, string path) =>
-        config.GetValue($"{path}.members") is { } members && members.Values.Any(part => part is not HoconArray { Count: 0 });
-
-    private static IReadOnlyList<string> GroupNames(Config config) =>
-        config.HasPath("akkapaxos.groups") ? Section.Of(config, "akkapaxos.groups").Names() : [];
-
-    private static string PathOf(string group) => $"akkapaxos.groups.{HoconText.Key(group)}";
 }

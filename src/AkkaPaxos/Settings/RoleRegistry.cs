@@ -39,6 +39,8 @@ public sealed class RoleRegistry
         }
     }
 
+    internal static IEnumerable<string> StandardNames => Standard.Select(role => role.Name);
+
     /// <summary>The class of each role, by its name.</summary>
     public IReadOnlyDictionary<string, Type> Classes => _classes;
 

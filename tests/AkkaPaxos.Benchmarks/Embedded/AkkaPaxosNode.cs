@@ -22,7 +22,7 @@ internal sealed class AkkaPaxosNode : EmbeddedNode
         var config = NodeConfig.Of(HoconFile.Load(file, set));
         var settings = new PaxosSettings(config);
         Directory.CreateDirectory(settings.DataDirectory);
-        var stores = await Stores.Open(config, settings, Console.Error.WriteLine, cancel);
+        var stores = await Stores.Open(config, new NodeSettings([settings]), Console.Error.WriteLine, cancel);
         var setup = stores.And(BootstrapSetup.Create().WithConfig(config.WithFallback(PaxosSettings.DefaultConfig())))
             .And(new NodeLogSetup(Console.Error));
         return new AkkaPaxosNode(Paxos.Get(ActorSystem.Create(Address.Parse(settings.Address).System, setup)));

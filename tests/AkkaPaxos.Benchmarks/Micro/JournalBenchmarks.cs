@@ -33,7 +33,7 @@ public class JournalBenchmarks
         var config = NodeConfig.Of(HoconFile.Load(files.Nodes[0].ConfigFile, ["akka.loglevel=ERROR", $"akkapaxos.journal={Journal}"]));
         var settings = new PaxosSettings(config);
         Directory.CreateDirectory(settings.DataDirectory);
-        var stores = await Stores.Open(config, settings, Console.Error.WriteLine, CancellationToken.None);
+        var stores = await Stores.Open(config, new NodeSettings([settings]), Console.Error.WriteLine, CancellationToken.None);
         _system = ActorSystem.Create("akkapaxos",
             stores.And(BootstrapSetup.Create().WithConfig(config.WithFallback(PaxosSettings.DefaultConfig()))));
         _writer = _system.ActorOf(Props.Create<Writer>());

@@ -20,7 +20,7 @@ public sealed class ConfigurationPageTests
         ("src/AkkaPaxos/reference.conf", "akkapaxos"),
         ("src/AkkaPaxos.Kv/reference.conf", "akkapaxos"),
         ("src/AkkaPaxos.Gateway/reference.conf", "akkapaxos"),
-        ("src/AkkaPaxos.Cli/Node/node-defaults.conf", "akkapaxos"),
+        ("src/AkkaPaxos.Cli/Node/program.conf", "akkapaxos"),
         ("src/AkkaPaxos.Coordination/reference.conf", "akka.coordination.lease.paxos"),
     ];
 

@@ -5,8 +5,8 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Hosting;
 
-/// <summary>Refuses keys below <c>akkapaxos</c> that nothing reads.</summary>
-internal static class UnknownKeys
+/// <summary>The keys that a host knows, and the unknown ones that it tolerates.</summary>
+internal static class HostKeys
 {
     private const string Ours = "akkapaxos";
 
@@ -34,32 +34,24 @@ internal static class UnknownKeys
     {
         if (!config.HasPath(Ours)) return;
         foreach (var (path, _) in MisplacedKeys.Leaves([Ours], config.GetValue(Ours)))
-        {
-            var (group, names) = path is [_, "groups", _, _, ..] ? (path[..3], path[3..]) : (path[..1], path[1..]);
-            if (path is [_] or [_, "groups", _] or [_, "groups", _, "count" or "replicas"] || IsRead(names, config, policy)) continue;
-            var nearest = group.Length > 1 && names is [var name]
-                && Array.Find(["count", "replicas"], own => KnownKeys.IsTypo(name, own)) is { } meant
-                ? $".{meant}" : Known.Nearest(HoconText.Join([Ours, .. names]))[Ours.Length..];
-            throw new UnknownKeyException(HoconText.Join(path), HoconText.Join(group) + nearest);
-        }
+            if (UnknownKey.Find(path, config, Known) is { } unknown && !IsTolerated(unknown, policy))
+                throw new UnknownKeyException(unknown);
     }
 
-    private static bool IsRead(string[] names, Config config, Policy policy)
+    private static bool IsTolerated(UnknownKey unknown, Policy policy)
     {
-        var (key, section) = (HoconText.Join([Ours, .. names]), HoconText.Join([Ours, names[0]]));
+        var (names, key, section) = (unknown.Names, unknown.NodeKey, unknown.NodeSection);
         // MisplacedKeys judges other spellings of known keys.
-        if (Known.Respell(key) is not null || RetiredKeys.Contains(key) || names[0] == "role") return true;
+        if (Known.Respell(key) is not null) return true;
         if (Plugins.Contains(names[0])) return !IsTypo(key);
         if (Known.Contains(section)) return false;
-        if (Packages.Any(package => package.Section == names[0]) || config.HasPath($"{Ours}.role.{HoconText.Key(names[0])}")) return true;
+        if (Packages.Any(package => package.Section == names[0])) return true;
         // A host may convert the section that it binds to PaxosOptions into HOCON as well.
         return policy == Policy.AllowOwnSections && (KnownKeys.Fold(key) is "akkapaxosjournal" or "akkapaxosinmemory"
             || (names.Length > 1 && (Known.Respell(section) is not null || !IsTypo(section))));
     }
 
-    private static bool IsTypo(string key) => KnownKeys.IsTypo(NameOf(key), NameOf(Known.Nearest(key)));
-
-    private static string NameOf(string key) => key[(key.LastIndexOf('.') + 1)..];
+    private static bool IsTypo(string key) => KnownKeys.IsTypo(KnownKeys.NameOf(key), KnownKeys.NameOf(Known.Nearest(key)));
 
     private static IEnumerable<Config> DefaultsOf(string package)
     {
@@ -77,11 +69,7 @@ internal static class UnknownKeys
 }
 
 /// <summary>Nothing reads a key.</summary>
-internal sealed class UnknownKeyException(string key, string nearest) : ConfigurationException(Describe(key, nearest))
+internal sealed class UnknownKeyException(UnknownKey unknown) : ConfigurationException(UnknownKey.Describe(unknown.Key, unknown.Nearest))
 {
-    public string Key => key;
-
-    public string Nearest => nearest;
-
-    public static string Describe(string key, string nearest) => $"{key}: unknown key; the closest match is {nearest}";
+    public UnknownKey Unknown => unknown;
 }

@@ -1,0 +1,16 @@
+using Akka.Configuration;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>The sections of node-defaults.conf, which describes when each applies.</summary>
+internal static class NodeDefaults
+{
+    private static readonly Config Sections =
+        ConfigurationFactory.FromResource("AkkaPaxos.node-defaults.conf", typeof(NodeDefaults).Assembly);
+
+    public static Config AnySystem => Sections.GetConfig("any-system");
+    public static Config Remoting => Sections.GetConfig("remoting");
+    public static Config OwnSystem => Sections.GetConfig("own-system");
+    public static Config OwnCluster => Sections.GetConfig("own-cluster");
+    public static Config All => AnySystem.WithFallback(Remoting).WithFallback(OwnSystem).WithFallback(OwnCluster);
+}
