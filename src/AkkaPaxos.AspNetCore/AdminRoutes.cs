@@ -96,7 +96,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
         {
             // The gateway's texts name etcd for the sake of its clients, which a web service does not have.
             var text = Refusal.InFull(refusal).Replace("etcdserver: ", "", StringComparison.Ordinal);
-            await _answers.Refuse(context, Refusal.Of(refusal.StatusCode, role == AdminRole.Observer ? FailureCauses.Hide(text) : text));
+            await _answers.Refuse(context, Refusal.Of(refusal.StatusCode, role == AdminRole.Observer ? FailureCauses.Hide(text) : text,
+                kind: Refusal.ParseCode(refusal.Trailers.GetValue(Refusal.CodeHeader))));
         }
     };
 

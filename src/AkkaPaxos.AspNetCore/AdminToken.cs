@@ -63,7 +63,7 @@ internal sealed class AdminToken : IExtension
         lock (_lock)
         {
             if (File.Exists(_file)) return _file;
-            var node = PaxosNode.Of(_system).Settings.Shared;
+            var node = NodeExtension.Of(_system).Node.Settings;
             // Backups and member changes matter most when the data disk is full or failing.
             return _file = (node.IsInMemory ? null : TryWrite(() => node.DataDirectory)) ?? TryWrite(NewTemporaryDirectory);
         }

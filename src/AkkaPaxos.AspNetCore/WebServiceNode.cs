@@ -13,19 +13,19 @@ namespace AkkaPaxos.Hosting;
 internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     Section.Of(system.Settings.Config.WithFallback(GatewaySettings.DefaultConfig), "akkapaxos.gateway").Duration("request-timeout"))
 {
-    private readonly PaxosNode _node = PaxosNode.Of(system);
+    private readonly NodeExtension _extension = NodeExtension.Of(system);
 
-    public override int Id => _node.Settings.NodeId.Value;
+    public override int Id => _extension.Node.Settings.NodeId.Value;
 
     // A node that was removed from some groups still serves the others.
-    public override IReadOnlyList<Paxos> Groups =>
-        _node.AllGroups.All(group => group.IsRemoved) ? _node.Groups : [.. _node.Groups.Where(group => !group.IsRemoved)];
+    public override IReadOnlyList<Paxos> Groups => _extension.AllGroups.All(group => group.Runtime.IsRemoved)
+        ? _extension.Groups : [.. _extension.Groups.Where(group => !group.Runtime.IsRemoved)];
 
-    public override PaxosPlacement? Placement => _node.Placement?.Operations;
+    public override PaxosPlacement? Placement => _extension.Placement;
 
     /// <summary>Why the node has stopped, if a restart would heal it; otherwise null.</summary>
     public string? WhyRestartIsNeeded =>
-        (_node.AllGroups.FirstOrDefault(group => !group.IsRemoved) ?? _node.AllGroups[0]).WhyRestartIsNeeded;
+        (_extension.AllGroups.FirstOrDefault(group => !group.Runtime.IsRemoved) ?? _extension.AllGroups[0]).Runtime.WhyRestartIsNeeded;
 
     private IEnumerable<Paxos> FixedGroups => Groups.Where(group => group.Settings.Placed is null);
 
@@ -47,7 +47,7 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
         var placed = Task.WhenAll(Groups.Where(group => group.Settings.Placed is not null)
             .Select(async group => NodeReport.Of(await group.Status(cancel), group.Settings)));
         var reports = await FixedReports(cancel);
-        var first = reports.FirstOrDefault() ?? NodeReport.WithoutGroup(_node);
+        var first = reports.FirstOrDefault() ?? NodeReport.WithoutGroup(_extension.Node);
         NodeReport[] others = [.. reports.Skip(1), .. await placed];
         var status = others.Length == 0 ? first : first with
         {
@@ -70,8 +70,7 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     // A group has no problem only if it is quiescent or a linearizable read has just succeeded.
     private Task<NodeReport[]> FixedReports(CancellationToken cancel) => Task.WhenAll(FixedGroups.Select(async group =>
     {
-        var report = NodeReport.Of(await group.Status(cancel), group.Settings);
-        return report.Problem is null && report.HasReplica && await group.ProbeReadiness(cancel) is { } problem
-            ? report with { Problem = problem, NotReady = problem } : report;
+        var (status, readFailure) = await Readiness.ExamineAsync(group.Runtime, cancel);
+        return NodeReport.Of(status with { Problem = status.Problem ?? readFailure }, group.Settings);
     }));
 }

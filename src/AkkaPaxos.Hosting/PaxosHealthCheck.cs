@@ -6,9 +6,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace AkkaPaxos.Hosting;
 
 /// <summary>
-/// The host's health check <c>akkapaxos</c>: healthy once the next node may be stopped, as <c>GET /readyz</c> of the gateway says. In each
-/// of its groups the node must vote, and must have executed every acknowledged write. <see cref="PlacementReadiness"/> has the rules
-/// for groups with <c>replicas</c>.
+/// The host's health check <c>akkapaxos</c>: healthy once the next node may be stopped, like <c>GET /readyz</c> of the gateway.
+/// <see cref="Readiness"/> has the rules, and <see cref="PlacementReadiness"/> those for groups with <c>replicas</c>.
 /// </summary>
 internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 {
@@ -25,13 +24,13 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 
     private static async Task<HealthCheckResult> CheckAsync(ActorSystem system, HealthStatus failure, CancellationToken cancellationToken)
     {
-        var node = PaxosNode.Of(system);
-        var placed = node.Placement?.Operations.Readiness.ExamineAsync(cancellationToken);
-        var all = node.AllGroups;
+        var node = NodeExtension.Of(system);
+        var placed = node.Placement?.Readiness.ExamineAsync(cancellationToken);
+        var all = node.Node.AllGroups;
         // A node that was removed from some groups still serves the others.
-        var groups = all.All(paxos => paxos.IsRemoved) ? all
-            : [.. all.Where(paxos => paxos is { IsRemoved: false, Settings.Placed: null })];
-        var results = await Task.WhenAll(groups.Select(paxos => Examine(paxos, cancellationToken))).ConfigureAwait(false);
+        var groups = all.All(group => group.IsRemoved) ? all
+            : [.. all.Where(group => group is { IsRemoved: false, Settings.Placed: null })];
+        var results = await Task.WhenAll(groups.Select(group => Examine(group, cancellationToken))).ConfigureAwait(false);
         string? First(Func<(string? Problem, string? Warning), string?> text) => groups.Zip(results.Select(text))
             .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
             .FirstOrDefault();
@@ -41,13 +40,10 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
             : HealthCheckResult.Healthy();
     }
 
-    private static async Task<(string? Problem, string? Warning)> Examine(Paxos paxos, CancellationToken cancellation)
+    private static async Task<(string? Problem, string? Warning)> Examine(GroupRuntime group, CancellationToken cancel)
     {
-        if (paxos.Failed.IsCompleted) return ((await paxos.Failed.ConfigureAwait(false)).Message, null);
-        var status = await paxos.Status(cancellation).ConfigureAwait(false);
-        // A node without a replica only votes.
-        var problem = status.NotReady
-            ?? (paxos.Settings.Roles.Contains("replica") ? await paxos.ProbeReadiness(cancellation).ConfigureAwait(false) : null);
-        return (problem, status.Warning);
+        if (group.Failed is { IsCompletedSuccessfully: true } failed) return (failed.Result.Message, null);
+        var readiness = await Readiness.ExamineAsync(group, cancel).ConfigureAwait(false);
+        return (readiness.NotReady, readiness.Status.Warning);
     }
 }

@@ -60,14 +60,14 @@ public static class PaxosHosting
         NodeConfiguration.Apply(akka, options);
         HostedNode.AddSetup(akka, new NodeHostSetup(system =>
         {
-            UnknownKeys.Refuse(system.Settings.Config, UnknownKeys.Policy.AllowOwnSections); // HOCON may have been added since
+            HostKeys.Refuse(system.Settings.Config, HostKeys.Policy.AllowOwnSections); // HOCON may have been added since
             return StateMachineFactory.For(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
         }));
         // The braces keep the tasks from the host, whose start would wait for them.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>
         {
-            _ = FailureWatch.StopHostWithNodeAsync(PaxosNode.Of(system), services.GetService<IServiceProvider>());
-            _ = ContentRootWatcher.ExcludeDataDirectoryAsync(PaxosNode.Of(system), services.GetService<IServiceProvider>());
+            _ = FailureWatch.StopHostWithNodeAsync(NodeExtension.Of(system).Node, services.GetService<IServiceProvider>());
+            _ = ContentRootWatcher.ExcludeDataDirectoryAsync(NodeExtension.Of(system).Node, services.GetService<IServiceProvider>());
         });
     }
 

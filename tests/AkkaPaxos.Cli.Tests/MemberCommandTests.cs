@@ -2,6 +2,7 @@ using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Tests;
+using AkkaPaxos.Node;
 using static AkkaPaxos.Cli.Tests.CommandLine;
 
 namespace AkkaPaxos.Cli.Tests;
@@ -116,6 +117,23 @@ public sealed class MemberCommandTests : IAsyncLifetime
         Assert.Equal(1, outcome.Code);
         Assert.EndsWith("7 would vote", Assert.Single(outcome.ErrorLines));
     }
+
+    [Fact]
+    public async Task A_replacement_retries_a_temporary_refusal_whatever_its_text()
+    {
+        _node.ChangeFailures.Enqueue(new ReconfigurationRefusedException("reworded") { Code = MultiPaxos.RefusalCode.Temporary });
+        var outcome = await Member("replace", "1", "4", At4);
+        Assert.Equal(0, outcome.Code);
+        Assert.Contains("reworded", outcome.Error);
+    }
+
+    [Theory]
+    [InlineData("node 4 is 500 slots behind", true)]
+    [InlineData("etcdserver: request timed out: the membership may still change", true)]
+    [InlineData("etcdserver: too many requests: nothing was done, retry later", true)]
+    [InlineData("node 4 is already a voter", false)]
+    public void Refusals_of_released_gateways_are_classified_by_their_text(string text, bool isTemporary) =>
+        Assert.Equal(isTemporary, MemberPromotion.IsTemporary(new CliException($"127.0.0.1:2379: {text}")));
 
     [Fact]
     public async Task A_replacement_waits_until_the_new_one_may_vote_and_is_one_step()

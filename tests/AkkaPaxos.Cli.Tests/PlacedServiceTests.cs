@@ -118,7 +118,7 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         await Start([1, 2, 3]);
         await Settled(1, 1, 2, 3);
         // Looking wakes no group. If it did, they would never be found quiescent afterwards.
-        var carts = _apps.Keys.SelectMany(node => Placement(node).Node.Entities["carts"].Groups).ToList();
+        var carts = _apps.Keys.SelectMany(node => Placement(node).Node.AllGroups).Where(g => g.Settings.PartOf == "carts").ToList();
         await Until(1, _ => carts.TrueForAll(group => group.Ticks.IsQuiescent));
         await Stop(2, 3);
         foreach (var node in (int[])[2, 3]) Directory.Delete(Data(node), recursive: true);

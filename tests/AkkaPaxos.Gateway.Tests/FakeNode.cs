@@ -38,6 +38,9 @@ internal class FakeNode : IKvBackend
     /// <summary>The texts with which the next member changes are refused.</summary>
     public Queue<string> Refusals { get; } = new();
 
+    /// <summary>Thrown by the next membership changes, before <see cref="Refusals"/>.</summary>
+    public Queue<Exception> ChangeFailures { get; } = new();
+
     /// <summary>The member changes that came with force.</summary>
     public List<MemberChange> Forced { get; } = [];
 
@@ -136,6 +139,7 @@ internal class FakeNode : IKvBackend
         if (Stalled || StallsChanges) await Task.Delay(Timeout.Infinite, cancel);
         if (changes.FirstOrDefault(c => c.Address.Contains("://") && !c.Address.StartsWith("akka", StringComparison.Ordinal)) is { } wrong)
             throw new ArgumentException($"\"{wrong.Address}\" is not an address");
+        if (ChangeFailures.TryDequeue(out var failure)) throw failure;
         if (Refusals.TryDequeue(out var refusal) || MemberChange.Apply(Members, changes, out refusal) is not { } next)
             throw new ReconfigurationRefusedException(refusal);
         if (force) Forced.AddRange(changes);

@@ -59,6 +59,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         var answer = Answer();
         Assert.Null(answer.Configuration);
         Assert.DoesNotContain('\n', answer.Refusal);
+        Assert.Equal(Reconfigured.CodeOf(answer.Refusal), answer.Code); // released nodes read only the text
         return answer.Refusal;
     }
 

@@ -66,7 +66,7 @@ public sealed class ReconfigureTests : IAsyncLifetime
             return left.Dequeue();
         };
         var replica = _system.ActorOf(Props.Create(typeof(Scripted), answer));
-        return new MemberChanges(_paxos, () => replica, changes, force: true).Make(Soon);
+        return MemberChanges.Make(_paxos.Runtime, () => replica, new Reconfigure(changes, true), Soon);
     }
 
     private Configuration Next(params MemberChange[] changes) => MemberChange.Apply(_paxos.Settings.Membership.Latest, changes, out _)!;
@@ -82,6 +82,30 @@ public sealed class ReconfigureTests : IAsyncLifetime
         Assert.Same(next, await Ask([Add(4)], new(Reconfigured.Unled, null), new(Reconfigured.Unled, null), new("", next)));
         Assert.Equal(3, _asked.Count);
         Assert.All(_asked, a => Assert.True(a.Force && a.Changes.SequenceEqual([Add(4)])));
+    }
+
+    [Fact]
+    public async Task Retries_depend_on_the_code_and_not_on_the_text()
+    {
+        var refused = await Assert.ThrowsAsync<ReconfigurationRefusedException>(() => Ask([Add(4)],
+            new("first", null) { Code = RefusalCode.NoLeader }, new("second", null) { Code = RefusalCode.Temporary }));
+        Assert.Equal(("second", RefusalCode.Temporary), (refused.Message, refused.Code));
+    }
+
+    [Theory]
+    [InlineData("no leader is known", 0, "NoLeader")]
+    [InlineData(Reconfigured.LeadsNoMore, 0, "OutcomeUnknown")]
+    [InlineData("not supported: the members are fixed", 0, "Unsupported")]
+    [InlineData("nothing is heard of node 4", 0, "Temporary")]
+    [InlineData("the disk of node 4 is not known yet", 0, "Temporary")]
+    [InlineData("node 4 is 500 slots behind", 99, "Temporary")] // a code of a later release
+    [InlineData("reworded", 3, "Temporary")]
+    [InlineData("no voter would be left", 0, "None")]
+    public void A_refusal_keeps_its_code_on_the_wire_or_gets_one_from_its_text(string text, int sent, string expected)
+    {
+        var serializer = new AkkaPaxos.Wire.PaxosSerializer((ExtendedActorSystem)_system);
+        var bytes = serializer.ToBinary(new Reconfigured(text, null) { Code = (RefusalCode)sent });
+        Assert.Equal(expected, ((Reconfigured)serializer.FromBinary(bytes, "Reconfigured/1")).Code.ToString());
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using AkkaPaxos.Kv;
-using AkkaPaxos.Node;
+using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Cli;
 
@@ -12,8 +12,8 @@ internal sealed class MemberPromotion(Terminal terminal, Endpoints endpoints, ui
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    // Parts of the errors of a cluster that has no leader at the moment, or is overloaded.
-    private static readonly string[] Unavailable = ["no endpoint answers", "may have happened", "may still", "retry later"];
+    // Gateways up to release 6e401e89 send no code. Their errors contain one of these if there is no leader, or they are overloaded.
+    private static readonly string[] Unavailable = ["may have happened", "may still", "retry later"];
 
     private string _reason = "";
 
@@ -26,7 +26,9 @@ internal sealed class MemberPromotion(Terminal terminal, Endpoints endpoints, ui
     };
 
     /// <summary>Whether a membership change that failed may succeed later.</summary>
-    public static bool IsTemporary(CliException e) => NodeReplacement.IsTemporary(e.Message) || Unavailable.Any(e.Message.Contains);
+    public static bool IsTemporary(CliException e) => e.Code == RefusalCode.None
+        ? Reconfigured.CodeOf(e.Message) == RefusalCode.Temporary || Unavailable.Any(e.Message.Contains)
+        : e.Code is RefusalCode.Temporary or RefusalCode.OutcomeUnknown;
 
     /// <summary>The error for a promotion that did not happen within <c>--timeout</c>.</summary>
     public static CliException TimedOut(Endpoints endpoints, TimeSpan timeout, uint node, string goal, string reason) =>

@@ -6,6 +6,7 @@ using System.Text.Json;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
+using RefusalCode = AkkaPaxos.MultiPaxos.RefusalCode;
 
 namespace AkkaPaxos.Cli;
 
@@ -163,6 +164,8 @@ internal sealed class Endpoints : IDisposable
     private sealed record Attempt<T>(string Endpoint, T? Answer, string? Failure = null, bool GoOn = false, bool WasSent = true)
         where T : class
     {
+        public RefusalCode Code { get; init; }
+
         public override string ToString() => $"{Endpoint}: {Failure}";
     }
 
@@ -232,12 +235,15 @@ internal sealed class Endpoints : IDisposable
             patience.CancelAfter(_timeout);
             var attempt = await Post(endpoint, path, body, parse, isRead: false, patience.Token, cancel, Group);
             if (attempt.Answer is { } answer) return answer;
-            if (attempt.WasSent)
-                throw new CliException(attempt.GoOn ? $"{attempt}; the write may have been applied, or may still be" : $"{attempt}");
+            if (attempt is { WasSent: true, GoOn: true })
+                throw new CliException($"{attempt}; the write may have been applied, or may still be")
+                { Code = RefusalCode.OutcomeUnknown };
+            if (attempt.WasSent) throw new CliException($"{attempt}") { Code = attempt.Code };
             failures.Add($"{attempt}");
         }
-        var problem = withoutGroup == All.Count ? $"no endpoint serves group \"{Group}\"" : "no endpoint answers";
-        throw new CliException($"{problem}, nothing was written: {string.Join("; ", failures)}");
+        var (problem, code) = withoutGroup == All.Count ? ($"no endpoint serves group \"{Group}\"", RefusalCode.None)
+            : ("no endpoint answers", RefusalCode.Temporary);
+        throw new CliException($"{problem}, nothing was written: {string.Join("; ", failures)}") { Code = code };
     }
 
     /// <summary>Parts of <c>/version</c>.</summary>
@@ -270,6 +276,7 @@ internal sealed class Endpoints : IDisposable
             return ErrorIn(text) is { } error
                 ? new Attempt<T>(endpoint, null, error,
                     GoOn: isRead && response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
+                { Code = Refusal.ParseCode(response.Headers.TryGetValues(Refusal.CodeHeader, out var names) ? names.First() : null) }
                 : new Attempt<T>(endpoint, null, Why(response), GoOn: !IsDenied(response), WasSent: !IsDenied(response));
         }
         catch (Exception e) when (e is FormatException or JsonException)

@@ -105,4 +105,7 @@ internal sealed class CliException(string message, int exitCode = 1) : Exception
 {
     /// <summary>The exit code of the process.</summary>
     public int ExitCode { get; } = exitCode;
+
+    /// <summary>For a failed write, whether a retry may help.</summary>
+    public MultiPaxos.RefusalCode Code { get; init; }
 }

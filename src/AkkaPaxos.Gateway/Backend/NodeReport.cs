@@ -130,7 +130,7 @@ public sealed record NodeReport(
     /// <summary>The outer report of a node that has no group with a member list.</summary>
     internal static NodeReport WithoutGroup(PaxosNode node)
     {
-        var (settings, durability) = (node.Settings.Shared, node.Storage.Stores.Durability);
+        var (settings, durability) = (node.Settings, node.Storage.Stores.Durability);
         return new(settings.NodeId.Value, settings.Address, "", [], $"{Consensus.Ballot.Bottom}", 0, 0, 0, $"{0:x16}", 0, [], null,
             new DurabilityReport(durability.Word, durability.Detail), settings.Links.Word);
     }

@@ -118,11 +118,11 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public void ServesAt(string url) => _paxos.ClientUrl = url;
 
     /// <inheritdoc/>
-    public ResourceReport Resources() =>
-        ResourceReport.OfThisProcess(Node, _paxos.Traffic?.Messages ?? 0, _paxos.Traffic?.Bytes ?? 0, _paxos.JournalCommits.Count) with
-        {
-            QuiescentGroups = Groups.Count(group => group.Ticks.IsQuiescent),
-        };
+    public ResourceReport Resources() => ResourceReport.OfThisProcess(Node, _paxos.Node.Direct?.Traffic.Messages ?? 0,
+        _paxos.Node.Direct?.Traffic.Bytes ?? 0, Journal.JournalCommits.Of(_paxos.Node.System).Count) with
+    {
+        QuiescentGroups = Groups.Count(group => group.Runtime.Ticks.IsQuiescent),
+    };
 
     /// <inheritdoc/>
     public async Task<NodeReport> Status(CancellationToken cancel) => NodeReport.Of(await _paxos.Status(cancel), _paxos.Settings);
@@ -132,27 +132,26 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         await Task.WhenAll(Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
 
     // A node that was removed from one group keeps serving its other groups.
-    private IEnumerable<Paxos> Groups =>
-        _paxos.Groups.Where(g => !g.IsRemoved);
+    private IEnumerable<Paxos> Groups => _paxos.Groups.Where(g => !g.Runtime.IsRemoved);
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
-    PaxosPlacement? IKvBackend.Placement => _paxos.Node.Placement?.Operations;
+    PaxosPlacement? IKvBackend.Placement => NodeExtension.Of(_paxos.Node.System).Placement;
 
     long IKvBackend.Quota => _upkeep.Settings.Quota;
 
-    string? IKvBackend.WhyRestartIsNeeded => _paxos.WhyRestartIsNeeded;
+    string? IKvBackend.WhyRestartIsNeeded => _paxos.Runtime.WhyRestartIsNeeded;
 
-    Task<bool?> IKvBackend.HasLeader() => _paxos.HasLeader();
+    Task<bool?> IKvBackend.HasLeader() => _paxos.Runtime.HasLeader();
 
-    Task IKvBackend.Woken => _paxos.Ticks.Woken;
+    Task IKvBackend.Woken => _paxos.Runtime.Ticks.Woken;
 
-    async Task<string?> IKvBackend.ProbeOtherGroups(CancellationToken cancel)
-    {
-        var probes = Groups.Where(g => g != _paxos && g.Settings.Placed is null && g.Settings.Roles.Contains("replica"))
-            .Select(async g => await g.ProbeReadiness(cancel) is { } problem ? $"group {g.Settings.Group}: {problem}" : null);
-        return (await Task.WhenAll(probes)).FirstOrDefault(problem => problem is not null);
-    }
+    Task<(NodeReport Report, string? ReadFailure)[]> IKvBackend.ExamineOtherGroups(CancellationToken cancel) =>
+        Task.WhenAll(Groups.Where(g => g != _paxos).Select(async g =>
+        {
+            var ready = g.Settings.Placed is null ? await Readiness.ExamineAsync(g.Runtime, cancel) : new Readiness(await g.Status(cancel));
+            return (Report: NodeReport.Of(ready.Status, g.Settings), ready.ReadFailure);
+        }));
 
     /// <inheritdoc/>
     /// <remarks>Every failed request calls this, so concurrent calls share one result.</remarks>

@@ -18,7 +18,8 @@ internal sealed class BackupPage
     {
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
         // A node that only routes runs no group.
-        if ((node.Placement?.Node.AllGroups ?? node.Groups) is not [var anyGroup, ..] groups)
+        var groups = node.Placement is { } placement ? NodeExtension.Of(placement.Node.System).AllGroups : node.Groups;
+        if (groups is not [var anyGroup, ..])
             throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support backups of groups: use /snapshot");
         // Clients would retry an unavailable node.
         if (groups.All(group => group.Settings.Registry.Variant.IsSlotless))
@@ -35,7 +36,7 @@ internal sealed class BackupPage
         }
         catch (Exception e) when (context.Response.HasStarted)
         {
-            if (!context.RequestAborted.IsCancellationRequested) anyGroup.Logger.Warning("a backup was aborted: {0}", e.Message);
+            if (!context.RequestAborted.IsCancellationRequested) anyGroup.Node.Logger.Warning("a backup was aborted: {0}", e.Message);
             context.Abort(); // a response that ends normally would look like a whole backup
         }
         catch (ArgumentException e)

@@ -99,13 +99,13 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
     {
         page["akkapaxos"] = Paxos.Version;
         // "groups" shows a client that this node honours akkapaxos-group. An earlier release would apply the call to the store's group.
-        var groups = node.Groups;
+        var groups = node.Groups.Select(g => g.Settings).ToList();
         if (groups.Count > 0 || node.Placement is not null) page["groups"] = Names(groups);
-        if (node.Placement is { } placement) page["placed"] = Names(placement.Node.AllGroups.Where(g => g.Settings.Placed is not null));
-        var entities = groups.Where(g => g.Settings.PartOf is not null).GroupBy(g => g.Settings.PartOf!).ToList();
+        if (node.Placement is { } placement) page["placed"] = Names(placement.Node.Settings.Groups.Where(g => g.Placed is not null));
+        var entities = groups.Where(g => g.PartOf is not null).GroupBy(g => g.PartOf!).ToList();
         if (entities.Count > 0) page["entities"] = new JsonObject(entities.Select(e => KeyValuePair.Create(e.Key, (JsonNode?)Names(e))));
         return answers.Answer(context, StatusCodes.Status200OK, page.ToJsonString(GatewayJson.Plain.Options));
 
-        static JsonArray Names(IEnumerable<Paxos> groups) => new([.. groups.Select(g => JsonValue.Create(g.Settings.Group))]);
+        static JsonArray Names(IEnumerable<PaxosSettings> groups) => new([.. groups.Select(g => JsonValue.Create(g.Group))]);
     }
 }

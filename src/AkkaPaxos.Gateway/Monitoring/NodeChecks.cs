@@ -43,11 +43,13 @@ internal sealed class NodeChecks(ServedNode node)
 
     private async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> FixedGroupsAreReady(CancellationToken aborted)
     {
-        var others = node.Backend.OtherGroups(aborted);
+        var others = node.Backend.ExamineOtherGroups(aborted);
         var (status, checks) = await StoreIsReady(aborted);
-        if (await others is not { Count: > 0 } groups) return (status, checks);
+        if (await others is not { Length: > 0 } examined) return (status, checks);
+        var groups = Array.ConvertAll(examined, g => g.Report);
         var notReady = groups.Where(g => g is { IsPlaced: false, NotReady: not null }).Select(g => $"group {g.Group}: {g.NotReady}")
-            .FirstOrDefault() ?? await node.Backend.ProbeOtherGroups(aborted);
+            .Concat(examined.Where(g => g.ReadFailure is not null).Select(g => $"group {g.Report.Group}: {g.ReadFailure}"))
+            .FirstOrDefault();
         return (status with { Groups = groups, NotReady = status.NotReady ?? notReady }, [.. checks, new("groups", notReady)]);
     }
 

@@ -50,6 +50,7 @@ internal sealed class HttpAnswers
     public Task Refuse(HttpContext context, int status, RpcException refusal)
     {
         if (context.Response.HasStarted) return Task.CompletedTask;
+        if (refusal.Trailers.GetValue(Refusal.CodeHeader) is { } code) context.Response.Headers[Refusal.CodeHeader] = code;
         var body = new ErrorBody(refusal.Status.Detail, Refusal.InFull(refusal), (int)refusal.StatusCode);
         return Answer(context, status, JsonSerializer.Serialize(body, GatewayJson.Plain.ErrorBody));
     }

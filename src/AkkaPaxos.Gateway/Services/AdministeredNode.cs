@@ -1,6 +1,7 @@
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
+using RefusalCode = AkkaPaxos.MultiPaxos.RefusalCode;
 
 namespace AkkaPaxos.Gateway;
 
@@ -100,6 +101,7 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     {
         if (e is not OperationCanceledException) return Refusal.Of(e)!;
         var detail = string.Join("; ", ((string?[])[open, await Problems()]).Where(why => why is not null));
-        return Refusal.Of(StatusCode.Unavailable, hasTimedOut ? "etcdserver: request timed out" : "etcdserver: server stopped", detail);
+        return Refusal.Of(StatusCode.Unavailable, hasTimedOut ? "etcdserver: request timed out" : "etcdserver: server stopped", detail,
+            open is null ? RefusalCode.None : RefusalCode.OutcomeUnknown);
     }
 }

@@ -3,6 +3,7 @@ using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Member = AkkaPaxos.Kv.Member;
+using RefusalCode = AkkaPaxos.MultiPaxos.RefusalCode;
 using Rpc = AkkaPaxos.Kv.Services;
 
 namespace AkkaPaxos.Gateway.Services;
@@ -88,7 +89,7 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
             }
             catch (ReconfigurationRefusedException e)
             {
-                throw Refused(group.Members, changes, e.Message);
+                throw Refused(group.Members, changes, e.Message, e.Code);
             }
             catch (ArgumentException e)
             {
@@ -99,12 +100,11 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
         "the membership may still change",
         context.CancellationToken);
 
-    private static RpcException Refused(Configuration members, IReadOnlyList<MemberChange> changes, string why)
+    private static RpcException Refused(Configuration members, IReadOnlyList<MemberChange> changes, string why, RefusalCode code)
     {
-        if (why.StartsWith(MultiPaxos.Reconfigured.Unsupported, StringComparison.Ordinal))
-            return Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {why}");
+        if (code == RefusalCode.Unsupported) return Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {why}", null, code);
         if (changes.Any(c => c.Kind != MemberChangeKind.Add && members.Find(c.Node) is null))
-            return Refusal.Of(StatusCode.NotFound, "etcdserver: member not found", why);
+            return Refusal.Of(StatusCode.NotFound, "etcdserver: member not found", why, code);
         return Refusal.Of(StatusCode.FailedPrecondition, changes[0] switch
         {
             { Kind: MemberChangeKind.Add, Node: var added } when members.Find(added) is not null => "etcdserver: member ID already exist",
@@ -116,7 +116,7 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
                 "etcdserver: can only promote a learner member",
             { Kind: MemberChangeKind.Promote } => "etcdserver: can only promote a learner member which is in sync with leader",
             _ => "etcdserver: re-configuration failed due to not enough started members",
-        }, why);
+        }, why, code);
     }
 
     private static NodeId Number(ulong number, string field) => number is > 0 and <= int.MaxValue

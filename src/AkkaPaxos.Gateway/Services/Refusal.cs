@@ -2,6 +2,7 @@ using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Connections;
+using RefusalCode = AkkaPaxos.MultiPaxos.RefusalCode;
 
 namespace AkkaPaxos.Gateway;
 
@@ -11,6 +12,9 @@ namespace AkkaPaxos.Gateway;
 /// </summary>
 internal static class Refusal
 {
+    /// <summary>The gRPC trailer and HTTP header that has the name of a <see cref="RefusalCode"/>.</summary>
+    public const string CodeHeader = "akkapaxos-refusal";
+
     private const string DetailTrailer = "akkapaxos-detail";
 
     /// <summary>A refusal of the store.</summary>
@@ -20,10 +24,12 @@ internal static class Refusal
     /// <param name="code">gRPC's code.</param>
     /// <param name="text">etcd's text, where it has one.</param>
     /// <param name="detail">What else helps a person; null: nothing.</param>
-    public static RpcException Of(StatusCode code, string text, string? detail = null)
+    /// <param name="kind">Whether a retry may help.</param>
+    public static RpcException Of(StatusCode code, string text, string? detail = null, RefusalCode kind = RefusalCode.None)
     {
         Metadata trailers = [];
         if (!string.IsNullOrEmpty(detail)) trailers.Add(DetailTrailer, string.Concat(detail.Select(c => c is >= ' ' and <= '~' ? c : '?')));
+        if (kind != RefusalCode.None) trailers.Add(CodeHeader, kind.ToString());
         return new RpcException(new Status(code, text), trailers);
     }
 
@@ -34,6 +40,9 @@ internal static class Refusal
     public static RpcException TooLarge(string length, long limit) =>
         Of(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {limit})");
 
+    /// <summary>Parses the value of <see cref="CodeHeader"/>, which may be absent or from a later release.</summary>
+    public static RefusalCode ParseCode(string? name) => Enum.TryParse<RefusalCode>(name, out var code) ? code : RefusalCode.None;
+
     /// <summary>The text of a refusal, with its details.</summary>
     public static string InFull(RpcException refusal) =>
         refusal.Trailers.GetValue(DetailTrailer) is { } detail ? $"{refusal.Status.Detail}: {detail}" : refusal.Status.Detail;
@@ -42,8 +51,8 @@ internal static class Refusal
     public static RpcException? Of(Exception e) => e switch
     {
         RpcException refusal => refusal,
-        OverloadedException =>
-            Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{e.Message}; nothing was done, retry later"),
+        OverloadedException => Of(StatusCode.ResourceExhausted, "etcdserver: too many requests",
+            $"{e.Message}; nothing was done, retry later", RefusalCode.Temporary),
         RequestTooLargeException => Of(StatusCode.InvalidArgument, "etcdserver: request is too large", e.Message),
         EpochOverException => Of(StatusCode.FailedPrecondition, "akkapaxos: the epoch is over", e.Message),
         StateMachine.SnapshotFailedException => Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}"),

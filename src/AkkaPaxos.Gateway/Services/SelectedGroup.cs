@@ -65,7 +65,7 @@ internal sealed class SelectedGroup
     public async Task CatchUp(CancellationToken aborted)
     {
         if (Named is null) await Store.CatchUp(aborted);
-        else if (await _node.Within(Named.ProbeRead, null, aborted) is { } problem)
+        else if (await _node.Within(Named.Runtime.ProbeRead, null, aborted) is { } problem)
             throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {problem}");
     }
 }

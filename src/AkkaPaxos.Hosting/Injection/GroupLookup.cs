@@ -10,7 +10,7 @@ internal static class GroupLookup
     /// <summary>The name of the only group or entities that run a class. Among several, the default group is meant.</summary>
     public static string NameOf(ActorSystem system, Type stateMachine)
     {
-        var groups = PaxosNode.Of(system).Settings.Groups
+        var groups = NodeExtension.Of(system).Node.Settings.Groups
             .Where(group => group.StateMachineType.IsAssignableTo(stateMachine)).ToList();
         var add = stateMachine.IsAssignableTo(typeof(ReplicatedEntity)) ? "AddEntities" : "AddStateMachine";
         return groups.Find(group => !group.IsNamedGroup)?.Group ?? Only([.. groups.Select(group => group.PartOf ?? group.Group).Distinct()],
@@ -18,7 +18,7 @@ internal static class GroupLookup
     }
 
     public static PaxosEntities OnlyEntities(ActorSystem system) =>
-        PaxosEntities.Get(system, Only([.. PaxosNode.Of(system).Entities.Keys], "entities", "call AddEntities after AddPaxos"));
+        PaxosEntities.Get(system, Only([.. NodeExtension.Of(system).Entities.Keys], "entities", "call AddEntities after AddPaxos"));
 
     private static string Only(string[] names, string what, string remedy) => names switch
     {

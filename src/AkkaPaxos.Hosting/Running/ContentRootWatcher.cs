@@ -25,8 +25,8 @@ internal static class ContentRootWatcher
     public static async Task ExcludeDataDirectoryAsync(PaxosNode node, IServiceProvider services)
     {
         if (!OperatingSystem.IsLinux() || services.GetService<IHostEnvironment>() is not { } host) return;
-        var data = Path.GetFullPath(node.Settings.Shared.DataDirectory).TrimEnd('/');
-        if (node.Settings.Shared.IsInMemory || !data.StartsWith($"{host.ContentRootPath.TrimEnd('/')}/", StringComparison.Ordinal)) return;
+        var data = Path.GetFullPath(node.Settings.DataDirectory).TrimEnd('/');
+        if (node.Settings.IsInMemory || !data.StartsWith($"{host.ContentRootPath.TrimEnd('/')}/", StringComparison.Ordinal)) return;
         await Task.Delay(Delay).ConfigureAwait(false);
         try
         {

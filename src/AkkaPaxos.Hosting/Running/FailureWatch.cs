@@ -13,7 +13,7 @@ internal static class FailureWatch
     {
         var groups = node.AllGroups;
         var (host, log) = (services.GetRequiredService<IHostApplicationLifetime>(), services.GetRequiredService<ILogger<Paxos>>());
-        var (running, hasFailed) = (groups.ToDictionary(paxos => paxos.Ended), false);
+        var (running, hasFailed) = (groups.ToDictionary(group => group.Ended), false);
         foreach (var group in groups) _ = LogReplicaFailureAsync(group, log);
         await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
         {
@@ -37,7 +37,7 @@ internal static class FailureWatch
     }
 
     // A restart would not cure a stopped replica, and the node's acceptor still votes.
-    private static async Task LogReplicaFailureAsync(Paxos group, ILogger log)
+    private static async Task LogReplicaFailureAsync(GroupRuntime group, ILogger log)
     {
         if (await group.Failed.ConfigureAwait(false) is { ReplicaFailure: not null } why)
             log.LogError("node {Node} can no longer participate in group {Group}: {Reason}", group.Settings.NodeId, group.Settings.Group,

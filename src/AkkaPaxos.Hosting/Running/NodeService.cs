@@ -31,7 +31,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         MasterRunner.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
-        var node = PaxosNode.Of(system);
+        var node = NodeExtension.Of(system).Node;
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
         {
             _ownSystem = system;
@@ -42,7 +42,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
             new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
         _ = FailureWatch.StopHostWithNodeAsync(node, _services);
         _ = ContentRootWatcher.ExcludeDataDirectoryAsync(node, _services);
-        if (ClusterOfOne.Is(node.Settings.Shared))
+        if (ClusterOfOne.Is(node.Settings))
             _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
         return Task.CompletedTask;
     }
@@ -84,5 +84,5 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     }
 
     private static Paxos GroupOf(ActorSystem system, string? name) => name is null ? Paxos.Get(system)
-        : PaxosNode.Of(system).Entities.GetValueOrDefault(name)?.Groups[0] ?? Paxos.Get(system, name);
+        : NodeExtension.Of(system).Entities.GetValueOrDefault(name)?.Groups[0] ?? Paxos.Get(system, name);
 }

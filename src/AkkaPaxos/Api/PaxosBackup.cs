@@ -37,7 +37,7 @@ public static class PaxosBackup
     public static Task<BackupInfo> SaveAsync(ActorSystem system, Stream destination, IReadOnlyCollection<string>? groups,
         BackupConsistency consistency, CancellationToken cancellationToken = default) =>
         // State machines encode their state on the thread that reads it, which must not be the caller's.
-        Task.Run(() => new BackupWriter(destination, consistency, cancellationToken).WriteAsync(PaxosNode.Of(system), groups),
+        Task.Run(() => new BackupWriter(destination, consistency, cancellationToken).WriteAsync(NodeExtension.Of(system).Node, groups),
             cancellationToken);
 
     /// <summary>
@@ -51,7 +51,7 @@ public static class PaxosBackup
     public static Task<BackupInfo> SaveAvailableAsync(ActorSystem system, Stream destination, CancellationToken cancellationToken = default)
     {
         var writer = new BackupWriter(destination, BackupConsistency.Linearizable, cancellationToken) { AllowsPartial = true };
-        return Task.Run(() => writer.WriteAsync(PaxosNode.Of(system), null), cancellationToken);
+        return Task.Run(() => writer.WriteAsync(NodeExtension.Of(system).Node, null), cancellationToken);
     }
 
     /// <summary>

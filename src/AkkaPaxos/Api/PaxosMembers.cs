@@ -1,5 +1,6 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos;
@@ -30,7 +31,7 @@ public static class PaxosMembers
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(newNode);
         if (oldNode == newNode)
             throw new ArgumentException($"node {oldNode} cannot replace itself: a node with a new disk is admitted automatically");
-        var groups = Paxos.GetAll(system).Where(group => group.Settings.Placed is null).ToList();
+        var groups = NodeExtension.Of(system).Node.Groups.Where(group => group.Settings.Placed is null).ToList();
         if (groups.Count == 0)
             throw new ReconfigurationRefusedException("the placement chooses the members of all groups; start the new node with seed "
                 + "nodes, and remove the old one with PaxosPlacement.DrainAsync");
@@ -44,20 +45,20 @@ public static class PaxosMembers
             timeout ?? NodeReplacement.DefaultTimeout, cancellationToken);
     }
 
-    private sealed class LocalGroup(Paxos paxos) : IGroupMembers
+    private sealed class LocalGroup(GroupRuntime group) : IGroupMembers
     {
         // Reconfigure waits silently without a majority, so it is interrupted to report why.
         private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(10);
 
-        public string Name => paxos.Settings.Group;
+        public string Name => group.Settings.Group;
 
-        public bool IsDefault => !paxos.Settings.IsNamedGroup;
+        public bool IsDefault => !group.Settings.IsNamedGroup;
 
         public async Task<MembersView> Read(CancellationToken cancel)
         {
-            var stale = await paxos.ProbeRead(cancel).ConfigureAwait(false);
-            var status = await paxos.Status(cancel).ConfigureAwait(false);
-            return new(paxos.Settings.Membership.Latest.Members, [.. status.Peers.Where(p => p.IsReachable).Select(p => p.NodeId)], stale);
+            var stale = await group.ProbeRead(cancel).ConfigureAwait(false);
+            var status = await group.Status(cancel).ConfigureAwait(false);
+            return new(group.Settings.Membership.Latest.Members, [.. status.Peers.Where(p => p.IsReachable).Select(p => p.NodeId)], stale);
         }
 
         public Task<string?> TryAdd(NodeId node, string address, CancellationToken cancel) =>
@@ -69,21 +70,15 @@ public static class PaxosMembers
 
         private async Task<string?> Try(MemberChange[] changes, CancellationToken cancel)
         {
-            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            attempt.CancelAfter(AttemptTimeout);
             try
             {
-                await paxos.Reconfigure(changes, force: false, attempt.Token).ConfigureAwait(false);
-                return null;
+                var attempt = Deadline.TryAsync(deadline => group.Reconfigure(changes, force: false, deadline), AttemptTimeout, cancel);
+                return await attempt.ConfigureAwait(false) ? null : (await group.Status(cancel).ConfigureAwait(false)).Problem
+                    ?? "the change is not decided yet; it may be waiting for a majority to save a snapshot";
             }
-            catch (ReconfigurationRefusedException e) when (NodeReplacement.IsTemporary(e.Message))
+            catch (ReconfigurationRefusedException e) when (e.Code == RefusalCode.Temporary)
             {
                 return e.Message;
-            }
-            catch (OperationCanceledException) when (attempt.IsCancellationRequested && !cancel.IsCancellationRequested)
-            {
-                return (await paxos.Status(cancel).ConfigureAwait(false)).Problem
-                    ?? "the change is not decided yet; it may be waiting for a majority to save a snapshot";
             }
         }
     }

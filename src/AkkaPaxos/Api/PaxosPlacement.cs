@@ -20,20 +20,21 @@ public sealed class PaxosPlacement
 
     private readonly ExtendedActorSystem _system;
     private readonly NodePlacement _placement;
-    private readonly Paxos _group;
+    private readonly PaxosSession _session;
     private readonly IActorRef _inspector;
 
     internal PaxosPlacement(ExtendedActorSystem system, PaxosNode node, NodePlacement placement)
     {
-        (_system, Node, _placement, _group) = (system, node, placement, node[ClusterMap.PlacementGroup]);
+        (_system, Node, _placement, _session) = (system, node, placement, node[ClusterMap.PlacementGroup].Session);
         _inspector = system.ActorOf(Props.Create(typeof(ReplicaInspector), node), ReplicaInspector.Name);
+        system.ActorOf(BackupSource.Props(node), BackupSource.Name);
         Readiness = new PlacementReadiness(node, placement);
-        system.RegisterOnTermination(new PlacementMeter(this).Dispose);
+        system.RegisterOnTermination(new PlacementMeter(node.Settings.NodeId.Value, GetStatusAsync).Dispose);
     }
 
     /// <summary>The placement of an actor system's node. The first call starts the node.</summary>
     /// <exception cref="ConfigurationException">No group has <c>replicas</c>, or a setting is missing or invalid.</exception>
-    public static PaxosPlacement Get(ActorSystem system) => PaxosNode.Of(system).Placement?.Operations
+    public static PaxosPlacement Get(ActorSystem system) => NodeExtension.Of(system).Placement
         ?? throw new SettingException("akkapaxos.groups", "this node has no placement, because none of its groups has replicas");
 
     internal PaxosNode Node { get; }
@@ -231,7 +232,7 @@ public sealed class PaxosPlacement
         var changed = await WithinAsync(async cancel =>
         {
             var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { change } };
-            var outcome = await _group.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
+            var outcome = await _session.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
             if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal]) throw refuse(refusal);
             return await ReadAsync(cancel).ConfigureAwait(false);
         }, cancellationToken).ConfigureAwait(false);
@@ -242,7 +243,7 @@ public sealed class PaxosPlacement
     private async Task<ClusterMap> ReadAsync(CancellationToken cancellationToken)
     {
         var query = new Placement.Proto.Read { Since = -1 }.ToByteArray();
-        var answer = await _group.Query(query, serializable: false, cancellationToken).ConfigureAwait(false);
+        var answer = await _session.Query(query, serializable: false, cancellationToken).ConfigureAwait(false);
         return Placement.Proto.Map.Parser.ParseFrom(answer.Span).ToMap();
     }
 
@@ -250,15 +251,9 @@ public sealed class PaxosPlacement
     private static async Task<T?> WithinAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
         where T : class
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ChangeTimeout);
-        try
-        {
-            return await call(timeout.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-        {
-            return null;
-        }
+        T? result = null;
+        await Deadline.TryAsync(async cancel => result = await call(cancel).ConfigureAwait(false), ChangeTimeout, cancellationToken)
+            .ConfigureAwait(false);
+        return result;
     }
 }

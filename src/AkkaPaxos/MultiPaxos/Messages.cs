@@ -86,6 +86,30 @@ public sealed record Reconfigured(string Refusal, Configuration? Configuration) 
 
     /// <summary>The prefix of a refusal by a protocol variant that can never make the change.</summary>
     public const string Unsupported = "not supported: ";
+
+    /// <summary>What the caller should do about <see cref="Refusal"/>.</summary>
+    internal RefusalCode Code { get; init; } = CodeOf(Refusal);
+
+    /// <summary>The code of a refusal that has only a text: one by release 6e401e89 or earlier, or by a custom role or backend.</summary>
+    internal static RefusalCode CodeOf(string? text) => text switch
+    {
+        null => RefusalCode.None,
+        Unled => RefusalCode.NoLeader,
+        LeadsNoMore => RefusalCode.OutcomeUnknown,
+        _ when text.StartsWith(Unsupported, StringComparison.Ordinal) => RefusalCode.Unsupported,
+        _ when ((string[])["nothing is heard of", "slots behind", "is not known yet"]).Any(text.Contains) => RefusalCode.Temporary,
+        _ => RefusalCode.None,
+    };
+}
+
+/// <summary>The kind of a refusal, so that retries do not depend on its text. Nodes send the numbers, and gateways the names.</summary>
+internal enum RefusalCode
+{
+    None = 0, // a retry would not help, or the sender has no codes
+    NoLeader = 1, // the request reached no leader, and changed nothing
+    OutcomeUnknown = 2, // it may have taken effect, or may still
+    Temporary = 3, // it changed nothing, and may succeed once the nodes are running and have caught up
+    Unsupported = 4, // the protocol variant can never do it
 }
 
 /// <summary>Replica to leader: ⟨propose, s, c⟩ (PMMC figure 1).</summary>

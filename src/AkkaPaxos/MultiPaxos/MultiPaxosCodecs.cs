@@ -38,8 +38,11 @@ internal sealed class MultiPaxosCodecs : ICodecs
             p => new(p.Changes.Select(c => new MemberChange((MemberChangeKind)c.Kind, new(c.Node), c.Address, new(c.Disk))).ToArray(),
                 p.Force, p.Hops)),
         Codec.Of<Reconfigured, Proto.Reconfigured>("Reconfigured/1",
-            m => new() { Refusal = m.Refusal, Configuration = m.Configuration?.ToProto() },
-            p => new(p.Refusal, p.Configuration is { } configuration ? Configuration.FromProto(configuration) : null)),
+            m => new() { Refusal = m.Refusal, Configuration = m.Configuration?.ToProto(), Code = (int)m.Code },
+            p => new(p.Refusal, p.Configuration is { } configuration ? Configuration.FromProto(configuration) : null)
+            {
+                Code = p.Code != 0 && Enum.IsDefined((RefusalCode)p.Code) ? (RefusalCode)p.Code : Reconfigured.CodeOf(p.Refusal),
+            }),
         Codec.Of<Propose, Proto.Propose>("Propose/1",
             m => new() { Slot = m.Slot, Value = m.Value.ToProto() },
             p => new(p.Slot, p.Value.ToValue())),

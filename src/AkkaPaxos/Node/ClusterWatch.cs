@@ -103,7 +103,7 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
 
     private void Link(string address)
     {
-        if (node.Direct is { } direct && address != node.Settings.Shared.Address && _linked.Add(address))
+        if (node.Direct is { } direct && address != node.Settings.Address && _linked.Add(address))
             node.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(address), $"/user/{Name}"));
     }
 }

@@ -49,14 +49,9 @@ internal sealed class NodePlacement : IPlacementHost
         system.ActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
         if (AkkaMembership.IsManaged(config)) system.ActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
         else if (joinsMembers) cluster.JoinSeedNodes(members.Select(Address.Parse));
-        Operations = new PaxosPlacement(system, node, this);
-        system.ActorOf(BackupSource.Props(node), BackupSource.Name);
     }
 
     public PlacementSettings Settings { get; }
-
-    /// <summary>Status, readiness and drains.</summary>
-    public PaxosPlacement Operations { get; }
 
     /// <summary>Whether this node holds groups. Otherwise it only routes.</summary>
     public bool IsHost { get; }
@@ -102,8 +97,6 @@ internal sealed class NodePlacement : IPlacementHost
 
     public IActorRef AgentAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{PlacementAgent.Name}");
 
-    public IActorRef BackupSourceAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{BackupSource.Name}");
-
     public void Refuse(string reason) => _node.Stop(new NodeFailedException($"the cluster refused this node: {reason}"));
 
     private long? MeasureFreeBytes()
@@ -111,8 +104,8 @@ internal sealed class NodePlacement : IPlacementHost
         try
         {
             // With other plugins, the data may be on another disk.
-            return _file is null || !File.Exists(Path.Combine(_node.Settings.Shared.DataDirectory, "snapshots.db")) ? null
-                : new DriveInfo(Path.GetFullPath(_node.Settings.Shared.DataDirectory)).AvailableFreeSpace;
+            return _file is null || !File.Exists(Path.Combine(_node.Settings.DataDirectory, "snapshots.db")) ? null
+                : new DriveInfo(Path.GetFullPath(_node.Settings.DataDirectory)).AvailableFreeSpace;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

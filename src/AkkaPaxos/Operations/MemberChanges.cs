@@ -3,107 +3,95 @@ using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
 /// <summary><see cref="Paxos.Reconfigure"/> did not change the members.</summary>
 /// <param name="message">The reason.</param>
-public sealed class ReconfigurationRefusedException(string message) : PaxosException(message);
+public sealed class ReconfigurationRefusedException(string message) : PaxosException(message)
+{
+    internal RefusalCode Code { get; init; } = Reconfigured.CodeOf(message);
+}
 
 /// <summary>
-/// Changes of the members that a caller wants made in one step (PMMC 4.4). The node asks its own replica for them until it knows what has
-/// become of them. The leader's side is <see cref="Reconfigurations"/>.
+/// Changes a group's members in one step (PMMC 4.4). The node asks its own replica until it knows the outcome. The leader's side is
+/// <see cref="Reconfigurations"/>.
 /// </summary>
-internal sealed partial class MemberChanges
+internal static partial class MemberChanges
 {
-    // An answer takes as long as a decision, and longer where a quorum writes snapshots first. Changes asked for twice are made once.
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MovePatience = TimeSpan.FromSeconds(2);
+    // An answer takes as long as a decision, and longer if a quorum writes snapshots first. Changes that are sent twice are made once.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(2);
     // This node needs some time to execute what the leader's node has executed.
-    private static readonly TimeSpan LagPatience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly Paxos _paxos;
-    private readonly Func<IActorRef> _replica;
-    private readonly IReadOnlyList<MemberChange> _changes;
-    private readonly bool _force;
+    /// <summary>See <see cref="Paxos.Reconfigure"/>.</summary>
+    public static Task<Configuration> Reconfigure(this GroupRuntime group, IReadOnlyList<MemberChange> changes, bool force,
+        CancellationToken cancellation) => group.Settings.Placed?.View.Record is { Stage: not GroupStage.Unplaced }
+        ? Task.FromException<Configuration>(new ReconfigurationRefusedException(
+            $"the placement chooses the members of group {group.Settings.Group}; to remove a node, drain it"))
+        : Make(group, () => group.Replica,
+            new([.. changes.Select(change => WithPlainAddress(change, group.Settings.Address))], force), cancellation);
 
-    /// <summary>Changes that no replica has been asked for yet.</summary>
-    /// <exception cref="ArgumentException">As <see cref="Paxos.Reconfigure"/>'s.</exception>
-    public MemberChanges(Paxos paxos, Func<IActorRef> replica, IReadOnlyList<MemberChange> changes, bool force) =>
-        (_paxos, _replica, _changes, _force) =
-            (paxos, replica, [.. changes.Select(c => WithPlainAddress(c, paxos.Settings.Address))], force);
-
-    private Configuration Latest => _paxos.Settings.Membership.Latest;
-
-    public async Task<Configuration> Make(CancellationToken cancellation)
+    public static async Task<Configuration> Make(GroupRuntime group, Func<IActorRef> replica, Reconfigure request,
+        CancellationToken cancellation)
     {
-        for (var isUncertain = false; ;)
+        for (var isUncertain = false; ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
         {
-            if (isUncertain && AreMade()) return Latest;
-            _paxos.ThrowIfStopped();
-            await MoveLeaderAway(cancellation).ConfigureAwait(false);
-            var answer = await Ask(cancellation).ConfigureAwait(false);
+            if (isUncertain && LatestIfMade() is { } known) return known;
+            group.ThrowIfStopped();
+            await MoveLeaderAway(group, request.Changes, cancellation).ConfigureAwait(false);
+            var answer = await Send(replica(), request, cancellation).ConfigureAwait(false);
             if (answer.Configuration is { } made) return made;
-            if (answer.Refusal == Reconfigured.LeadsNoMore) isUncertain = true;
-            else if (answer.Refusal != Reconfigured.Unled)
-                return isUncertain && await AreMadeSoon(cancellation).ConfigureAwait(false)
-                    ? Latest : throw new ReconfigurationRefusedException(answer.Refusal);
-            await Task.Delay(Look, cancellation).ConfigureAwait(false);
+            if (answer.Code == RefusalCode.OutcomeUnknown) isUncertain = true;
+            else if (answer.Code != RefusalCode.NoLeader)
+            {
+                // The refusal may mean that an earlier attempt has succeeded.
+                for (var waited = TimeSpan.Zero; isUncertain && waited < MaxLag && LatestIfMade() is null; waited += PollInterval)
+                    await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+                return isUncertain && LatestIfMade() is { } learned ? learned
+                    : throw new ReconfigurationRefusedException(answer.Refusal) { Code = answer.Code };
+            }
+        }
+
+        Configuration? LatestIfMade()
+        {
+            var latest = group.Settings.Membership.Latest;
+            return request.Changes.GroupBy(change => change.Node).All(ofNode => IsMade(latest, ofNode.Last())) ? latest : null;
         }
     }
 
-    private async Task<Reconfigured> Ask(CancellationToken cancellation)
+    private static async Task<Reconfigured> Send(IActorRef replica, Reconfigure request, CancellationToken cancellation)
     {
-        var replica = _replica();
-        if (replica is Nobody) return new Reconfigured(Reconfigured.Unled, null); // the replica does not run now
+        if (replica is Nobody) return new Reconfigured(Reconfigured.Unled, null); // the replica is not running
         try
         {
-            return await replica.Ask<Reconfigured>(new Reconfigure(_changes, _force), AnswerPatience, cancellation).ConfigureAwait(false);
+            return await replica.Ask<Reconfigured>(request, AnswerTimeout, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
-            return new Reconfigured(Reconfigured.LeadsNoMore, null); // the changes may be made or not, as when a leader is overtaken
+            return new Reconfigured(Reconfigured.LeadsNoMore, null); // the outcome is unknown, as after a change of leader
         }
     }
 
-    // The others would miss a leader that votes no more for a whole time-out. Where no other node can lead, the change is tried anyway.
-    private async Task MoveLeaderAway(CancellationToken cancellation)
+    // A leader that loses its vote would be replaced only after a timeout. If no other node takes over, the change is tried anyway.
+    private static async Task MoveLeaderAway(GroupRuntime group, IReadOnlyList<MemberChange> changes, CancellationToken cancellation)
     {
-        if (MemberChange.Apply(Latest, _changes, out _) is not { } next || Latest.Voters.All(next.HasVoter)) return;
-        var status = await _paxos.Status(cancellation).ConfigureAwait(false);
-        if (status.Leader == NodeId.None || next.HasVoter(status.Leader)
-            || status.Successor(next, _paxos.Settings.Membership) is not { Value: > 0 } successor) return;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(MovePatience);
+        var latest = group.Settings.Membership.Latest;
+        if (MemberChange.Apply(latest, changes, out _) is not { } next || latest.Voters.All(next.HasVoter)) return;
+        if (await group.AskReplica(cancellation).ConfigureAwait(false) is not { IsLed: true, Ballot.Leader: var leader }
+            || leader == NodeId.None || next.HasVoter(leader)
+            || await group.FindSuccessor(leader, next, cancellation).ConfigureAwait(false) is not { Value: > 0 } successor) return;
         try
         {
-            await _paxos.MoveLeader(successor, patience.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            // The successor does not come to lead.
+            await Deadline.TryAsync(cancel => group.MoveLeader(successor, cancel), MoveTimeout, cancellation).ConfigureAwait(false);
         }
         catch (ArgumentException)
         {
             // The successor has been removed meanwhile.
         }
-    }
-
-    private async Task<bool> AreMadeSoon(CancellationToken cancellation)
-    {
-        for (var waited = TimeSpan.Zero; !AreMade(); waited += Look)
-        {
-            if (waited >= LagPatience) return false;
-            await Task.Delay(Look, cancellation).ConfigureAwait(false);
-        }
-        return true;
-    }
-
-    private bool AreMade()
-    {
-        var latest = Latest;
-        return _changes.GroupBy(c => c.Node).All(of => IsMade(latest, of.Last()));
     }
 
     private static bool IsMade(Configuration latest, MemberChange change) => (change.Kind, latest.Find(change.Node)) switch

@@ -24,7 +24,7 @@ public class ClusterIdentityTests
             await cluster.Start(now, $"AkkaPaxos:DataDirectory={cluster.DataDirectory(old)}");
         await _load.Round(cluster[4]);
         await _load.Verify(cluster[5]);
-        await cluster.Holds(() => cluster.Running.Select(node => cluster.Node(node).Settings.Shared)
+        await cluster.Holds(() => cluster.Running.Select(node => cluster.Node(node).Settings)
             .All(node => cluster.Map(2)!.Nodes[node.NodeId].Address == node.Address));
         Assert.Equal(ids, cluster.Map(2)!.Nodes.Keys);
         await cluster.InOneAkkaCluster();

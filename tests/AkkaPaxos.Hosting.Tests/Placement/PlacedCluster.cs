@@ -88,9 +88,9 @@ internal class PlacedCluster : IAsyncDisposable
         host.Dispose();
     }));
 
-    public PaxosNode Node(int node) => PaxosNode.Of(this[node].Services.GetRequiredService<ActorSystem>());
+    public PaxosNode Node(int node) => NodeExtension.Of(this[node].Services.GetRequiredService<ActorSystem>()).Node;
 
-    public PaxosPlacement Placement(int node) => Node(node).Placement!.Operations;
+    public PaxosPlacement Placement(int node) => PaxosPlacement.Get(Node(node).System);
 
     public bool IsStopping(int node) =>
         this[node].Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested;

@@ -75,7 +75,7 @@ public class PlacementTests(ITestOutputHelper output)
         await _load.Round(cluster[2]);
         await _load.Verify(cluster[3]);
         await cluster.Logged("the placement group does not answer");
-        var problems = (await cluster.Node(2).Placement!.Operations.GetStatusAsync()).Problems;
+        var problems = (await cluster.Placement(2).GetStatusAsync()).Problems;
         Assert.Contains(problems, problem => problem.EndsWith($"{cluster.HostAndPort(1)} is unreachable; start it"));
 
         await cluster.Stop(3);
@@ -200,7 +200,7 @@ public class PlacementTests(ITestOutputHelper output)
         Assert.Contains(message, Assert.ThrowsAny<ConfigurationException>(() => HostedNode.Describe(host.Services)).Message);
     }
 
-    private static Task Drain(PlacedCluster cluster, int node) => cluster.Node(node)[ClusterMap.PlacementGroup].Submit(
+    private static Task Drain(PlacedCluster cluster, int node) => cluster.Node(node)[ClusterMap.PlacementGroup].Session.Submit(
         new AkkaPaxos.Placement.Proto.Changes
         {
             Cluster = cluster.Map(node)!.Cluster,

@@ -66,7 +66,7 @@ public sealed class PlacedSaveTests : PlacedTestBase
     public async Task A_source_repeats_a_page_releases_an_abandoned_state_and_refuses_strangers()
     {
         var node = (await StartHosts())[0];
-        var source = node.ActorOf(Props.Create(typeof(BackupSource), PaxosNode.Of(node), TimeSpan.FromSeconds(10)));
+        var source = node.ActorOf(Props.Create(typeof(BackupSource), NodeExtension.Of(node).Node, TimeSpan.FromSeconds(10)));
         var read = new ReadBackup(1, "notes-1", 0, BackupConsistency.Linearizable, 0);
         var first = await source.Ask<BackupChunk>(read, Soon);
         Assert.Equal(("", false), (first.Failure, first.IsLast));
@@ -75,7 +75,7 @@ public sealed class PlacedSaveTests : PlacedTestBase
             (await source.Ask<BackupChunk>(read with { Transfer = 2, Identity = 2 }, Soon)).Failure);
 
         var stranger = Start(With("akkapaxos.durability = memory", Cluster("stranger", 1, Group<ListMachine>("a"))[0]));
-        var refusal = await stranger.ActorSelection($"{PaxosNode.Of(node).Settings.Shared.Address}/user/{BackupSource.Name}")
+        var refusal = await stranger.ActorSelection($"{NodeExtension.Of(node).Node.Settings.Address}/user/{BackupSource.Name}")
             .Ask<BackupChunk>(read, Soon);
         Assert.StartsWith("node 1 sends backups only to members of its cluster", refusal.Failure);
         Assert.True(refusal.Bytes.IsEmpty);

@@ -19,7 +19,7 @@ public abstract class PlacedTestBase : RestoreTestBase
 
     protected static IReplicatedEntities<Account> AccountsOf(ActorSystem node) => Replicated.GetEntities<Account>(node, "accounts");
 
-    private protected static ClusterMap? MapOf(ActorSystem node) => PaxosNode.Of(node).Placement!.State.Map;
+    private protected static ClusterMap? MapOf(ActorSystem node) => NodeExtension.Of(node).Node.Placement!.State.Map;
 
     protected Config[] Placed(string name, int size, string settings) =>
         [.. Cluster(name, size, settings).Select(config => With(Clustered, config))];
@@ -30,7 +30,7 @@ public abstract class PlacedTestBase : RestoreTestBase
     protected Config Joining(string name, ActorSystem seed, string settings) => With($"""
         akkapaxos.node-id = 0
         akkapaxos.members = []
-        akka.cluster.seed-nodes = ["{PaxosNode.Of(seed).Settings.Shared.Address}"]
+        akka.cluster.seed-nodes = ["{NodeExtension.Of(seed).Node.Settings.Address}"]
         """, Placed(name, 1, settings)[0]);
 
     /// <summary>Waits until every node knows that all groups have their replicas, spread evenly over these nodes.</summary>
@@ -39,7 +39,7 @@ public abstract class PlacedTestBase : RestoreTestBase
             && map.Sets.Values.All(set => IsEven(map, set) && map.GroupsOf(set).All(group =>
                 group is { Stage: GroupStage.Established, IsMoving: false, Departures.IsEmpty: true }
                 && group.Voters.Count == set.Replicas))),
-        () => string.Join("\n", nodes.Select(node => $"{PaxosNode.Of(node).Placement!.State.Problem} {MapOf(node)?.ToProto()}")));
+        () => string.Join("\n", nodes.Select(node => $"{NodeExtension.Of(node).Node.Placement!.State.Problem} {MapOf(node)?.ToProto()}")));
 
     private static bool IsEven(ClusterMap map, GroupSet set) =>
         map.Nodes.Keys.Select(node => map.GroupsOf(set).Count(group => group.HasMember(node))).ToList() is var loads

@@ -24,7 +24,7 @@ public abstract class ReplicatedStateMachine
     protected ReplicatedStateMachine(int version = 1, IStateSerializer? serializer = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(version);
-        Contract = new Contract(GetType(), version, serializer ?? JsonStateSerializer.Default);
+        Contract = new Contract(GetType(), this is ReplicatedEntity, version, serializer ?? JsonStateSerializer.Default);
         Store = new StateStore(this is IStoredOnDisk ? new DiskRows() : new MemoryRows());
         Executor = new Executor(Contract, Store);
     }

@@ -63,8 +63,9 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         {
             var (what, client, askedAt) = asked;
             if (mustWait && !what.Force) continue; // a forced change does not wait behind one that waits for snapshots
-            if (MemberChange.Apply(Decided.Latest, what.Changes, out var refusal) is { } next
-                && (refusal = Objection(what, next)).Length == 0)
+            var next = MemberChange.Apply(Decided.Latest, what.Changes, out var invalid);
+            var refusal = next is null ? new Reconfigured(invalid, null) : Objection(what, next);
+            if (next is not null && refusal is null)
             {
                 mustWait = !what.Force && !next.HasQuorumsOf(Decided.Latest) && !IsOnDisk();
                 if (mustWait) continue;
@@ -73,7 +74,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
             }
             if (!what.Force && AwaitsReports(askedAt)) continue;
             _asked.Remove(asked);
-            client.Tell(new Reconfigured(refusal, null));
+            client.Tell(refusal!);
         }
         return null;
     }
@@ -83,31 +84,34 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         && Decided.Latest.Ids.Any(node => node != context.Self && !IsHeard(node));
 
     // Only a forced change may stop the cluster, or do what cannot be taken back.
-    private string Objection(Reconfigure what, Configuration next)
+    private Reconfigured? Objection(Reconfigure what, Configuration next)
     {
-        if (what.IfVersion is { } version && version != Decided.Latest.Version) return $"configuration {version} is not the latest";
+        if (what.IfVersion is { } version && version != Decided.Latest.Version)
+            return new($"configuration {version} is not the latest", null);
         var promotions = what.Changes.Where(c => c.Kind == MemberChangeKind.Promote).Select(c => c.Node).ToList();
         // This holds for forced changes too. The node will come with an empty disk, and nobody could tell whether that had forgotten a
         // vote.
         foreach (var promoted in promotions)
             if (next.Find(promoted)?.Disk == DiskId.None && Decided.Latest.Members.Any(m => m.Disk != DiskId.None))
-                return $"the disk of node {promoted} is not known yet: start the node first";
-        if (what.Force || next.HasQuorumsOf(Decided.Latest)) return "";
+                return Temporary($"the disk of node {promoted} is not known yet: start the node first");
+        if (what.Force || next.HasQuorumsOf(Decided.Latest)) return null;
         // Released versions of `akkapaxos member` retry on "is not known yet", "nothing is heard of" and "slots behind".
         foreach (var promoted in promotions)
         {
             if (promoted == context.Self || next.Find(promoted) is not { Disk: var disk }) continue;
             if (!IsHeard(promoted) || (disk != DiskId.None && _heard[promoted].Progress.Disk != disk))
-                return $"nothing is heard of node {promoted}: it must be reachable and caught up to be promoted";
+                return Temporary($"nothing is heard of node {promoted}: it must be reachable and caught up to be promoted");
             if (Behind(promoted) is var behind && behind > 2 * context.Settings.Window)
-                return $"node {promoted} is {behind} slots behind: it must catch up to be promoted";
+                return Temporary($"node {promoted} is {behind} slots behind: it must catch up to be promoted");
         }
         // A vote from another disk than the configuration names would not count.
         HashSet<NodeId> heard = [context.Self, .. _heard.Keys.Where(n => IsHeard(n) && next.Counts(n, _heard[n].Progress.Disk))];
         return next.Phase1.IsMetBy(heard) && next.Phase2.IsMetBy(heard)
-            ? ""
-            : $"no {next.Quorums.One} would be left: of voters {string.Join(", ", next.Voters)}, nothing is heard of "
-                + $"{string.Join(", ", next.Voters.Where(v => !heard.Contains(v)))}, or its disk differs from the recorded one";
+            ? null
+            : Temporary($"no {next.Quorums.One} would be left: of voters {string.Join(", ", next.Voters)}, nothing is heard of "
+                + $"{string.Join(", ", next.Voters.Where(v => !heard.Contains(v)))}, or its disk differs from the recorded one");
+
+        static Reconfigured Temporary(string why) => new(why, null) { Code = RefusalCode.Temporary };
     }
 
     /// <summary>Whether a quorum of today's voters has in snapshots what was decided before they voted.</summary>

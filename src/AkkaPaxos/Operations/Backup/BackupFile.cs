@@ -20,18 +20,17 @@ internal sealed class BackupFile : IStateSource, IDisposable
     private const int EtcdPage = 512;
 
     private readonly FileStream _file;
-    private readonly string _path;
     private readonly CancellationToken _cancellationToken;
     private readonly byte[] _buffer = new byte[StateSnapshot.ChunkBytes];
     private readonly XxHash128 _hash = new();
     private readonly Dictionary<string, long> _offsets = [];
 
     private BackupFile(FileStream file, string path, CancellationToken cancellationToken) =>
-        (_file, _path, _cancellationToken) = (file, path, cancellationToken);
+        (_file, Location, _cancellationToken) = (file, path, cancellationToken);
 
     public BackupInfo Info { get; private set; } = null!; // Open sets it
 
-    public string Location => _path;
+    public string Location { get; }
 
     public IReadOnlyList<string> Groups => [.. Info.Groups.Select(group => group.Name)];
 
@@ -40,7 +39,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
     public NodeId? Survivor => null;
 
     public IReadOnlyList<string> Warnings =>
-        Info.Consistency == BackupConsistency.PossiblyStale ? [$"{_path} is {BackupText.PossiblyStale}"] : [];
+        Info.Consistency == BackupConsistency.PossiblyStale ? [$"{Location} is {BackupText.PossiblyStale}"] : [];
 
     public SourceGroup Read(string group)
     {
@@ -161,12 +160,12 @@ internal sealed class BackupFile : IStateSource, IDisposable
         Read(1);
         while (BinaryPrimitives.ReadInt32LittleEndian(Read(sizeof(int)).Span) is var length and not StateStream.End)
             yield return Read(length);
-        if (Convert.ToHexStringLower(hash.GetCurrentHash()) != group.Checksum) throw Damaged(_path);
+        if (Convert.ToHexStringLower(hash.GetCurrentHash()) != group.Checksum) throw Damaged(Location);
 
         ReadOnlyMemory<byte> Read(int length)
         {
             _cancellationToken.ThrowIfCancellationRequested();
-            if (length < 0 || length > end - offset) throw Damaged(_path);
+            if (length < 0 || length > end - offset) throw Damaged(Location);
             if (part.Length < length) part = new byte[length];
             try
             {
@@ -175,7 +174,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
             }
             catch (IOException e)
             {
-                throw new BackupException($"{_path} cannot be read: {e.OneLine()}");
+                throw new BackupException($"{Location} cannot be read: {e.OneLine()}");
             }
             offset += length;
             hash.Append(part.AsSpan(0, length));
@@ -190,17 +189,17 @@ internal sealed class BackupFile : IStateSource, IDisposable
         var states = Enumerable.Range(0, Math.Max(1, entries.Count)).Select(_ => VerifyState()).ToList();
         if (header?.Format == BackupHeader.CurrentFormat) VerifyChecksum(_hash);
         else if (header is not null && _file.Position < _file.Length) VerifyEtcdTrailer();
-        if (_file.Position != _file.Length) throw Damaged(_path);
+        if (_file.Position != _file.Length) throw Damaged(Location);
 
         var groups = new List<BackupGroupInfo>();
         foreach (var (index, (offset, bytes, checksum)) in states.Index())
         {
             var (slotOut, label) = ReadFirstPart(offset);
             if (header?.Slot is { } slot && slot != slotOut)
-                throw new BackupException($"{_path} has slot {slot} in its header, but contains slot {slotOut}");
+                throw new BackupException($"{Location} has slot {slot} in its header, but contains slot {slotOut}");
             var entry = entries.ElementAtOrDefault(index);
             groups.Add(new BackupGroupInfo(entry?.Name ?? label, entry?.StateMachine, slotOut, bytes, checksum));
-            if (!_offsets.TryAdd(groups[^1].Name, offset)) throw new BackupException($"{_path} has group {groups[^1].Name} twice");
+            if (!_offsets.TryAdd(groups[^1].Name, offset)) throw new BackupException($"{Location} has group {groups[^1].Name} twice");
         }
         Info = new BackupInfo(groups, header is { PossiblyStale: false } ? BackupConsistency.Linearizable : BackupConsistency.PossiblyStale,
             header?.Created)
@@ -216,7 +215,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
         _file.Position = 0;
         // The magic number of bbolt, etcd's database, follows the header of its first page.
         if (start.Length >= 20 && BinaryPrimitives.ReadUInt32LittleEndian(start[16..]) == 0xED0CDAED)
-            throw new BackupException($"{_path} is an etcd snapshot, which this program cannot read: start etcd from it, and copy its "
+            throw new BackupException($"{Location} is an etcd snapshot, which this program cannot read: start etcd from it, and copy its "
                 + "data with `akkapaxos import --from http://HOST:2379`");
         if (start is [StateStream.Parts, ..]) return null;
         using var line = new MemoryStream();
@@ -228,9 +227,9 @@ internal sealed class BackupFile : IStateSource, IDisposable
             { Format: BackupHeader.SingleGroupFormat, Group: not null, Groups: null } single => single,
             { Format: BackupHeader.CurrentFormat, Groups: [_, ..] groups } current when groups.All(g => g?.Name is not null) => current,
             { Format: not (BackupHeader.SingleGroupFormat or BackupHeader.CurrentFormat) and var format } => throw new BackupException(
-                $"{_path} has unsupported snapshot format {format}; use the release that saved it"),
+                $"{Location} has unsupported snapshot format {format}; use the release that saved it"),
             _ => throw new BackupException(
-                $"{_path} is not a snapshot: the header line is missing or invalid; create a snapshot with `akkapaxos snapshot save`"),
+                $"{Location} is not a snapshot: the header line is missing or invalid; create a snapshot with `akkapaxos snapshot save`"),
         };
     }
 
@@ -238,10 +237,10 @@ internal sealed class BackupFile : IStateSource, IDisposable
     private (long Offset, long Bytes, string Checksum) VerifyState()
     {
         var (offset, hash) = (_file.Position, new XxHash128());
-        if (ReadHashed(1, hash)[0] != StateStream.Parts) throw Damaged(_path);
+        if (ReadHashed(1, hash)[0] != StateStream.Parts) throw Damaged(Location);
         while (BinaryPrimitives.ReadInt32LittleEndian(ReadHashed(sizeof(int), hash)) is var length and not StateStream.End)
         {
-            if (length < 0) throw Damaged(_path);
+            if (length < 0) throw Damaged(Location);
             while (length > 0) length -= ReadHashed(Math.Min(length, _buffer.Length), hash).Length;
         }
         var checksum = VerifyChecksum(hash);
@@ -252,18 +251,18 @@ internal sealed class BackupFile : IStateSource, IDisposable
     {
         var expected = hash.GetCurrentHash();
         return ReadHashed(StateStream.ChecksumSize, null).SequenceEqual(expected) ? Convert.ToHexStringLower(expected)
-            : throw Damaged(_path);
+            : throw Damaged(Location);
     }
 
     // etcdctl saves padding up to a whole page, and then the SHA-256 of everything.
     private void VerifyEtcdTrailer()
     {
-        if (_file.Length % EtcdPage != SHA256.HashSizeInBytes || _file.Length - _file.Position > 2 * EtcdPage) throw Damaged(_path);
+        if (_file.Length % EtcdPage != SHA256.HashSizeInBytes || _file.Length - _file.Position > 2 * EtcdPage) throw Damaged(Location);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         _file.Position = 0;
         while (_file.Length - SHA256.HashSizeInBytes - _file.Position is > 0 and var left)
             hash.AppendData(ReadHashed((int)Math.Min(left, _buffer.Length), null));
-        if (!ReadHashed(SHA256.HashSizeInBytes, null).SequenceEqual(hash.GetHashAndReset())) throw Damaged(_path);
+        if (!ReadHashed(SHA256.HashSizeInBytes, null).SequenceEqual(hash.GetHashAndReset())) throw Damaged(Location);
     }
 
     private ReadOnlySpan<byte> ReadHashed(int length, XxHash128? hash)
@@ -285,11 +284,11 @@ internal sealed class BackupFile : IStateSource, IDisposable
         {
             var state = State.Parser.ParseFrom(part);
             return state is { Version: > 0, SlotOut: > 0 } ? (state.SlotOut, SnapshotLabel.Parser.ParseFrom(part).Group)
-                : throw new BackupException($"{_path} cannot be restored: it does not begin with a replica's state");
+                : throw new BackupException($"{Location} cannot be restored: it does not begin with a replica's state");
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new BackupException($"{_path} cannot be restored: a replica's snapshot cannot be parsed: {e.Message}");
+            throw new BackupException($"{Location} cannot be restored: a replica's snapshot cannot be parsed: {e.Message}");
         }
     }
 

@@ -31,6 +31,8 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
     /// <summary>A source that outwaits a reader whose destination is slow.</summary>
     public static Props Props(PaxosNode node) => Akka.Actor.Props.Create(typeof(BackupSource), node, BackupWriter.WriteTimeout * 1.25);
 
+    public static IActorRef At(ExtendedActorSystem system, string address) => system.Provider.ResolveActorRef($"{address}/user/{Name}");
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -83,7 +85,7 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
     }
 
     /// <summary>One captured state. At most one task at a time encodes it.</summary>
-    private sealed class Transfer(Paxos group, ReadBackup request, Address reader, long pageBytes)
+    private sealed class Transfer(GroupRuntime group, ReadBackup request, Address reader, long pageBytes)
     {
         private readonly CancellationTokenSource _released = new();
         private IEnumerator<ReadOnlyMemory<byte>>? _chunks;

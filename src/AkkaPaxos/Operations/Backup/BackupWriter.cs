@@ -61,20 +61,20 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
     // A restored cluster places its groups afresh, so the placement group is left out.
     private IEnumerable<(string? Set, IGroupReader Reader)> Configured(PaxosNode node) =>
-        from paxos in node.AllGroups
-        let settings = paxos.Settings
+        from runtime in node.AllGroups
+        let settings = runtime.Settings
         where settings.Placed?.Name != ClusterMap.PlacementGroup
         select (settings.PartOf, settings.Placed is { } placed
             ? (IGroupReader)new PlacedGroupReader(node, new(settings.Group, settings.StateMachineName), () => placed.View,
                 settings.CallTimeout, consistency, cancellationToken)
-            : new LocalGroupReader(paxos, consistency, cancellationToken));
+            : new LocalGroupReader(runtime, consistency, cancellationToken));
 
     // Other nodes may run entities that this one does not know.
     private IEnumerable<(string? Set, IGroupReader Reader)> OnlyInPlacement(PaxosNode node)
     {
         if (node.Placement is not { State.Map: { } map } placement) yield break;
         var own = node[ClusterMap.PlacementGroup].Settings;
-        foreach (var set in map.UsedSets.Where(set => set.Name != own.Group && !node.Entities.ContainsKey(set.Name)))
+        foreach (var set in map.UsedSets.Where(set => set.Name != own.Group && node.Settings.Groups.All(group => group.PartOf != set.Name)))
             if (map.GroupsOf(set).Any(group => group.Stage == GroupStage.Established))
                 foreach (var name in set.GroupNames)
                     yield return (set.Name,
@@ -115,15 +115,8 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
     private async Task WriteAsync(ReadOnlyMemory<byte> bytes)
     {
         _hash.Append(bytes.Span);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(WriteTimeout);
-        try
-        {
-            await destination.WriteAsync(bytes, deadline.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-        {
+        var write = Deadline.TryAsync(cancel => destination.WriteAsync(bytes, cancel).AsTask(), WriteTimeout, cancellationToken);
+        if (!await write.ConfigureAwait(false))
             throw new BackupException($"the backup was abandoned: its destination accepted no data for {WriteTimeout.TotalSeconds} s");
-        }
     }
 }

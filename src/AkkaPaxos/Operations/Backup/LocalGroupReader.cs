@@ -5,15 +5,14 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Node;
 
 /// <summary>Reads a group from this node's own replica.</summary>
-internal sealed class LocalGroupReader(Paxos group, BackupConsistency consistency, CancellationToken cancellationToken) : IGroupReader
+internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency consistency, CancellationToken cancellationToken)
+    : IGroupReader
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     private IActorRef? _passed; // the replica that has passed the barrier
 
     public BackupHeader.Entry Group => new(group.Settings.Group, group.Settings.StateMachineName);
-
-    private IActorRef Replica => group.Peers.Replica(group.Settings.NodeId);
 
     public async Task PassBarrierAsync()
     {
@@ -26,8 +25,8 @@ internal sealed class LocalGroupReader(Paxos group, BackupConsistency consistenc
             for (; ; await Task.Delay(RetryInterval, deadline).ConfigureAwait(false))
             {
                 group.ThrowIfStopped();
-                var replica = Replica;
-                var answer = await Paxos.Ask<QueryResponse>(replica, probe, deadline).ConfigureAwait(false);
+                var replica = group.Replica;
+                var answer = await group.Ask<QueryResponse>(replica, probe, deadline).ConfigureAwait(false);
                 if (answer?.Results[0].Status == QueryStatus.Ok) return replica;
             }
         }).ConfigureAwait(false);
@@ -45,7 +44,7 @@ internal sealed class LocalGroupReader(Paxos group, BackupConsistency consistenc
     {
         var state = await WithDeadlineAsync(group.Snapshot).ConfigureAwait(false);
         // A replica that has restarted since the barrier may be at an earlier slot.
-        return Replica.Equals(_passed) ? state with { Chunks = Guarded(state.Chunks) }
+        return group.Replica.Equals(_passed) ? state with { Chunks = Guarded(state.Chunks) }
             : throw Failure("its replica restarted during the backup; try again");
     }
 

@@ -116,14 +116,14 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
     {
         var (view, self) = (locate(), node.Settings.NodeId);
         if (view.Record is not { Stage: GroupStage.Established } record)
-            return view.IsUnmanaged ? [At(self, node.Settings.Shared.Address, 0)] : [];
+            return view.IsUnmanaged ? [At(self, node.Settings.Address, 0)] : [];
         // A voter that is moving away would delete its files during the transfer.
         return record.Voters.OrderBy(id => id != self && view.Unreachable.Contains(id))
             .ThenBy(id => (!record.Target.Contains(id), id != _preferred, id != record.Leader))
             .Select(id => At(id, view.Nodes[id].Address, record.Identity));
 
         Voter At(NodeId id, string address, ulong identity) =>
-            new(id, node.Placement!.BackupSourceAt(address), new ReadBackup(_transfer, group.Name, identity, consistency, page));
+            new(id, BackupSource.At(node.System, address), new ReadBackup(_transfer, group.Name, identity, consistency, page));
     }
 
     /// <summary>Repeats the request, which may be lost, at growing intervals.</summary>

@@ -24,11 +24,11 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="BackupException">The node has no disk, or its directory is not empty.</exception>
     public RestoreTarget(Config config, NodeSettings node, RestoreOptions options, CancellationToken cancellationToken)
     {
-        Folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(node.Shared.DataDirectory));
+        Folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(node.DataDirectory));
         _config = Durability.IsAkkasDefault(config) ? NodeStorage.WithOwnStores(config, Folder) : config;
         (_node, _options, _cancellationToken) = (node, options, cancellationToken);
         (_owner, _mark) = (new FolderOwner(Folder), Path.Combine(Folder, DataFolder.RestoreMarkName));
-        if (node.Shared.IsInMemory || Durability.Unopened(_config).Level == DurabilityLevel.InMemory)
+        if (node.IsInMemory || Durability.Unopened(_config).Level == DurabilityLevel.InMemory)
             throw BackupException.Usage(
                 "akkapaxos.durability = memory: an in-memory node reads nothing from disk, so it cannot be restored");
     }
@@ -124,7 +124,7 @@ internal sealed class RestoreTarget : IDisposable
         _cancellationToken.ThrowIfCancellationRequested();
         File.Delete(_mark);
         DiskSync.SyncDirectory(Folder);
-        var setting = _node.Shared.DataDirectory;
+        var setting = _node.DataDirectory;
         var location = Path.IsPathFullyQualified(setting) ? $"start the node with akkapaxos.data-directory = {Folder}"
             : $"warning: the data directory {setting} is relative, so the node finds this data only if it starts in "
                 + $"{Environment.CurrentDirectory}; otherwise (under systemd, for example) set akkapaxos.data-directory = {Folder}";

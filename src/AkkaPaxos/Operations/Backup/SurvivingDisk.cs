@@ -26,7 +26,6 @@ internal sealed class SurvivingDisk : IDisposable
     private OfflineStores _stores = null!; // Open sets it
     private FileStream? _lock;
     private string? _copy;
-    private NodeId _owner;
 
     private SurvivingDisk(string folder, CancellationToken cancellationToken) =>
         (Location, _cancellationToken) = (folder, cancellationToken);
@@ -37,7 +36,7 @@ internal sealed class SurvivingDisk : IDisposable
 
     public IReadOnlyList<string> GroupsElsewhere { get; private set; } = [];
 
-    public NodeId Owner => _owner;
+    public NodeId Owner { get; private set; }
 
     public IReadOnlyList<string> Warnings => _warnings;
 
@@ -60,7 +59,7 @@ internal sealed class SurvivingDisk : IDisposable
             // Earlier releases listed only their first group.
             var listed = disk.ReadOwner();
             var candidates = listed.Union(node.Groups.Select(group => group.Group)).ToList();
-            disk.RequireOutside(node.Shared.DataDirectory);
+            disk.RequireOutside(node.DataDirectory);
             disk.OpenJournal(candidates);
             if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup)) disk.KeepCurrentReplicas(listed);
             return disk;
@@ -132,7 +131,7 @@ internal sealed class SurvivingDisk : IDisposable
     private IReadOnlyList<string> ReadOwner()
     {
         using var folder = DataFolder.Take(_copy!, null);
-        if ((_owner = folder.Owner) != NodeId.None) return folder.Groups;
+        if ((Owner = folder.Owner) != NodeId.None) return folder.Groups;
         throw Directory.GetDirectories(Location, "node-*") is [var inner, ..]
             ? BackupException.Usage($"--from: {Location} is not a node's data directory; did you mean {inner}?")
             : Directory.GetFileSystemEntries(Location) is [] ? new BackupException($"--from: {Location} is empty; check its path and mount")
@@ -162,7 +161,7 @@ internal sealed class SurvivingDisk : IDisposable
         if (DiskFolder.HasSegments(log)) UseIfNotEmpty(stores, candidates);
         if (File.Exists(sql)) UseIfNotEmpty(SqlJournalIn(_copy!).WithFallback(stores), candidates);
         if (Groups.Count == 0)
-            throw new BackupException($"{Location} has no journal with data of node {_owner}; a journal in a database server or in your "
+            throw new BackupException($"{Location} has no journal with data of node {Owner}; a journal in a database server or in your "
                 + "own plugin cannot be recovered, so restore a backup instead");
     }
 
@@ -184,14 +183,14 @@ internal sealed class SurvivingDisk : IDisposable
         var map = ReadPlacement();
         var placed = (map?.Groups.Keys ?? []).Union(listed.Union(Groups).Where(MayBePlaced)).Except([ClusterMap.PlacementGroup]).ToList();
         GroupsElsewhere = placed.FindAll(group => !Groups.Contains(group) || !IsVoter(ReadDisk(group))
-            || map?.Groups.GetValueOrDefault(group)?.Departures.ContainsKey(_owner) == true);
+            || map?.Groups.GetValueOrDefault(group)?.Departures.ContainsKey(Owner) == true);
         Groups = [.. Groups.Except([.. GroupsElsewhere, ClusterMap.PlacementGroup])];
 
         // The saved placement may be older than a set, so every group with a number counts.
         static bool MayBePlaced(string group) => group.LastIndexOf('-') is > 0 and var dash && int.TryParse(group.AsSpan(dash + 1), out _);
 
         bool IsVoter(DiskMemory disk) =>
-            disk is { IsMember: true, Own: { } own } && (disk.Configurations?.Latest ?? disk.Founding)?.Counts(_owner, own.Disk) != false;
+            disk is { IsMember: true, Own: { } own } && (disk.Configurations?.Latest ?? disk.Founding)?.Counts(Owner, own.Disk) != false;
     }
 
     private ClusterMap? ReadPlacement()
@@ -231,7 +230,7 @@ internal sealed class SurvivingDisk : IDisposable
     {
         try
         {
-            var (disk, acceptor, replica) = (ReadDisk(group), new DurableAcceptorState(_owner), IdOf(group, "replica"));
+            var (disk, acceptor, replica) = (ReadDisk(group), new DurableAcceptorState(Owner), IdOf(group, "replica"));
             if (disk.Variant != "")
                 throw new BackupException($"group {group} of {Location} was written by the protocol variant {disk.Variant}, whose "
                     + "acknowledged writes recovery could lose; keep the directory, and restore a backup instead");
@@ -255,7 +254,7 @@ internal sealed class SurvivingDisk : IDisposable
             var files = Path.Combine(Location, $"{DataFolder.StateName}{disk.Own?.Disk}");
             return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
             {
-                Owner = _owner,
+                Owner = Owner,
                 Acceptor = acceptor,
                 ExecutedBelow = Math.Max(executedBelow, acceptor.Executions.Digests.Keys.LastOrDefault()),
                 Members = disk.Configurations?.Latest,
@@ -287,7 +286,7 @@ internal sealed class SurvivingDisk : IDisposable
         }
     }
 
-    private string IdOf(string group, string role) => RoleContext.PersistenceId(group, _owner, role);
+    private string IdOf(string group, string role) => RoleContext.PersistenceId(group, Owner, role);
 
     private BackupException Unreadable(Exception cause, string? group = null) =>
         new($"{(group is null ? "" : $"group {group} of ")}{Location} cannot be read: "

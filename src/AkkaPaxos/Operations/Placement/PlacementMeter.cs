@@ -10,11 +10,10 @@ internal sealed class PlacementMeter : IDisposable
 {
     private readonly Meter _meter;
 
-    public PlacementMeter(PaxosPlacement placement)
+    public PlacementMeter(int id, Func<CancellationToken, Task<PlacementStatus>> getStatus)
     {
-        var id = placement.Node.Settings.NodeId.Value;
         _meter = new Meter(PaxosMeter.Name, null, [PaxosMeter.NodeTag(id)]);
-        var status = new CachedReading<PlacementStatus>(async cancel => await placement.GetStatusAsync(cancel).ConfigureAwait(false));
+        var status = new CachedReading<PlacementStatus>(getStatus);
         Gauge("akkapaxos.placement.groups.held", "placed groups of which this node is a member",
             s => s.Nodes.FirstOrDefault(node => node.Id == s.Node)?.Groups ?? 0);
         Gauge("akkapaxos.placement.groups.moving", "groups of the cluster in which a replica is joining or leaving",

@@ -54,33 +54,32 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         : map.Groups.Values.Any(group => group is { Stage: GroupStage.Established, Name: not ClusterMap.PlacementGroup }) ? null
         : state.Problem ?? new Capacity(map, _ => NodeHealth.Reachable).Problems().FirstOrDefault() ?? "the groups are being created";
 
-    private static async Task<(string? NotReady, string? Warning)> ExamineAsync(Paxos group, AgentState state,
+    private static async Task<(string? NotReady, string? Warning)> ExamineAsync(GroupRuntime group, AgentState state,
         CancellationToken cancellationToken)
     {
-        var status = await group.Status(cancellationToken).ConfigureAwait(false);
-        var isChanging = group.Settings.Placed!.View.Record is { } record && (record.IsMoving || record.Settled < record.Configuration);
-        var why = (group.Failed.IsCompletedSuccessfully ? group.Failed.Result.Message : null)
-            ?? (isChanging ? status with { IsReconfiguring = false } : status).NotReady
-            ?? (group.Settings.Roles.Contains("replica") ? await group.ProbeReadiness(cancellationToken).ConfigureAwait(false) : null);
+        var wasChanging = IsChanging();
+        var (status, readFailure) = await Readiness.ExamineAsync(group, cancellationToken).ConfigureAwait(false);
+        var why = group.Failed.IsCompletedSuccessfully ? group.Failed.Result.Message
+            : (wasChanging || IsChanging() ? status with { IsReconfiguring = false } : status).NotReady ?? readFailure;
         // A move may have taken the group away meanwhile.
-        if (why is null || !IsNeeded(group.Settings.Placed, status.NodeId)) return (null, InGroup(status.Warning));
+        if (why is null || !IsNeeded(group.Settings.Placed!, status.NodeId)) return (null, InGroup(status.Warning));
         // No call waits for the placement group, so only a replica that lags behind a working one holds up a restart.
         return status.Group != ClusterMap.PlacementGroup
             || (state.Problem is null && await AnswersAsync(group, cancellationToken).ConfigureAwait(false))
             ? (InGroup(why), null) : (null, InGroup(why));
 
+        bool IsChanging() => group.Settings.Placed!.View.Record is { } record && (record.IsMoving || record.Settled < record.Configuration);
+
         string? InGroup(string? text) => text is null ? null : $"group {status.Group}: {text}";
     }
 
-    private static async Task<bool> AnswersAsync(Paxos placementGroup, CancellationToken cancellationToken)
+    private static async Task<bool> AnswersAsync(GroupRuntime placementGroup, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ReadTimeout);
         try
         {
             var query = new Placement.Proto.Read { Since = long.MaxValue }.ToByteArray();
-            await placementGroup.Query(query, serializable: false, timeout.Token).ConfigureAwait(false);
-            return true;
+            return await Deadline.TryAsync(cancel => placementGroup.Session.Query(query, serializable: false, cancel), ReadTimeout,
+                cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is PaxosException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {

@@ -23,10 +23,6 @@ internal sealed class NodeReplacement(NodeId old, NodeId fresh, string address, 
     private readonly ConcurrentDictionary<string, bool> _replaced = [];
     private readonly Lock _reporting = new();
 
-    /// <summary>Whether a refusal by <see cref="MultiPaxos.Reconfigurations"/> ends once the nodes run and have caught up.</summary>
-    public static bool IsTemporary(string refusal) =>
-        ((string[])["nothing is heard of", "slots behind", "is not known yet"]).Any(refusal.Contains);
-
     /// <summary>Whether two addresses have the same host and port. Gateways also accept an address as an HTTP URL.</summary>
     public static bool IsSameAddress(string first, string second) =>
         UriOf(first) is { } a && UriOf(second) is { } b && a.Port == b.Port && a.Host.Equals(b.Host, StringComparison.OrdinalIgnoreCase);

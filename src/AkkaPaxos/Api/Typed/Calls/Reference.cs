@@ -91,7 +91,7 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
     {
         var problem = $"idempotency key \"{call.IdempotencyKey}\" was already used for a {call.Name} with other properties";
         if (options is { RefuseReusedKey: true }) throw new CommandRefusedException($"{problem}; use a new key");
-        group.Logger.Warning("{0}, whose result is returned; scope keys by caller, and set RefuseReusedKey",
+        group.Runtime.Logger.Warning("{0}, whose result is returned; scope keys by caller, and set RefuseReusedKey",
             problem.ReplaceLineEndings(" "));
     }
 }
@@ -160,7 +160,7 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
         protected override async ValueTask<long?> FenceAsync(Proto.Call call, Paxos group, long epoch, CancellationToken cancellationToken)
         {
             var first = entities.Groups[0];
-            if (!first.MasterLease.IsWanted || group.MasterLease.IsWanted) return epoch;
+            if (!first.Runtime.MasterLease.IsWanted || group.Runtime.MasterLease.IsWanted) return epoch;
             await first.Submit(new Proto.Call { Groups = call.Groups }.ToByteArray(), epoch, cancellationToken).ConfigureAwait(false);
             call.MasterEpoch = epoch;
             return null;

@@ -5,7 +5,7 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>What the constructor of a <see cref="ReplicatedStateMachine"/> declares: collections, handlers and upgrade steps.</summary>
 /// <remarks>It does not change after the first lookup, so any thread may then read it.</remarks>
-internal sealed class Contract(Type machine, int version, IStateSerializer serializer)
+internal sealed class Contract(Type machine, bool isEntity, int version, IStateSerializer serializer)
 {
     private readonly Dictionary<string, Handler> _byName = [];
     private readonly Dictionary<Type, Handler> _byType = [];
@@ -18,7 +18,7 @@ internal sealed class Contract(Type machine, int version, IStateSerializer seria
 
     public Type Machine => machine;
 
-    public bool IsEntity { get; } = machine.IsAssignableTo(typeof(ReplicatedEntity));
+    public bool IsEntity => isEntity;
 
     /// <summary>The highest supported version.</summary>
     public int Version => version;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Threading.Channels;
 using Akka.Event;
-using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -30,7 +29,7 @@ internal sealed class TimerService : IAsyncDisposable
         _running = Task.WhenAll(Task.Run(() => RepeatAsync(WatchAsync)), Task.Run(() => RepeatAsync(FireWhenDueAsync)));
     }
 
-    private long Now => _group.Now.ToUnixTimeMilliseconds();
+    private long Now => _group.Runtime.Now.ToUnixTimeMilliseconds();
 
     public async ValueTask DisposeAsync()
     {
@@ -89,16 +88,14 @@ internal sealed class TimerService : IAsyncDisposable
 
     private async Task<bool> IsLeaderAsync()
     {
-        var self = _group.Settings.NodeId;
-        var replica = await Paxos.Ask<ReplicaStatus>(_group.Peers.Replica(self), GetReplicaStatus.Instance, _stop.Token)
-            .ConfigureAwait(false);
-        return replica is { IsLed: true } && replica.Ballot.Leader == self;
+        var replica = await _group.Runtime.AskReplica(_stop.Token).ConfigureAwait(false);
+        return replica is { IsLed: true } && replica.Ballot.Leader == _group.Settings.NodeId;
     }
 
     // Returns whether any timer fired.
     private async Task<bool> FireDueAsync()
     {
-        var due = await _group.Query(DueTimers.Query(_group.Now), serializable: true, _stop.Token).ConfigureAwait(false);
+        var due = await _group.Query(DueTimers.Query(_group.Runtime.Now), serializable: true, _stop.Token).ConfigureAwait(false);
         return (await Task.WhenAll(DueTimers.Parse(due).Select(FireAsync)).ConfigureAwait(false)).Contains(true);
     }
 
@@ -106,7 +103,8 @@ internal sealed class TimerService : IAsyncDisposable
     {
         var reply = Proto.Reply.Parser.ParseFrom((await _group.Submit(timer.ToByteArray(), _stop.Token).ConfigureAwait(false)).Span);
         if (reply.Status == Proto.Status.Threw)
-            _group.Logger.Error(Replies.ExceptionOf(reply), "in group {0}, command {1} of timer \"{2}\"{3} threw and was rolled back: {4}",
+            _group.Runtime.Logger.Error(Replies.ExceptionOf(reply),
+                "in group {0}, command {1} of timer \"{2}\"{3} threw and was rolled back: {4}",
                 _group.Settings.Group, timer.Name, timer.Timer, timer.Entity.Length > 0 ? $" of entity \"{timer.Entity}\"" : "",
                 reply.Message);
         return reply is { Status: not Proto.Status.Refused, Groups: 0 };

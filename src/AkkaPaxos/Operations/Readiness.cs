@@ -1,0 +1,21 @@
+namespace AkkaPaxos.Node;
+
+/// <summary>Whether a group lets a rolling restart continue: this node must vote, and have executed every acknowledged write.</summary>
+/// <param name="Status">The node's status in the group.</param>
+/// <param name="ReadFailure">Why a linearizable read failed; null if it succeeded, or none was needed.</param>
+internal sealed record Readiness(NodeStatus Status, string? ReadFailure = null)
+{
+    /// <summary>Why the node is not ready; null if it is.</summary>
+    public string? NotReady => Status.NotReady ?? ReadFailure;
+
+    public static async Task<Readiness> ExamineAsync(GroupRuntime group, CancellationToken cancellationToken)
+    {
+        var status = await group.Status(cancellationToken).ConfigureAwait(false);
+        // A node without a replica only votes.
+        if (status.Problem is not null || !group.Settings.Roles.Contains("replica")) return new(status);
+        // Health checks would otherwise wake all of a node's groups every few seconds. A quiescent group has a leader and nothing to catch
+        // up on, and wakes within 1.5 s if a member falls silent.
+        if (group.Ticks.IsQuiescent && group.Node.Groups.Count > 1) return new(status);
+        return new(status, await group.ProbeRead(cancellationToken).ConfigureAwait(false));
+    }
+}
