@@ -29,7 +29,7 @@ internal sealed class ClientUrls(NodeId self, Membership membership)
     /// <summary>Learns the URLs in a member's hello.</summary>
     public void Learn(Hello hello)
     {
-        if (hello.ClientUrl.Length > 0 && !IsRemoved(hello.From)) _urls[hello.From] = hello.ClientUrl;
+        if (hello.ClientUrl.Length > 0 && !membership.IsRemoved(hello.From)) _urls[hello.From] = hello.ClientUrl;
         foreach (var (node, url) in hello.AbsentClientUrls)
             if (node != self && membership.Latest.Find(node) is not null) _urls.TryAdd(node, url);
     }
@@ -37,7 +37,7 @@ internal sealed class ClientUrls(NodeId self, Membership membership)
     /// <summary>Forgets the URLs of removed members.</summary>
     public void ForgetRemoved()
     {
-        foreach (var node in _urls.Keys.Where(IsRemoved).ToList()) _urls[node] = "";
+        foreach (var node in _urls.Keys.Where(membership.IsRemoved).ToList()) _urls[node] = "";
     }
 
     /// <summary>The known URLs of all members but the given ones.</summary>
@@ -48,6 +48,4 @@ internal sealed class ClientUrls(NodeId self, Membership membership)
     public IEnumerable<PeerClientUrl> NotOn(DiskMemory disk) => All.Where(disk.IsNews);
 
     private IEnumerable<PeerClientUrl> All => _urls.Select(peer => new PeerClientUrl(peer.Key, peer.Value));
-
-    private bool IsRemoved(NodeId node) => membership.Latest.Find(node) is null && membership.History.FindLast(node) is not null;
 }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
@@ -7,75 +6,6 @@ using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
-
-/// <summary>A node tells the other members, at its start and again and again, who it is and which members it knows.</summary>
-/// <param name="From">The node's number.</param>
-/// <param name="Address">Its address.</param>
-/// <param name="Members">The members that it knows, by number.</param>
-/// <param name="Problem">What keeps it from its work, in one line; empty where nothing does.</param>
-/// <param name="Disk">What it says of its disk, which every node does.</param>
-/// <param name="ClientUrl">Where it serves clients; empty where it does not say.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Members, string Problem,
-    DiskClaim? Disk = null, string ClientUrl = "") : IPaxosMessage
-{
-    /// <summary>Whether it reads values with a <see cref="Stamp"/>; release a534204 says nothing of it.</summary>
-    public bool ReadsStamps { get; init; }
-
-    /// <summary>The highest protocol version that it supports; null if its release does not report one.</summary>
-    internal ProtocolVersion? Version { get; init; }
-
-    /// <summary><see cref="Version"/>, or else what the other fields imply.</summary>
-    internal ProtocolVersion Supported => Version ?? (ReadsStamps ? ProtocolVersion.Stamps : ProtocolVersion.Initial);
-
-    /// <summary>Its priority as a leader.</summary>
-    public int LeaderPriority { get; init; } = 1;
-
-    /// <summary>The name of its state machine's class; empty where it does not say.</summary>
-    public string StateMachine { get; init; } = "";
-
-    /// <summary>The client URLs of the members that it does not reach.</summary>
-    internal IReadOnlyList<PeerClientUrl> AbsentClientUrls { get; init; } = [];
-
-    /// <summary>Its release of the state machine; null if it reports none.</summary>
-    internal Release? Release { get; init; }
-
-    /// <summary>Which operations it has executed or left out; null if its release cannot skip any.</summary>
-    internal SkipReport? Skips { get; init; }
-
-    /// <summary>Its clock and globalization mode; null if it reports none.</summary>
-    internal MachineReport? Machine { get; init; }
-}
-
-/// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
-/// <param name="From">The node that refuses.</param>
-/// <param name="Reason">The reason, in one line.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
-
-/// <summary>
-/// The introduction asks its node what the disk says, and is answered with a <see cref="DiskMemory"/> once the disk has been read.
-/// </summary>
-internal sealed record GetDisk : INodeMessage;
-
-/// <summary>The introduction tells its node that it must not run: no majority can acknowledge it, or its release conflicts.</summary>
-internal sealed record TurnedAway(string Reason) : INodeMessage;
-
-/// <summary>Asks the introduction which nodes were heard of lately; answered with <see cref="Seen"/>.</summary>
-internal sealed record GetSeen : INodeMessage;
-
-/// <summary>The nodes that were heard of lately, this one among them.</summary>
-/// <param name="Nodes">The nodes.</param>
-/// <param name="Problems">What keeps some of the other nodes from their work, as they say.</param>
-/// <param name="ClientUrls">Where nodes serve clients, as they last said, also where they are not heard of now.</param>
-internal sealed record Seen(IReadOnlyList<NodeId> Nodes, IReadOnlyDictionary<NodeId, string> Problems,
-    IReadOnlyDictionary<NodeId, string> ClientUrls) : INodeMessage;
-
-/// <summary>The node tells its introduction what to say to the other members.</summary>
-/// <param name="Text">What keeps the node from its work, in one line; null where nothing does.</param>
-/// <param name="IsDiskSound">Whether the node has read all that its roles need from its disk.</param>
-/// <param name="ClientUrl">Where the node serves clients; empty where that is not known.</param>
-internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientUrl = "") : INodeMessage;
 
 /// <summary>
 /// Introduces a node to the other members before its roles run. No two nodes may act under one number, and no node with a disk that has
@@ -100,16 +30,13 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private const int OverdueAfterTicks = 3; // 1 to 1.5 s after a peer's last hello
     // Refusals decide at once where they leave no majority. Otherwise a misconfigured peer has this long to be outvoted.
     private const int GraceTicks = 10;
-    // Members that are started together welcome each other in less time, and nothing need be said.
-    private const int TicksUntilSaid = 6;
+    // Members that are started together acknowledge each other in less time, so nothing is logged.
+    private const int TicksUntilLogged = 6;
     private const int TicksBetweenLines = 120;
-    // Nodes that are there have said hello by then, also where a connection has to be made anew.
+    // Nodes that are there have sent a hello by then, even if they had to reconnect.
     private const int TicksForOthers = 10;
 
-    private sealed class Again
-    {
-        public static readonly Again Instance = new();
-    }
+    private sealed class Again;
 
     private readonly PaxosSettings _settings;
     private readonly Func<NodeId, IActorRef> _others;
@@ -130,13 +57,13 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly HashSet<string> _reported = [];
     private readonly PeerLog _peerLog;
     private Admissibility _verdict;
-    private string? _said;
-    private long _saidAt;
+    private string? _logged;
+    private long _loggedAt;
     private long _tick;
     private long _firstRefusal;
     private bool _isTurnedAway;
     private bool _isQuiescent;
-    private TimeSpan _saidHelloAt;
+    private TimeSpan _sentHelloAt;
     private OwnProblem _own = new(null, false);
 
     /// <param name="settings">The node's settings.</param>
@@ -152,11 +79,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     {
         (_settings, _others, _linkPort, _groupTicks, _livePeers) = (settings, others, linkPort, groupTicks ?? new(), livePeers);
         _disk = new DiskStanding(settings);
-        _screening = new PeerScreening(_disk, fence ?? new PeerFence());
+        _screening = new PeerScreening(settings, _disk, fence ?? new PeerFence());
         (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
         if (releases is not null) _machines = new(settings, isTyped: !releases.Own.Contracts.IsEmpty, Context.System.Scheduler, _log);
         _clientUrls = new ClientUrls(settings.NodeId, settings.Membership);
-        _peerLog = new PeerLog(_log, settings.Membership.Members.Where(m => m.Id != settings.NodeId), Context.System.Scheduler.Now);
+        _peerLog = new PeerLog(_log, Others, Context.System.Scheduler.Now);
     }
 
     /// <summary>See the constructor.</summary>
@@ -177,11 +104,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
-        AgainLater();
+        RepeatHelloLater();
         Context.Parent.Tell(new GetDisk(), Self);
     }
 
-    private void AgainLater() => Timers.StartSingleTimer(Again.Instance, Again.Instance, UntilWelcomed);
+    private void RepeatHelloLater() => Timers.StartSingleTimer(nameof(Again), new Again(), UntilWelcomed);
 
     protected override void OnReceive(object message)
     {
@@ -191,22 +118,23 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 _tick++;
                 if (_isQuiescent) BackdateSilentPeers();
                 if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks.Wake();
-                _isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval, isBusy: Lately().Any(n => _tick - _seenAt[n] > 1));
+                _isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval,
+                    isBusy: Reachable().Any(n => _tick - _seenAt[n] > 1));
                 _screening.ForgetBefore(_tick - SeenForTicks);
                 _clientUrls.ForgetRemoved();
                 RecordClientUrls();
-                SayHello();
-                var reachable = Lately().ToHashSet();
-                if (_settings.Placed is not null) _peerLog.Forget(IsRemoved);
+                SendHello();
+                var reachable = Reachable().ToHashSet();
+                if (_settings.Placed is not null) _peerLog.Forget(_settings.Membership.IsRemoved);
                 _peerLog.Reached(reachable, Context.System.Scheduler.Now);
                 _releases?.Retain(reachable, _tick >= TicksForOthers);
                 Decide();
-                if (_tick >= TicksUntilSaid) SayHowItStands();
+                if (_tick >= TicksUntilLogged) LogVerdict();
                 break;
             case Again:
                 if (IsDecided) break;
-                AgainLater();
-                SayHello();
+                RepeatHelloLater();
+                SendHello();
                 break;
             case AssociationErrorEvent e:
                 if (e.RemoteAddress is not null) _peerLog.ConnectionFailed($"{e.RemoteAddress}", e.Cause.GetBaseException().Message);
@@ -216,13 +144,13 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 _screening.ScreenAll();
                 _clientUrls.Learn(memory);
                 // What the disk has just recorded may be another member's welcome.
-                SayHello();
+                SendHello();
                 Decide();
                 break;
             case Hello hello:
                 Answer(hello);
                 // The answer to this node's own hello comes too soon to cause another.
-                if (_isQuiescent && Context.System.Scheduler.MonotonicClock - _saidHelloAt >= Interval / 2) SayHello();
+                if (_isQuiescent && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2) SendHello();
                 break;
             case Refused refused:
                 if (_refusedBy.TryAdd(refused.From, refused.Reason))
@@ -242,14 +170,12 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             case LinkEstablished link:
                 // Akka.Remote may have dropped the latest hello.
-                if (Others.Any(m => _settings.AddressOf(m) == link.Address)) SayHello();
+                if (Others.Any(m => _settings.AddressOf(m) == link.Address)) SendHello();
                 break;
-            case GetSeen:
-                Sender.Tell(Seen(), Self);
-                break;
+            case GetSeen: Sender.Tell(Seen(), Self); break;
             case AnnounceClientUrl announced:
                 _own = _own with { ClientUrl = announced.Url };
-                SayHello();
+                SendHello();
                 break;
             case OwnProblem own:
                 _disk.IsSound = own.IsDiskSound;
@@ -264,31 +190,28 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     // One that is running but has sent no hello may still be reading its disk, and may know of this node only from its hellos.
     private bool IsSettled => _livePeers is not null && _tick >= TicksForOthers && !_isTurnedAway && _refusedBy.Count == 0
         && _verdict is { MayRun: true, Problem: null } && _own is { Text: null, IsDiskSound: true } && !_screening.Foreign.Any()
-        && Lately().Append(_settings.NodeId).All(node => _settings.Membership.Latest.Find(node) is not null)
-        && Lately().All(node => _serving.Contains(node) && _livePeers.Contains(node))
-        && Others.All(member => !_livePeers.Contains(member.Id) || Lately().Contains(member.Id));
+        && Reachable().Append(_settings.NodeId).All(node => _settings.Membership.Latest.Find(node) is not null)
+        && Reachable().All(node => _serving.Contains(node) && _livePeers.Contains(node))
+        && Others.All(member => !_livePeers.Contains(member.Id) || Reachable().Contains(member.Id));
 
     // The monitor has already waited for them, while no ticks were counted here.
     private void BackdateSilentPeers()
     {
-        foreach (var node in Lately().Where(node => !_livePeers!.Contains(node)).ToList()) _seenAt[node] = _tick - OverdueAfterTicks;
+        foreach (var node in Reachable().Where(node => !_livePeers!.Contains(node)).ToList()) _seenAt[node] = _tick - OverdueAfterTicks;
     }
 
-    private IEnumerable<NodeId> Lately() => _seenAt.Where(s => _tick - s.Value <= SeenForTicks).Select(s => s.Key);
-
-    private bool IsRemoved(NodeId node) =>
-        _settings.Membership.Latest.Find(node) is null && _settings.Membership.History.FindLast(node) is not null;
+    private IEnumerable<NodeId> Reachable() => _seenAt.Where(s => _tick - s.Value <= SeenForTicks).Select(s => s.Key);
 
     private Seen Seen()
     {
-        var lately = Lately().ToList();
+        var lately = Reachable().ToList();
         return new Seen([_settings.NodeId, .. lately], lately.Where(_problems.ContainsKey)
             .ToDictionary(node => node, node => _problems[node]), _clientUrls.Known);
     }
 
-    private void SayHello()
+    private void SendHello()
     {
-        _saidHelloAt = Context.System.Scheduler.MonotonicClock;
+        _sentHelloAt = Context.System.Scheduler.MonotonicClock;
         var hello = new Hello(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "",
             _disk.Claim(), _own.ClientUrl)
         {
@@ -296,12 +219,13 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Version = ClusterVersion.OfThisRelease,
             LeaderPriority = _settings.Protocol.LeaderPriority,
             StateMachine = _settings.StateMachineName,
-            AbsentClientUrls = _clientUrls.Except(Lately()),
+            AbsentClientUrls = _clientUrls.Except(Reachable()),
             Release = _releases?.Own,
             Skips = _skips?.Own,
             Machine = _machines?.Own,
         };
-        foreach (var member in Others.Select(m => m.Id).Concat(Lately().Where(IsRemoved))) _others(member).Tell(hello, Self);
+        foreach (var member in Others.Select(m => m.Id).Concat(Reachable().Where(_settings.Membership.IsRemoved)))
+            _others(member).Tell(hello, Self);
         // Otherwise they would not learn why this node ignores them.
         foreach (var foreign in _screening.Foreign.Where(f => Others.All(m => _settings.AddressOf(m) != f.Address)))
             foreign.Introduction.Tell(hello, Self);
@@ -326,19 +250,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Saw(hello.From);
             return;
         }
-        var reason = known is null
-            ? $"node id {hello.From} is not among the members that node {_settings.NodeId} "
-                + $"knows{(_disk.IsChanged ? $", which are those of configuration {_settings.Membership.Latest.Version}" : "")}; add it "
-                + $"with `akkapaxos member add{(_settings.IsNamedGroup ? $" --group {_settings.Group}" : "")}`"
-                + (_settings.IsNamedGroup ? ", or delete the group from its akkapaxos.groups" : "")
-            : known.Address != hello.Address
-                ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
-            : !IsFounded(hello) && !hello.Members.Select(m => (m.Id, m.Address))
-            .SequenceEqual(_settings.Membership.Members.Select(m => (m.Id, m.Address)))
-            ? $"akkapaxos.members differs from that of node {_settings.NodeId}"
-            // Released programs may change the class of akkapaxos.state-machine node by node, so that only gets a warning.
-            : _settings.IsNamedGroup ? OtherStateMachine(hello)
-            : null;
+        var reason = _screening.WhyRefused(hello, known);
         // A node that was removed long ago still has to learn that from the log.
         var isFormerMember = known is null && _disk.IsOfThisCluster(hello.Disk);
         _screening.Add(hello, Sender, isRefused: reason is not null && !isFormerMember, _tick);
@@ -351,7 +263,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Sender.Tell(new Refused(_settings.NodeId, reason), Self);
             return;
         }
-        if (OtherStateMachine(hello) is { } mismatch && IsFirstReport(mismatch)) _log.Warning("{0}", mismatch);
+        if (_screening.OtherStateMachine(hello) is { } mismatch && IsFirstReport(mismatch)) _log.Warning("{0}", mismatch);
         NoteProblem(hello);
         _clientUrls.Learn(hello);
         RecordClientUrls();
@@ -393,18 +305,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         foreach (var peer in _clientUrls.NotOn(memory)) Context.Parent.Tell(new RecordClientUrl(peer), Self);
     }
 
-    private string? OtherStateMachine(Hello hello) =>
-        hello.StateMachine.Length == 0 || hello.StateMachine == _settings.StateMachineName ? null
-        : $"group {_settings.Group} has the state machine {hello.StateMachine} on node {hello.From}, and {_settings.StateMachineName} on "
-            + $"node {_settings.NodeId}; give it the same state-machine on every node";
-
-    // Once a cluster is founded the log has its members, and the file's do not matter.
-    private bool IsFounded(Hello hello) =>
-        hello.Disk is { Stage: DiskStage.Member } || (hello.Disk is not null && _disk.Memory is { IsMember: true });
-
     private void Saw(NodeId node)
     {
-        if (_isQuiescent && !Lately().Contains(node)) _groupTicks.Wake();
+        if (_isQuiescent && !Reachable().Contains(node)) _groupTicks.Wake();
         _seenAt[node] = _tick;
         _refusedBy.Remove(node);
     }
@@ -434,12 +337,12 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             return;
         }
         if (_disk.Next(_refusedBy.Keys) is { } step) Context.Parent.Tell(step, Self);
-        _disk.Judge(Lately().ToHashSet(), _problems, _tick >= TicksForOthers);
+        _disk.Judge(Reachable().ToHashSet(), _problems, _tick >= TicksForOthers);
         var verdict = _disk.Now.MayRun && _releases?.TryStart() is { } wait ? _disk.Now with { MayRun = false, Problem = wait } : _disk.Now;
         if (verdict != _verdict)
         {
             Context.Parent.Tell(_verdict = verdict, Self);
-            if (verdict.IsOver) SayHowItStands();
+            if (verdict.IsOver) LogVerdict();
         }
         if (IsDecided || _refusedBy.Count == 0) return;
         // The log says whether this node has been removed.
@@ -457,75 +360,15 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     }
 
     // A problem that differs only behind its colon, as members come and go, is logged once a minute at most.
-    private void SayHowItStands()
+    private void LogVerdict()
     {
-        if (_verdict.Problem is not { } problem || problem == _said) return;
-        if (_said is not null && Head(_said) == Head(problem) && _tick - _saidAt < TicksBetweenLines) return;
-        (_said, _saidAt) = (problem, _tick);
+        if (_verdict.Problem is not { } problem || problem == _logged) return;
+        if (_logged is not null && Head(_logged) == Head(problem) && _tick - _loggedAt < TicksBetweenLines) return;
+        (_logged, _loggedAt) = (problem, _tick);
         if (_disk.Now.IsOver) _log.Error("node {0}: {1}", _settings.NodeId, problem);
         else if (_disk.Conflict is not null) _log.Warning("node {0}: {1}", _settings.NodeId, problem);
         else _log.Info("node {0}: {1}", _settings.NodeId, problem);
 
         static string Head(string text) => text.Split(':')[0];
-    }
-}
-
-/// <summary>
-/// Logs which members a node reaches, with one line a minute for each at most. What changes back and forth within the minute is logged only
-/// if it has changed in the end.
-/// </summary>
-internal sealed class PeerLog
-{
-    // Members that are started together reach each other in less time, and a garbage collection is shorter.
-    private static readonly TimeSpan Unheard = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(1);
-
-    private sealed class Peer(string address)
-    {
-        public string Address { get; } = address;
-        public bool IsReached { get; set; }
-        public bool IsSaidToBe { get; set; } = true;
-        public DateTimeOffset? SaidAt { get; set; }
-        public string? Why { get; set; }
-    }
-
-    private readonly ILoggingAdapter _log;
-    private readonly DateTimeOffset _start;
-    private readonly SortedDictionary<NodeId, Peer> _peers = [];
-
-    /// <summary>Begins to log of these members; one that is never reached is reported after a while.</summary>
-    public PeerLog(ILoggingAdapter log, IEnumerable<Member> peers, DateTimeOffset now)
-    {
-        (_log, _start) = (log, now);
-        foreach (var peer in peers) _peers.Add(peer.Id, new Peer(peer.Address));
-    }
-
-    /// <summary>Remembers why a connection to an address has failed, in case the member there is not reached.</summary>
-    public void ConnectionFailed(string address, string why)
-    {
-        foreach (var peer in _peers.Values.Where(p => p.Address == address))
-            peer.Why = why.Replace(address["akka.".Length..], "").TrimEnd();
-    }
-
-    /// <summary>Stops logging about some nodes. One that a group has moved away from is silent, but not unreachable.</summary>
-    public void Forget(Func<NodeId, bool> isGone)
-    {
-        foreach (var node in _peers.Keys.Where(isGone).ToList()) _peers.Remove(node);
-    }
-
-    /// <summary>Takes the nodes that are reached at this time.</summary>
-    public void Reached(IReadOnlySet<NodeId> nodes, DateTimeOffset now)
-    {
-        foreach (var (id, peer) in _peers)
-        {
-            if (nodes.Contains(id)) (peer.IsReached, peer.Why) = (true, null);
-            else if (peer.IsReached || now - _start > Unheard) peer.IsReached = false;
-            // The member may still be starting.
-            else continue;
-            if (peer.IsReached == peer.IsSaidToBe || now - peer.SaidAt < Pause) continue;
-            (peer.IsSaidToBe, peer.SaidAt) = (peer.IsReached, now);
-            if (peer.IsReached) _log.Info("node {0} at {1} is reachable", id, peer.Address);
-            else _log.Info("node {0} at {1} is unreachable{2}", id, peer.Address, peer.Why is { } why ? $": {why}" : "");
-        }
     }
 }

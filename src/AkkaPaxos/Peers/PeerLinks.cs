@@ -177,13 +177,9 @@ internal sealed class PeerLinks(long limit, long longestPause = 0)
 }
 
 /// <summary>Hears the peers' answers to the questions of the node's links, and what Akka's remoting says of connections.</summary>
-internal sealed class PeerLinkAnswers : UntypedActor, IWithTimers
+internal sealed class PeerLinkAnswers(PeerLinks links, TickSource ticks) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
-    private readonly PeerLinks _links;
-    private readonly TickSource _ticks;
-
-    public PeerLinkAnswers(PeerLinks links, TickSource ticks) => (_links, _ticks) = (links, ticks);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -193,20 +189,20 @@ internal sealed class PeerLinkAnswers : UntypedActor, IWithTimers
         TickLater();
     }
 
-    private void TickLater() => _ticks.ScheduleNextOrQuiesce(Timers, Self, Interval);
+    private void TickLater() => ticks.ScheduleNextOrQuiesce(Timers, Self, Interval);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case ActorIdentity { MessageId: string question }: _links.Answered(question); break;
-            case AssociationErrorEvent { RemoteAddress: { } peer }: _links.Note(peer, isConnected: false); break;
-            case AssociatedEvent { RemoteAddress: { } peer }: _links.Note(peer, isConnected: true); break;
-            case DisassociatedEvent { RemoteAddress: { } peer }: _links.ReportDisassociated(peer); break;
+            case ActorIdentity { MessageId: string question }: links.Answered(question); break;
+            case AssociationErrorEvent { RemoteAddress: { } peer }: links.Note(peer, isConnected: false); break;
+            case AssociatedEvent { RemoteAddress: { } peer }: links.Note(peer, isConnected: true); break;
+            case DisassociatedEvent { RemoteAddress: { } peer }: links.ReportDisassociated(peer); break;
             case AssociationEvent: break;
             case Tick:
                 TickLater();
-                _links.Look();
+                links.Look();
                 break;
             default: Unhandled(message); break;
         }

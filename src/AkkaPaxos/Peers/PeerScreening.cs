@@ -3,10 +3,8 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>Sets a group's <see cref="PeerFence"/> from the handshakes of other nodes.</summary>
-/// <param name="disk">Compares clusters.</param>
-/// <param name="fence">The fence.</param>
-internal sealed class PeerScreening(DiskStanding disk, PeerFence fence)
+/// <summary>Judges the handshakes of other nodes, and sets the group's <see cref="PeerFence"/> accordingly.</summary>
+internal sealed class PeerScreening(PaxosSettings settings, DiskStanding disk, PeerFence fence)
 {
     private sealed record Contact(Hello Hello, IActorRef Sender, bool IsRefused, long Tick);
 
@@ -35,8 +33,32 @@ internal sealed class PeerScreening(DiskStanding disk, PeerFence fence)
     public void ForgetBefore(long tick)
     {
         foreach (var (address, _) in _contacts.Where(c => c.Value.Tick < tick).ToList()) _contacts.Remove(address);
-        fence.Warning = Foreign.Aggregate((string?)null, (all, f) => NodeStatus.JoinWarnings(all, Describe(f.Node, f.Address)));
+        fence.Warning = Foreign.Any() ? string.Join("; ", Foreign.Select(f => Describe(f.Node, f.Address))) : null;
     }
+
+    /// <summary>Why the sender is refused, given the member that is known under its id; null if it is accepted.</summary>
+    public string? WhyRefused(Hello hello, Member? known) => known is null
+        ? $"node id {hello.From} is not among the members that node {settings.NodeId} "
+            + $"knows{(disk.IsChanged ? $", which are those of configuration {settings.Membership.Latest.Version}" : "")}; add it "
+            + $"with `akkapaxos member add{(settings.IsNamedGroup ? $" --group {settings.Group}" : "")}`"
+            + (settings.IsNamedGroup ? ", or delete the group from its akkapaxos.groups" : "")
+        : known.Address != hello.Address
+            ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
+        : !IsFounded(hello)
+            && !hello.Members.Select(m => (m.Id, m.Address)).SequenceEqual(settings.Membership.Members.Select(m => (m.Id, m.Address)))
+            ? $"akkapaxos.members differs from that of node {settings.NodeId}"
+        // Released programs may change the class of akkapaxos.state-machine node by node, so that only gets a warning.
+        : settings.IsNamedGroup ? OtherStateMachine(hello)
+        : null;
+
+    public string? OtherStateMachine(Hello hello) =>
+        hello.StateMachine.Length == 0 || hello.StateMachine == settings.StateMachineName ? null
+        : $"group {settings.Group} has the state machine {hello.StateMachine} on node {hello.From}, and {settings.StateMachineName} on "
+            + $"node {settings.NodeId}; give it the same state-machine on every node";
+
+    // Once a cluster is bootstrapped the log has its members, and the file's do not matter.
+    private bool IsFounded(Hello hello) =>
+        hello.Disk is { Stage: DiskStage.Member } || (hello.Disk is not null && disk.Memory is { IsMember: true });
 
     private bool IsForeign(Contact contact) => disk.IsForeign(contact.Hello.From, contact.Hello.Disk);
 

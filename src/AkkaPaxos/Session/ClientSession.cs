@@ -10,7 +10,7 @@ namespace AkkaPaxos.Node;
 /// The client κ of PMMC 2.1 as an actor. It numbers its commands under a session that the log assigns, and sends all that waits in one
 /// message. It sends a command again, with the same number and to the next contact point, until a replica answers.
 /// </summary>
-internal sealed class ClientSession : UntypedActor, IWithTimers
+internal sealed class ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls) : UntypedActor, IWithTimers
 {
     internal sealed class Flush : INodeMessage
     {
@@ -23,66 +23,54 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         public static readonly Reroute Instance = new();
     }
 
-    // The session counts its patience in ticks; this many make up RetryAfter.
+    // The session counts its timeout in ticks; this many make up RetryAfter.
     private const int TicksToRetry = 4;
-    private const int BytesOfPatience = 1 << 20; // for each so many bytes in flight the session waits as long again
+    private const int BytesPerTimeout = 1 << 20; // for each so many bytes in flight the session waits as long again
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
-    private const int MostRefusals = 10;
-    // A read that replicas keep refusing waits for its timeout, so that it does not circle among them.
-    private const int PromptRetries = 2;
+    private const int MaxRefusals = 10;
 
-    private readonly IContactPoints _contacts;
-    private readonly SessionSettings _settings;
-    private readonly ClientCalls _calls;
-    private readonly int _mostPatience;
-    private readonly long _heldTicks; // a replica may hold a read for so long
+    private readonly int _maxTimeoutTicks = Math.Max(TicksToRetry, (int)(TicksToRetry * settings.RetryAfterMax / settings.RetryAfter));
+    // A replica may hold a long poll for so long.
+    private readonly long _heldTicks = (long)Math.Ceiling(2 * Query.HeldAtMost * TicksToRetry / settings.RetryAfter);
 
     private Queue<ClientCall> _waiting = new();                      // commands without a number
     private readonly SortedDictionary<long, ClientCall> _again = []; // commands that a forgotten session left undone, by their number in it
     private bool _forgotten;    // the cluster has forgotten the session, so no command gets a number in it
     private readonly Dictionary<long, ClientCall> _commands = [];    // commands without an answer, by their number
     private long _bytesInFlight;                                     // of their operations
-    private readonly Dictionary<long, ClientCall> _reads = [];       // reads without an answer, by their number
+    private readonly ClientReads _reads = new(Context.Self);
     private readonly List<ClientCall> _newReads = [];
     private long _session;      // 0: none yet
-    private long _token;        // names the request for a session that is under way; 0: none is
+    private long _token;        // names the request for a session that is in flight; 0: none is
     private long _tokenSentAt;
     private long _next = 1;     // the next command's sequence
     private long _oldest = 1;   // the lowest sequence without an answer
-    private long _lastReadId;
     private IActorRef? _tokenSentTo;
     private long _tick;
     private bool _isTicking;
-    private int _patience = TicksToRetry;
-
-    public ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls)
-    {
-        (_contacts, _settings, _calls) = (contacts, settings, calls);
-        _mostPatience = Math.Max(TicksToRetry, (int)(TicksToRetry * settings.RetryAfterMax / settings.RetryAfter));
-        _heldTicks = (long)Math.Ceiling(2 * Query.HeldAtMost * TicksToRetry / settings.RetryAfter);
-    }
+    private int _timeoutTicks = TicksToRetry;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     // A session without calls has no ticks, as a node has one in each of its groups.
     private void TickLater()
     {
-        _isTicking = _waiting.Count + _commands.Count + _reads.Count > 0 || _token != 0;
-        if (_isTicking) Timers.TickAfter(_settings.RetryAfter / TicksToRetry);
+        _isTicking = _waiting.Count + _commands.Count + _reads.Pending.Count > 0 || _token != 0;
+        if (_isTicking) Timers.TickAfter(settings.RetryAfter / TicksToRetry);
     }
 
     protected override void PreRestart(Exception reason, object message)
     {
-        _calls.Crashed?.Invoke(reason);
+        calls.Crashed?.Invoke(reason);
         base.PreRestart(reason, message);
     }
 
     protected override void PostStop()
     {
-        _calls.Close();
+        calls.Close();
         foreach (var call in _again.Values.Concat(_waiting))
             call.Fail(new OperationCanceledException("the session is closed; this call was not executed"));
-        foreach (var call in _reads.Values) call.Fail(new OperationCanceledException("the session is closed"));
+        foreach (var call in _reads.Pending.Values) call.Fail(new OperationCanceledException("the session is closed"));
         foreach (var call in _commands.Values)
             call.Fail(
                 new OutcomeUnknownException("the session was closed before the command completed: it may or may not have been executed"));
@@ -94,14 +82,17 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         {
             case Flush:
                 TakeCalls();
-                if (_calls.Failure is { } failure) FailAll(failure);
+                if (calls.Failure is { } failure) FailAll(failure);
                 Send();
-                WithdrawCanceled();
+                _reads.WithdrawCanceled(calls);
                 break;
             case Response response: Answered(response); break;
             case QueryResponse response: Answered(response); break;
-            case AnswerPart part: Answered(part); break;
-            case Tick: SendLateAgain(); break;
+            case AnswerPart part:
+                _timeoutTicks = TicksToRetry;
+                _reads.AddPart(part, Sender, _tick);
+                break;
+            case Tick: ResendOverdue(); break;
             case Reroute: SendToCurrentContact(); break;
             default: Unhandled(message); break;
         }
@@ -109,17 +100,15 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
 
     private void TakeCalls()
     {
-        _calls.Taking();
-        while (_calls.TryTake(out var call))
+        calls.Taking();
+        while (calls.TryTake(out var call))
         {
             if (call.Kind == CallKind.Command) _waiting.Enqueue(call);
-            else if (call.Task.IsCompleted) _calls.Left(call);
+            else if (call.Task.IsCompleted) calls.Left(call);
             else
             {
-                call.ReadId = ++_lastReadId;
-                call.Message = new Query(_lastReadId, call.Kind != CallKind.Read, call.Operation, call.Kind == CallKind.HeldRead);
-                _calls.Left(call);
-                _reads.Add(_lastReadId, call);
+                calls.Left(call);
+                _reads.Add(call);
                 _newReads.Add(call);
             }
         }
@@ -133,14 +122,14 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
             call.Fail(new OutcomeUnknownException($"the command may have been executed or may still be; {failure().Message}"));
         foreach (var call in _again.Values.Concat(_waiting))
         {
-            _calls.Left(call);
+            calls.Left(call);
             call.Fail(failure());
         }
-        foreach (var call in _reads.Values) call.Fail(failure());
+        foreach (var call in _reads.Pending.Values) call.Fail(failure());
         _commands.Clear();
         _again.Clear();
         _waiting.Clear();
-        _reads.Clear();
+        _reads.Pending.Clear();
         _newReads.Clear();
         (_session, _token, _forgotten, _bytesInFlight) = (0, 0, false, 0);
     }
@@ -159,11 +148,11 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         }
         if (_forgotten) return;
         List<ClientCall>? batch = null;
-        while (_waiting.TryPeek(out var call) && _next - _oldest < _settings.InFlight)
+        while (_waiting.TryPeek(out var call) && _next - _oldest < settings.InFlight)
         {
             var isCanceled = call.Task.IsCompleted; // the caller gave up before the command was sent, so it never is
-            if (!isCanceled && _bytesInFlight > 0 && _bytesInFlight + call.Operation.Length > _settings.InFlightBytes) break;
-            _calls.Left(_waiting.Dequeue());
+            if (!isCanceled && _bytesInFlight > 0 && _bytesInFlight + call.Operation.Length > settings.InFlightBytes) break;
+            calls.Left(_waiting.Dequeue());
             if (isCanceled) continue;
             call.Message = new Command(_session, _next, _oldest, call.Operation) { Epoch = call.Epoch, Trace = call.Trace };
             _commands.Add(_next++, call);
@@ -176,29 +165,29 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
     private void AskForSession()
     {
         // The answer finds its asker by this number, which no other client picks; 0 means none.
-        if (_token == 0) _token = _calls.Draw() & long.MaxValue | 1;
-        var contact = Contact();
+        if (_token == 0) _token = calls.Draw() & long.MaxValue | 1;
+        var contact = contacts.Current;
         (_tokenSentAt, _tokenSentTo) = (SentNowTo(contact), contact);
         contact.Tell(new Request([new Command(0, _token, 0, default)]), Self);
     }
 
-    private void SendAll(List<ClientCall> calls)
+    private void SendAll(List<ClientCall> batch)
     {
         var commands = new List<Command>();
         var queries = new List<Query>();
         var bytes = 0L;
-        var contact = Contact();
+        var contact = contacts.Current;
         var now = SentNowTo(contact);
-        foreach (var call in calls)
+        foreach (var call in batch)
         {
-            if (bytes > 0 && bytes + call.Operation.Length > _settings.RequestBytes)
+            if (bytes > 0 && bytes + call.Operation.Length > settings.RequestBytes)
             {
                 SendBatch();
                 (commands, queries, bytes) = ([], [], 0);
             }
             bytes += call.Operation.Length;
             call.SentAt = now;
-            call.WentToSeveral |= _contacts.AreSeveral && call.SentTo?.Equals(contact) == false;
+            call.WentToSeveral |= contacts.AreSeveral && call.SentTo?.Equals(contact) == false;
             call.SentTo = contact;
             if (call.Message is Command command) commands.Add(command);
             else queries.Add((Query)call.Message!);
@@ -212,16 +201,14 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         }
     }
 
-    private IActorRef Contact() => _contacts.Current;
-
     // A call that is sent while the node's replica has not started reaches nobody. It counts as late at once, so that it waits for the
     // replica and no longer.
     private long SentNowTo(IActorRef contact) => contact.IsNobody() ? long.MinValue / 2 : _tick;
 
     private void Answered(Response response)
     {
-        _patience = TicksToRetry;
-        _calls.SawRound(response.Round);
+        _timeoutTicks = TicksToRetry;
+        calls.SawRound(response.Round);
         foreach (var reply in response.Replies)
         {
             if (reply.Client == 0 && reply.Sequence == _token && _token != 0) SessionOpened(reply);
@@ -250,24 +237,22 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
 
     private void Answered(Reply reply, ClientCall call)
     {
+        _commands.Remove(reply.Sequence);
+        _bytesInFlight -= call.Operation.Length;
         switch (reply.Status)
         {
             case ReplyStatus.Ok:
-                Remove(reply.Sequence, call);
                 call.Slot = reply.Slot;
                 call.Answer(reply.Result);
                 break;
             case ReplyStatus.Stale:
-                Remove(reply.Sequence, call);
                 call.Fail(
                     new OutcomeUnknownException("the cluster has discarded this command's result: it may or may not have been executed"));
                 break;
             case ReplyStatus.EpochOver:
-                Remove(reply.Sequence, call);
                 call.Fail(new EpochOverException(call.Epoch, BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span)));
                 break;
             case ReplyStatus.TooLarge:
-                Remove(reply.Sequence, call);
                 var limit = Encoding.UTF8.GetString(reply.Result.Span);
                 call.Fail(call.WentToSeveral
                     ? new OutcomeUnknownException($"another node may have executed the command before this node rejected it: {limit}")
@@ -275,21 +260,19 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
                 break;
             case ReplyStatus.NotExecuted:
                 // Sessions.cs says why that is certain. So the command is as good as a new one.
-                Remove(reply.Sequence, call);
                 _forgotten = true;
-                if (++call.Refusals < MostRefusals)
+                if (++call.Refusals < MaxRefusals)
                 {
                     _again.Add(reply.Sequence, call);
-                    _calls.Back(call);
+                    calls.Back(call);
                 }
                 else
                     call.Fail(new SessionsForgottenException(
-                        $"the command was not executed: the cluster evicted {MostRefusals} sessions of this client before it arrived; "
+                        $"the command was not executed: the cluster evicted {MaxRefusals} sessions of this client before it arrived; "
                         + "more clients are active than akkapaxos.sessions allows"));
                 break;
             case ReplyStatus.SessionUnknown:
                 // This is known of this command only. The other commands' own answers say what became of them.
-                Remove(reply.Sequence, call);
                 _forgotten = true;
                 call.Fail(
                     new OutcomeUnknownException($"the cluster evicted session {_session}: the command may or may not have been executed; "
@@ -298,120 +281,54 @@ internal sealed class ClientSession : UntypedActor, IWithTimers
         }
     }
 
-    private void Remove(long sequence, ClientCall call)
-    {
-        _commands.Remove(sequence);
-        _bytesInFlight -= call.Operation.Length;
-    }
-
     private void Answered(QueryResponse response)
     {
-        _patience = TicksToRetry;
-        _calls.SawRound(response.Round);
-        IActorRef? refusing = null;
-        foreach (var result in response.Results)
-        {
-            if (!_reads.TryGetValue(result.Id, out var call)) continue;
-            call.Epoch = result.Epoch;
-            switch (result.Status)
-            {
-                case QueryStatus.Ok when result.Size > result.Result.Length:
-                    call.Parts = new MemoryStream((int)result.Size);
-                    (call.SentTo, call.Size) = (Sender, result.Size);
-                    AddPart(result.Id, call, result.Result);
-                    continue;
-                case QueryStatus.Ok: call.Answer(result.Result); break;
-                // The replica may only be replaying its log, or waiting for its new disk to be admitted.
-                case QueryStatus.Overloaded when _contacts.RetriesRefusedReads:
-                    if (++call.Refusals <= PromptRetries) refusing = call.SentTo;
-                    continue;
-                case QueryStatus.Overloaded: call.Fail(new OverloadedException(Encoding.UTF8.GetString(result.Result.Span))); break;
-                case QueryStatus.TooLarge: call.Fail(new RequestTooLargeException(Encoding.UTF8.GetString(result.Result.Span))); break;
-                case QueryStatus.Failed: call.Fail(new QueryFailedException(Encoding.UTF8.GetString(result.Result.Span))); break;
-            }
-            _reads.Remove(result.Id);
-        }
-        if (refusing is null) return;
-        _contacts.OnTimeout(refusing);
+        _timeoutTicks = TicksToRetry;
+        calls.SawRound(response.Round);
+        if (_reads.Complete(response, Sender, _tick, contacts.RetriesRefusedReads) is not { } refusing) return;
+        contacts.OnTimeout(refusing);
         SendToCurrentContact();
     }
 
-    // A part comes twice where the session asked for it twice.
-    private void Answered(AnswerPart part)
-    {
-        _patience = TicksToRetry;
-        if (_reads.TryGetValue(part.Id, out var call)
-            && call.Parts is { } parts && parts.Length == part.Offset && Sender.Equals(call.SentTo))
-            AddPart(part.Id, call, part.Bytes);
-    }
-
-    private void AddPart(long id, ClientCall call, ReadOnlyMemory<byte> bytes)
-    {
-        call.SentAt = _tick;
-        call.Parts!.Write(bytes.Span);
-        if (call.Parts.Length < call.Size)
-        {
-            call.SentTo!.Tell(new FetchAnswer(id, call.Parts.Length), Self);
-            return;
-        }
-        _reads.Remove(id);
-        call.SentTo!.Tell(new Withdraw([id]), Self);
-        call.Answer(call.Parts.GetBuffer().AsMemory(0, (int)call.Parts.Length));
-    }
-
-    private void WithdrawCanceled()
-    {
-        Dictionary<IActorRef, List<long>>? withdrawn = null;
-        while (_calls.TryTakeCanceled(out var call))
-        {
-            if (!_reads.Remove(call.ReadId) || call.SentTo is not { } replica) continue;
-            withdrawn ??= [];
-            if (!withdrawn.TryGetValue(replica, out var ids)) withdrawn.Add(replica, ids = []);
-            ids.Add(call.ReadId);
-        }
-        if (withdrawn is null) return;
-        foreach (var (replica, ids) in withdrawn) replica.Tell(new Withdraw(ids), Self);
-    }
-
-    private void SendLateAgain()
+    private void ResendOverdue()
     {
         TickLater();
         _tick++;
         for (var left = _waiting.Count; left > 0; left--)
         {
             var call = _waiting.Dequeue();
-            if (call.Task.IsCompleted) _calls.Left(call); // its caller has given up, so it takes no room
+            if (call.Task.IsCompleted) calls.Left(call); // its caller has given up, so it takes no room
             else _waiting.Enqueue(call);
         }
-        if (Contact().IsNobody()) return;
+        if (contacts.Current.IsNobody()) return;
         var late = InFlight(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt));
         var sessionLate = _token != 0 && IsLate(_tokenSentAt);
         if (late.Count == 0 && !sessionLate) return;
-        _contacts.OnTimeout(late.FirstOrDefault()?.SentTo ?? _tokenSentTo!);
-        _patience = Math.Min(_patience * 2, _mostPatience);
+        contacts.OnTimeout(late.FirstOrDefault()?.SentTo ?? _tokenSentTo!);
+        _timeoutTicks = Math.Min(_timeoutTicks * 2, _maxTimeoutTicks);
         if (sessionLate) AskForSession();
         if (late.Count > 0) SendAll(late);
     }
 
     private void SendToCurrentContact()
     {
-        if (Contact() is var contact && contact.IsNobody()) return;
+        if (contacts.Current is var contact && contact.IsNobody()) return;
         var elsewhere = InFlight(call => !contact.Equals(call.SentTo));
         var asksAgain = _token != 0 && !contact.Equals(_tokenSentTo);
-        if (elsewhere.Count > 0 || asksAgain) _patience = TicksToRetry;
+        if (elsewhere.Count > 0 || asksAgain) _timeoutTicks = TicksToRetry;
         if (asksAgain) AskForSession();
         if (elsewhere.Count > 0) SendAll(elsewhere);
     }
 
     private List<ClientCall> InFlight(Func<ClientCall, bool> condition)
     {
-        var calls = new List<ClientCall>();
+        var found = new List<ClientCall>();
         for (var sequence = _oldest; sequence < _next; sequence++)
-            if (_commands.TryGetValue(sequence, out var call) && condition(call)) calls.Add(call);
-        calls.AddRange(_reads.Values.Where(condition).OrderBy(call => call.ReadId));
-        return calls;
+            if (_commands.TryGetValue(sequence, out var call) && condition(call)) found.Add(call);
+        found.AddRange(_reads.Pending.Values.Where(condition).OrderBy(call => call.ReadId));
+        return found;
     }
 
     // Many bytes take their time, and sending them again would only make it longer.
-    private bool IsLate(long sentAt) => _tick - sentAt >= _patience * (1 + _bytesInFlight / BytesOfPatience);
+    private bool IsLate(long sentAt) => _tick - sentAt >= _timeoutTicks * (1 + _bytesInFlight / BytesPerTimeout);
 }

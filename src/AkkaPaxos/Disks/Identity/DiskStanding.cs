@@ -34,25 +34,16 @@ internal sealed record Admissibility(
 /// Each node says in its hello what its own disk is and which disks it remembers of the others. <see cref="Founding"/> has empty disks
 /// begin a cluster; <see cref="KnownStarts"/> finds older copies.
 /// </remarks>
-internal sealed class DiskStanding
+internal sealed class DiskStanding(PaxosSettings settings)
 {
-    private readonly PaxosSettings _settings;
-    private readonly Founding _founding;
-    private readonly KnownStarts _starts;
-    private readonly NodeId[] _configured; // the other members in the settings
+    private readonly Founding _founding =
+        new(settings.NodeId, settings.Membership.Members, settings.Protocol.Window, settings.Membership.Latest.Quorums);
+    private readonly KnownStarts _starts = new(settings.NodeId, settings.Membership);
+    // The other members in the settings.
+    private readonly NodeId[] _configured = [.. settings.Membership.Latest.Ids.Where(id => id != settings.NodeId)];
     private readonly SortedDictionary<NodeId, DiskClaim> _claims = [];
     // Members whose latest claim would have told of a later start of this disk.
     private readonly HashSet<NodeId> _compared = [];
-
-    /// <summary>Nothing is known of any disk yet.</summary>
-    public DiskStanding(PaxosSettings settings)
-    {
-        _settings = settings;
-        _founding = new Founding(settings.NodeId, settings.Membership.Members, settings.Protocol.Window,
-            settings.Membership.Latest.Quorums);
-        _starts = new KnownStarts(settings.NodeId, settings.Membership);
-        _configured = [.. settings.Membership.Latest.Ids.Where(id => id != settings.NodeId)];
-    }
 
     /// <summary>What this node's disk has on record; null before the disk has been read.</summary>
     public DiskMemory? Memory { get; private set; }
@@ -66,14 +57,14 @@ internal sealed class DiskStanding
     /// <summary>Whether this node has read all that its roles need from its disk.</summary>
     public bool IsSound { get; set; }
 
-    private Configuration Latest => _settings.Membership.Latest;
+    private Configuration Latest => settings.Membership.Latest;
 
-    private NodeId Self => _settings.NodeId;
+    private NodeId Self => settings.NodeId;
 
     // A disk that has recorded the initial members must finish the bootstrap.
     private bool MayBootstrap(DiskMemory memory) =>
-        _settings.Placed is { } placed ? placed.MayBootstrap || memory.Founding is not null
-        : !memory.HasPredecessor && (_settings.MayBootstrap || memory.Founding is not null);
+        settings.Placed is { } placed ? placed.MayBootstrap || memory.Founding is not null
+        : !memory.HasPredecessor && (settings.MayBootstrap || memory.Founding is not null);
 
     /// <summary>Whether a reconfiguration has changed the members since the cluster was founded.</summary>
     public bool IsChanged => Latest.Version > 0;
@@ -94,10 +85,9 @@ internal sealed class DiskStanding
     /// Learns the latest members from a hello, whoever sends it. The members may have changed while this node was away, so that it knows
     /// neither the sender nor anybody else who is there.
     /// </summary>
-    /// <param name="claim">What the sender says of its disk.</param>
     public void LearnMembers(DiskClaim? claim)
     {
-        if (claim?.Configurations is { } configurations && IsOfThisCluster(claim)) _settings.Membership.Learn(configurations);
+        if (claim?.Configurations is { } configurations && IsOfThisCluster(claim)) settings.Membership.Learn(configurations);
     }
 
     /// <summary>Whether the claim proves that its disk belongs to this disk's cluster.</summary>
@@ -124,10 +114,8 @@ internal sealed class DiskStanding
     /// The member that sends a hello. One that was removed is found too, with the disk that it had: its vote may still be needed to decide
     /// the slots below its removal. A removed node ends by itself.
     /// </summary>
-    /// <param name="from">The sender's number.</param>
-    /// <param name="claim">What the sender says of its disk.</param>
     public Member? Find(NodeId from, DiskClaim? claim) => Latest.Find(from)
-        ?? (claim is not null && _settings.Membership.History.FindLast(from) is { } last
+        ?? (claim is not null && settings.Membership.History.FindLast(from) is { } last
             && (IsUnread(claim) || (claim.Stage == DiskStage.Member && (last.Disk == DiskId.None || last.Disk == claim.Start.Disk)))
             ? last : null);
 
@@ -138,10 +126,9 @@ internal sealed class DiskStanding
     /// Whether the sender belongs to a cluster that has this node as a member, while this disk belongs to none. Such a sender is no
     /// stranger, whatever this node's file says.
     /// </summary>
-    /// <param name="claim">What the sender says of its disk.</param>
     public bool IsMemberOfTheirs(DiskClaim? claim) =>
         Memory is { IsMember: false } && claim is { Stage: DiskStage.Member }
-            && (claim.Configurations?.Latest ?? claim.Founding)?.Find(Self) is { } own && _settings.AddressOf(own) == _settings.Address;
+            && (claim.Configurations?.Latest ?? claim.Founding)?.Find(Self) is { } own && settings.AddressOf(own) == settings.Address;
 
     /// <summary>Takes what another member says of its disk.</summary>
     /// <returns>Why that member's votes do not count; where they do, what this disk is to record.</returns>
@@ -155,7 +142,7 @@ internal sealed class DiskStanding
         // That disk is about to become a member's.
         if (claim.Stage != DiskStage.Member) return (null, []);
         // The claim has the members of that node's log, which may be ahead of this node's.
-        if (claim.Configurations is { } configurations) _settings.Membership.Learn(configurations);
+        if (claim.Configurations is { } configurations) settings.Membership.Learn(configurations);
         _compared.Add(from);
         return (null, _starts.Heard(from, claim));
     }
@@ -202,24 +189,20 @@ internal sealed class DiskStanding
     public INodeMessage? Next(IReadOnlyCollection<NodeId> refusedBy) =>
         Memory is null || Now.IsOver ? null : (MayBootstrap(Memory) ? _founding.Next(Memory, _claims) : null) ?? ToJoin(Memory, refusedBy);
 
-    /// <summary>Judges anew.</summary>
+    /// <summary>Updates <see cref="Now"/>.</summary>
     /// <param name="heard">The nodes that were heard of lately.</param>
     /// <param name="problems">What keeps other nodes from their work, as they say.</param>
     /// <param name="hasWaited">Whether nodes that are there have had the time to say hello.</param>
-    /// <returns>Whether the judgement has changed.</returns>
-    public bool Judge(IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
+    public void Judge(IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
     {
-        var before = Now;
-        Now = (Now.IsOver || Memory is null
-            ? Now : Of(Memory, heard, problems, hasWaited)) with
+        Now = (Now.IsOver || Memory is null ? Now : Of(Memory, heard, problems, hasWaited)) with
         {
             OthersSuffice = OthersSuffice(heard),
-            OthersKnow = OthersKnow(),
+            OthersKnow = Latest.IsKeptBy(OthersThatKnow().ToHashSet()),
             AnotherServes = Members(heard).Any(c => !IsOfAnotherCluster(c.Value) && Latest.Find(c.Key) is not null),
         };
         if (Memory is { IsMember: true } or { Founding: not null })
-            _settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
-        return Now != before;
+            settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
     }
 
     private Admissibility Of(DiskMemory memory, IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
@@ -229,7 +212,7 @@ internal sealed class DiskStanding
         return (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
             ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit)
             : !memory.IsMember && !MayBootstrap(memory)
-            ? new Admissibility(false, _settings.Placed is not null ? "it is waiting for a member that has the group's data"
+            ? new Admissibility(false, settings.Placed is not null ? "it is waiting for a member that has the group's data"
                 : !memory.HasPredecessor ? "it has no data, and is waiting to join an existing cluster; check the data directory, or "
                     + "start a new cluster with akkapaxos.bootstrap = on (for `akkapaxos etcd`: --initial-cluster-state=new)"
                 : "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
@@ -280,7 +263,7 @@ internal sealed class DiskStanding
     private string Remedy(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others && WhyKept(others) is { } why
         ? $"{why}, so it may hold acknowledged writes that they lack; either keep its history (stop those nodes, move their data away, "
             + "and restart them and this node) or keep theirs (stop this node, move its data away and start it again)"
-        : _settings.RemedyOfLostDisk;
+        : settings.RemedyOfLostDisk;
 
     private bool OthersSuffice(IReadOnlySet<NodeId> heard)
     {
@@ -288,8 +271,6 @@ internal sealed class DiskStanding
         var others = members.Where(c => IsOfAnotherCluster(c.Value)).ToList();
         return (IsClusterOf(others, null) && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
     }
-
-    private bool OthersKnow() => Latest.IsKeptBy(OthersThatKnow().ToHashSet());
 
     private bool MajorityKnows() =>
         Latest.IsKeptBy(OthersThatKnow().Concat((Memory!.Configurations?.Latest.Version ?? 0) >= Latest.Version ? [Self] : []).ToHashSet());
@@ -315,9 +296,9 @@ internal sealed class DiskStanding
     // an operator has to say that nothing was lost.
     private Join? ToJoin(DiskMemory memory, IReadOnlyCollection<NodeId> refusedBy) =>
         memory is not { IsMember: false, Unfit: null, Founding: null, Own: not null }
-            || _starts.Refuted is not null || !_settings.Recovers ? null
+            || _starts.Refuted is not null || !settings.Recovers ? null
         : _claims.Where(c => c.Value.Stage == DiskStage.Member && FoundingOf(c.Value) is not null && !refusedBy.Contains(c.Key))
-            .Where(c => _settings.Placed?.MayJoin(c.Value.Founding) != false)
+            .Where(c => settings.Placed?.MayJoin(c.Value.Founding) != false)
             .Select(c => new Join(FoundingOf(c.Value)!, c.Value.Configurations, c.Value.FoundingEpoch))
             .Where(j => (j.Configurations?.Latest ?? j.Founding).Find(Self) is not { } known || known.Disk != DiskId.None || !known.Votes)
             .MaxBy(j => (j.Epoch, j.Configurations?.Latest.Version ?? 0));
@@ -339,196 +320,12 @@ internal sealed class DiskStanding
     private string WaitsForWelcome(IReadOnlySet<NodeId> welcomedBy, IReadOnlySet<NodeId> heard,
         IReadOnlyDictionary<NodeId, string> problems)
     {
-        var missing = _settings.Membership.Members.Where(m => m.Id != Self && !welcomedBy.Contains(m.Id)).Select(m =>
+        var missing = settings.Membership.Members.Where(m => m.Id != Self && !welcomedBy.Contains(m.Id)).Select(m =>
             $"node {m.Id} " + (!heard.Contains(m.Id) ? "is unreachable"
                 : _claims.TryGetValue(m.Id, out var claim) && claim.Stage != DiskStage.Unknown && Against(m.Id, claim) is { } reason
                 ? $"must not vote: {reason}"
                 : claim?.Stage == DiskStage.Unknown && problems.TryGetValue(m.Id, out var problem) ? $"does not vote: {problem}"
                 : "has not acknowledged it yet"));
         return $"it is waiting for a majority of the members to acknowledge its disk: {string.Join("; ", missing)}";
-    }
-}
-
-/// <summary>
-/// Founds a cluster from empty disks: from those of all members, or not at all. A node that hears an empty disk of every other member
-/// records all members with their disks. The cluster is founded once every member has recorded the same.
-/// </summary>
-/// <remarks>
-/// A disk records one founding configuration, ever; so no two clusters are founded that share a disk. A disk that is lost between the steps
-/// stops the founding, and an operator has to say whether anything was lost with it. Two empty disks of three found nothing: they may be a
-/// majority that has lost its disks.
-/// </remarks>
-/// <param name="self">This node.</param>
-/// <param name="members">All members, as the configuration file has them.</param>
-/// <param name="window">The number of slots in flight, as the file has it.</param>
-/// <param name="quorums">The quorum system, as the file has it.</param>
-internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long window, QuorumSystem quorums)
-{
-    /// <summary>The number of slots in flight that this node would found a cluster with.</summary>
-    public long Window => window;
-
-    /// <summary>The quorum system that this node would found a cluster with.</summary>
-    public QuorumSystem Quorums => quorums;
-
-    /// <summary>The next step of the founding.</summary>
-    /// <param name="memory">What this node's disk has on record.</param>
-    /// <param name="claims">What the other nodes last said of their disks.</param>
-    /// <returns>A message to the disk; null where this node has nothing to do, or has to wait.</returns>
-    public INodeMessage? Next(DiskMemory memory, IReadOnlyDictionary<NodeId, DiskClaim> claims)
-    {
-        if (memory is { Own: null } or { Unfit: not null } or { IsMember: true }) return null;
-        if (memory.Founding is { } recorded)
-            return claims.Values.Any(c => c.Stage == DiskStage.Member && recorded.Equals(c.Founding))
-                || Others.All(m => HasRecorded(m.Id, recorded, claims)) ? new Found() : null;
-
-        // Another node may have heard the last empty disk sooner, and its configuration is as good.
-        if (claims.Values.FirstOrDefault(c => c.Stage == DiskStage.Recorded && Fits(c.Founding, memory.Own.Disk))
-            is { Founding: { } offered }) return new RecordFounding(offered);
-        // A member's disk proves that there is a cluster which this node belongs to, also where that member is none of those in the file.
-        if (claims.Values.Any(c => c.Stage == DiskStage.Member)) return null;
-        if (!Others.All(m => claims.TryGetValue(m.Id, out var claim)
-            && claim.Stage == DiskStage.Empty && claim.Window == window && claim.Quorums.Equals(quorums))) return null;
-        return new RecordFounding(new Configuration(
-            members.Select(m => m with { Disk = m.Id == self ? memory.Own.Disk : claims[m.Id].Start.Disk }),
-            window: window, quorums: quorums));
-    }
-
-    /// <summary>What stops the founding until an operator does something, and what to do, in one line; null where nothing does.</summary>
-    /// <param name="memory">What this node's disk has on record.</param>
-    /// <param name="claims">What the other nodes last said of their disks.</param>
-    public string? Conflict(DiskMemory memory, IReadOnlyDictionary<NodeId, DiskClaim> claims)
-    {
-        if (memory.IsMember || memory.Own is not { } own) return null;
-        if (First(claims, (_, claim) => claim.Stage == DiskStage.Member && !IsSame(claim.Founding, memory.Founding))
-            is var (cluster, member))
-        {
-            var known = member.Known.FirstOrDefault(k => k.Node == self)?.Start.Disk ?? member.Founding?.Find(self)?.Disk ?? DiskId.None;
-            return $"its disk {own.Disk} is empty, but node {cluster} belongs to a "
-                + $"cluster{(known == DiskId.None ? "" : $" in which this node is registered with disk {known}")}"
-                + ": it does not vote or serve requests, because it may have lost its promises; restore the latest contents of its "
-                + "data directory";
-        }
-        if (memory.Founding is { } recorded
-            && First(claims, (node, claim) => claim.Stage != DiskStage.Unknown && !IsPartOf(recorded, node, claim)) is var (swapped, other))
-            return $"bootstrap began with disk {recorded.Find(swapped)?.Disk} of node {swapped}, which now has disk "
-                + $"{other.Start.Disk}: restore the original disk or, if the cluster has never served a request, empty the data "
-                + "directories of all nodes";
-        if (First(claims, (_, claim) => claim.Stage is DiskStage.Empty or DiskStage.Recorded && claim.Window != window)
-            is var (differs, wide))
-            return $"akkapaxos.window is {window}, but {wide.Window} on node {differs}: bootstrap requires the same value";
-        if (First(claims, (_, claim) => claim.Stage is DiskStage.Empty or DiskStage.Recorded && !claim.Quorums.Equals(quorums))
-            is var (unlike, counts))
-            return $"akkapaxos.quorums is {quorums}, but {counts.Quorums} on node {unlike}: bootstrap requires the same value";
-        return null;
-    }
-
-    /// <summary>Which nodes the founding waits for, in one line that says what to do.</summary>
-    /// <param name="claims">What the other nodes last said of their disks.</param>
-    /// <param name="heard">The nodes that were heard of lately.</param>
-    public string Waits(IReadOnlyDictionary<NodeId, DiskClaim> claims, IReadOnlySet<NodeId> heard)
-    {
-        const string why = "the cluster is not bootstrapped yet, which requires all initial members";
-        var missing = Others.Select(m => m.Id)
-            .Where(id => !heard.Contains(id) || !claims.TryGetValue(id, out var claim) || claim.Stage == DiskStage.Unknown).ToList();
-        var (s, them) = missing.Count > 1 ? ("s", "them") : ("", "it");
-        return missing.Count == 0 ? why
-            : $"{why}: waiting for node{s} {string.Join(", ", missing)}; "
-                + $"start {them}, or remove {them} from akkapaxos.members on every node";
-    }
-
-    private IEnumerable<Member> Others => members.Where(m => m.Id != self);
-
-    private static (NodeId Node, DiskClaim Claim)? First(IReadOnlyDictionary<NodeId, DiskClaim> claims,
-        Func<NodeId, DiskClaim, bool> isIt) =>
-        claims.OrderBy(c => c.Key).Where(c => isIt(c.Key, c.Value)).Select(c => ((NodeId, DiskClaim)?)(c.Key, c.Value)).FirstOrDefault();
-
-    private bool Fits(Configuration? founding, DiskId own) =>
-        founding is { Version: 0 } && founding.Window == window && founding.Quorums.Equals(quorums) && founding.Find(self)?.Disk == own
-        && founding.Members.Select(m => (m.Id, m.Address)).SequenceEqual(members.Select(m => (m.Id, m.Address)));
-
-    private static bool IsSame(Configuration? one, Configuration? other) => one is not null && one.Equals(other);
-
-    private static bool HasRecorded(NodeId node, Configuration recorded, IReadOnlyDictionary<NodeId, DiskClaim> claims) =>
-        claims.TryGetValue(node, out var claim)
-            && claim.Stage == DiskStage.Recorded && IsPartOf(recorded, node, claim) && recorded.Equals(claim.Founding);
-
-    private static bool IsPartOf(Configuration recorded, NodeId node, DiskClaim claim) =>
-        recorded.Find(node)?.Disk == claim.Start.Disk && (claim.Founding is null || recorded.Equals(claim.Founding));
-}
-
-/// <summary>
-/// Remembers the latest start of each member's disk, and which nodes have that start on record. A node takes part once a majority, itself
-/// among it, has its own start on record. Should an older copy of its disk come back, some node of any majority knows better.
-/// </summary>
-/// <remarks>
-/// With other quorum systems the nodes of a quorum of each phase must have it, as any two such sets meet. Nodes pass on what they know, so
-/// a node that hears a single other one is welcomed by way of that one.
-/// </remarks>
-/// <param name="self">This node.</param>
-/// <param name="membership">The cluster's members.</param>
-internal sealed class KnownStarts(NodeId self, Membership membership)
-{
-    private readonly SortedDictionary<NodeId, (DiskStart Start, SortedSet<NodeId> By)> _known = [];
-    private DiskMemory _memory = DiskMemory.Empty;
-
-    /// <summary>Why other nodes know that this disk has forgotten something; null where none of them does.</summary>
-    public string? Refuted { get; private set; }
-
-    /// <summary>The latest starts that this node has on disk.</summary>
-    public IReadOnlyList<KnownStart> Known => [.. _known.Select(k => new KnownStart(k.Key, k.Value.Start, [.. k.Value.By]))];
-
-    /// <summary>The nodes that have this node's start on disk.</summary>
-    public IReadOnlySet<NodeId> OfSelf => _known.TryGetValue(self, out var own) ? own.By : new SortedSet<NodeId>();
-
-    /// <summary>Takes what this node's disk has on record.</summary>
-    public void Remember(DiskMemory memory)
-    {
-        _memory = memory;
-        if (memory.Own is { } own) Keep(self, own);
-        foreach (var (node, start) in memory.Peers) Keep(node, start);
-    }
-
-    /// <summary>Takes what a member of the same cluster says.</summary>
-    /// <returns>The starts that are news, for this disk to record.</returns>
-    public IReadOnlyList<RecordPeer> Heard(NodeId from, DiskClaim claim)
-    {
-        var news = new List<RecordPeer>();
-        if (_memory.IsNews(from, claim.Start)) news.Add(new RecordPeer(from, claim.Start));
-        Compare(from, claim);
-        foreach (var known in claim.Known)
-        {
-            if (_known.TryGetValue(known.Node, out var same) && same.Start == known.Start) same.By.UnionWith(known.By);
-            else if (known.Node != self && known.Node != from && membership.Latest.Find(known.Node) is not null
-                && _memory.IsNews(known.Node, known.Start)) news.Add(new RecordPeer(known.Node, known.Start));
-        }
-        return news;
-    }
-
-    /// <summary>
-    /// Looks whether another member remembers a later start of this disk, or another disk of this node. A copy from before the founding
-    /// says that it is empty, and is compared too.
-    /// </summary>
-    public void Compare(NodeId from, DiskClaim claim)
-    {
-        if (_memory.Own is not { } own
-            || claim.Known.FirstOrDefault(k => k.Node == self)?.Start is not { } known || !own.IsRefutedBy(known)) return;
-        if (known.Disk == own.Disk)
-        {
-            Refuted ??= $"its start counter is {own.Number}, but node {from} saw {known.Number} in an earlier run: its data directory "
-                + "is an older copy that lacks its later promises";
-        }
-        else if (_memory.IsMember && !IsNew(own.Disk))
-            Refuted ??= $"its disk is {own.Disk}, but node {from} has it registered with disk {known.Disk}";
-    }
-
-    // This disk has taken the place of an earlier one, and the log has not admitted it yet or knows no later one. The same holds for a node
-    // that has been removed since.
-    private bool IsNew(DiskId own) =>
-        _memory.IsJoined && (membership.History.FindLast(self)?.Disk == own
-            || membership.History.Entries.All(e => e.Configuration.Find(self)?.Disk != own));
-
-    private void Keep(NodeId node, DiskStart start)
-    {
-        if (!_known.TryGetValue(node, out var known) || known.Start != start) _known[node] = (start, [self]);
     }
 }

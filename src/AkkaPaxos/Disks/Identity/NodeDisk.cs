@@ -27,6 +27,9 @@ internal sealed record Welcomed : INodeMessage;
 /// <summary>Asks the disk to record the latest members.</summary>
 internal sealed record RecordMembers(ConfigurationHistory Configurations) : INodeMessage;
 
+/// <summary>Tells the node that it must not run: no majority can acknowledge it, or its release or variant conflicts.</summary>
+internal sealed record TurnedAway(string Reason) : INodeMessage;
+
 /// <summary>
 /// The identity of a node's disk: a vote counts only with the disk that the log knows, as any other one has forgotten promises (Paxos Made
 /// Live 5.1). The disk draws its identity at random at the first start on empty stores.
@@ -95,7 +98,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
         switch (message)
         {
             case EarlierRecords.Found found: OnEarlier(found); break;
-            case LoadSnapshotResult m: OnMark((m.Snapshot?.Snapshot as DiskMark)?.Start); break;
+            case LoadSnapshotResult m: BeginIfWhole((m.Snapshot?.Snapshot as DiskMark)?.Start, _memory.IsAdopted); break;
             case LoadSnapshotFailed m: Unreadable("disk-mark", m.Cause); break;
             case EarlierRecords.Unread m: Unreadable(m.Role, m.Cause); break;
             case SaveSnapshotSuccess m: OnMarkSaved(m.Metadata.SequenceNr); break;
@@ -121,18 +124,15 @@ internal sealed class NodeDisk : UntypedPersistentActor
     {
         if (found is { HasSnapshot: true, HasJournal: false, Mark: null })
             Say(_memory with { Unfit = "it has snapshots, but their journal is missing" });
-        else if (_memory.WhyHalf(found.Mark) is { } half)
-            Say(_memory with { Unfit = half });
-        else
-            Begin(isAdopted: found.HasJournal);
+        else BeginIfWhole(found.Mark, isAdopted: found.HasJournal);
     }
 
     private void AskForMark() => SnapshotStore.Tell(new LoadSnapshot(MarkId, SnapshotSelectionCriteria.Latest, long.MaxValue), Self);
 
-    private void OnMark(DiskStart? mark)
+    private void BeginIfWhole(DiskStart? mark, bool isAdopted)
     {
         if (_memory.WhyHalf(mark) is { } half) Say(_memory with { Unfit = half });
-        else Begin(_memory.IsAdopted);
+        else Begin(isAdopted);
     }
 
     private void Begin(bool isAdopted)

@@ -12,7 +12,7 @@ namespace AkkaPaxos.Node;
 /// </summary>
 internal sealed class MapFile(string dataDirectory)
 {
-    public const string Name = "node.placement";
+    public const string Name = DataFolder.MapName;
 
     private readonly string _path = Path.Combine(Path.GetFullPath(dataDirectory), Name);
 

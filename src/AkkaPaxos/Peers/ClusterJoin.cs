@@ -28,7 +28,9 @@ internal sealed record StartAgain(string Reason) : INodeMessage;
 /// majority bootstraps the cluster. A partition may still divide the members, if a majority restarts while an old member is cut off. Akka
 /// never merges clusters, so a node that finds a larger one restarts its actor system.
 /// </remarks>
-internal sealed class ClusterJoin : UntypedActor, IWithTimers
+/// <param name="settings">The node's settings.</param>
+/// <param name="find">Finds this actor's counterpart on another node.</param>
+internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef> find) : UntypedActor, IWithTimers
 {
     internal const string Name = "cluster";
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -41,8 +43,6 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
     // Gossip gets around in less time; two views that still differ are of two clusters.
     private const int ApartTicks = 20;
 
-    private readonly NodeSettings _settings;
-    private readonly Func<NodeId, IActorRef> _find;
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly SortedDictionary<NodeId, (ClusterView View, long At)> _views = [];
@@ -52,10 +52,6 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
     private int _tries;
     private int _apart;
     private string _said = "";
-
-    /// <param name="settings">The node's settings.</param>
-    /// <param name="find">Finds this actor's counterpart on another node.</param>
-    public ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef> find) => (_settings, _find) = (settings, find);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -71,7 +67,7 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
                 Look();
                 break;
             case ClusterView view:
-                if (view.From != _settings.NodeId && _settings.Members.Any(m => m.Id == view.From))
+                if (view.From != settings.NodeId && settings.Members.Any(m => m.Id == view.From))
                     _views[view.From] = (view, _tick);
                 break;
             default: Unhandled(message); break;
@@ -84,8 +80,8 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
         if (_cluster.IsTerminated) return;
         var others = _views.Values.Where(v => _tick - v.At <= FreshTicks).Select(v => v.View).ToList();
         var own = Own();
-        if (own.Sees.Count == 0) own = own with { Favours = Vote([_settings.NodeId, .. others.Select(o => o.From)]) };
-        foreach (var member in _settings.Members.Where(m => m.Id != _settings.NodeId)) _find(member.Id).Tell(own, Self);
+        if (own.Sees.Count == 0) own = own with { Favours = Vote([settings.NodeId, .. others.Select(o => o.From)]) };
+        foreach (var member in settings.Members.Where(m => m.Id != settings.NodeId)) find(member.Id).Tell(own, Self);
         if (own.Sees.Count == 0) Join(others);
         else
         {
@@ -103,9 +99,9 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
         var members = _cluster.State.Members.Where(m => m.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed))
             .ToList();
         var self = _cluster.SelfUniqueAddress;
-        if (!members.Exists(m => m.UniqueAddress == self)) return new ClusterView(_settings.NodeId, self.Uid, [], NodeId.None);
-        var addresses = _settings.Members.Select(m => m.Address).ToHashSet();
-        return new ClusterView(_settings.NodeId, self.Uid,
+        if (!members.Exists(m => m.UniqueAddress == self)) return new ClusterView(settings.NodeId, self.Uid, [], NodeId.None);
+        var addresses = settings.Members.Select(m => m.Address).ToHashSet();
+        return new ClusterView(settings.NodeId, self.Uid,
             [.. members.Where(m => addresses.Contains($"{m.Address}")).Select(m => m.UniqueAddress.Uid)], NodeId.None);
     }
 
@@ -130,18 +126,18 @@ internal sealed class ClusterJoin : UntypedActor, IWithTimers
 
     private void Found(List<ClusterView> others)
     {
-        if (_favours == _settings.NodeId && IsMajority([_favours, .. others.Where(o => o.Favours == _favours).Select(o => o.From)]))
+        if (_favours == settings.NodeId && IsMajority([_favours, .. others.Where(o => o.Favours == _favours).Select(o => o.From)]))
             Join(_favours);
     }
 
     // Two majorities of a group have a node in common, so nodes that share a group never bootstrap two Akka clusters.
-    private bool IsMajority(HashSet<NodeId> nodes) => _settings.Groups.All(group => group.Membership.Latest.IsKeptBy(nodes));
+    private bool IsMajority(HashSet<NodeId> nodes) => settings.Groups.All(group => group.Membership.Latest.IsKeptBy(nodes));
 
-    private void Join(NodeId node) => _cluster.Join(Address.Parse(_settings.Members.Single(m => m.Id == node).Address));
+    private void Join(NodeId node) => _cluster.Join(Address.Parse(settings.Members.Single(m => m.Id == node).Address));
 
     private void Say(ClusterView own, List<ClusterView> others)
     {
-        var with = string.Join(", ", others.Where(o => AreTogether(own, o)).Select(o => o.From).Append(_settings.NodeId).Order());
+        var with = string.Join(", ", others.Where(o => AreTogether(own, o)).Select(o => o.From).Append(settings.NodeId).Order());
         if (with == _said) return;
         _said = with;
         _log.Debug("in an Akka cluster with nodes {0}", with);

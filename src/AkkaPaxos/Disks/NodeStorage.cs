@@ -55,14 +55,14 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// count as the host's choice, because a node with half of its data cannot vote.
     /// </remarks>
     /// <exception cref="ConfigurationException">A store cannot be used, or only one of them outlives the process.</exception>
-    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings)
+    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null)
     {
         if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
-        if (!settings.Shared.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.Shared.DataDirectory);
-        var log = Logging.GetLogger(system, typeof(Paxos));
+        if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
+        var log = logger ?? system.Log;
         var unmanaged = new NodeStorage(system.Settings.Config, settings, Warn);
         if (system.Settings.Setup.Get<StoresSetup>() is { HasValue: true } verified) unmanaged.Stores = verified.Value;
-        else if (settings.Shared.IsInMemory)
+        else if (settings.IsInMemory)
         {
             PersistencePlugins.Of(system).Are("akka.persistence.journal.inmem", "akka.persistence.snapshot-store.inmem");
             unmanaged.Stores = new StoresSetup(new Durability(DurabilityLevel.InMemory,
@@ -78,7 +78,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log,
         Action<string> warn)
     {
-        var folder = Path.GetFullPath(settings.Shared.DataDirectory);
+        var folder = Path.GetFullPath(settings.DataDirectory);
         system.Settings.InjectTopLevelFallback(OwnLocations(folder));
         var storage = new NodeStorage(WithOwnStores(system.Settings.Config, folder), settings, warn);
         try
@@ -114,7 +114,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public static bool IsInDataDirectory(Config config, NodeSettings settings, string store)
     {
         var location = config.GetString(StoreCheck.LocationKey(Durability.PluginOf(config, store))) ?? "";
-        var directory = settings.Shared.DataDirectory;
+        var directory = settings.DataDirectory;
         return Has(directory) || Has(Path.GetFullPath(directory));
 
         bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1], StringComparison.Ordinal);
@@ -125,12 +125,12 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public void Lock()
     {
         if (BothStores.Any(store => IsInDataDirectory(config, settings, store))) _folder = TakeFolder();
-        else if (!settings.Shared.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.Shared.DataDirectory);
+        else if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
     }
 
     private DataFolder TakeFolder()
     {
-        var folder = DataFolder.Take(settings.Shared.DataDirectory, settings.Shared);
+        var folder = DataFolder.Take(settings.DataDirectory, settings.Groups[0]);
         if (folder.Warning is { } warning) warn(warning);
         return folder;
     }

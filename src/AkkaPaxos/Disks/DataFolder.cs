@@ -30,6 +30,9 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>The prefix of the directories in which state machines keep their own files.</summary>
     public const string StateName = "state-";
 
+    /// <summary>The name of the node's copy of the cluster map.</summary>
+    public const string MapName = "node.placement";
+
     // SQLite keeps files with longer names beside a database.
     private static readonly string[] Stores = ["journal.db", "log", "snapshots.db", StateName];
     // A disk that was lost this often will be lost again, and each copy takes as much space as the data.
@@ -57,22 +60,11 @@ internal sealed partial class DataFolder : IDisposable
     {
         var where = $"akkapaxos.data-directory {Path.GetFullPath(folder)}";
         if (!isRestoring) RequireNoUnfinishedRestore(folder);
-        FileStream held;
+        FileStream? held = null;
         try
         {
             PrivateFiles.CreateDirectory(folder);
             held = Lock(folder);
-        }
-        catch (FileInUseException)
-        {
-            throw Unusable($"{where} is in use{Holder(folder)}; each node needs its own data directory");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw Unusable($"{where} cannot be written: {e.Message}");
-        }
-        try
-        {
             File.WriteAllText(Path.Combine(folder, HolderName), $"{Environment.ProcessId}\n");
             if (!isRestoring) RequireNoUnfinishedRestore(folder); // one may have failed before this process got the lock
             var taken = new DataFolder(folder, held);
@@ -82,7 +74,8 @@ internal sealed partial class DataFolder : IDisposable
         }
         catch (Exception e)
         {
-            held.Dispose();
+            held?.Dispose();
+            if (e is FileInUseException) throw Unusable($"{where} is in use{Holder(folder)}; each node needs its own data directory");
             if (e is IOException or UnauthorizedAccessException) throw Unusable($"{where} cannot be written: {e.Message}");
             throw;
         }
@@ -100,7 +93,7 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>Whether a name in the folder is that of the lock, the placement, the stores or a state machine's files.</summary>
     public static bool IsOwnEntry(string name) => name is LockName or HolderName or GroupsName or "log" or "log.ready"
         || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal)
-        || name.StartsWith(StateName, StringComparison.Ordinal) || name.StartsWith(MapFile.Name, StringComparison.Ordinal);
+        || name.StartsWith(StateName, StringComparison.Ordinal) || name.StartsWith(MapName, StringComparison.Ordinal);
 
     /// <summary>Whether a name in the folder is that of a file that <see cref="Take"/> creates.</summary>
     public static bool IsLockEntry(string name) => name is LockName or HolderName;

@@ -29,8 +29,6 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
 {
     private string? _unreadable;
 
-    private bool IsRelaxed => settings.Shared.IsDurabilityRelaxed;
-
     // Such a node starts despite a corrupt store, to learn whether the others can do without it. A sole member has no cluster to rejoin.
     private bool MayRejoin =>
         settings.Recovers && settings.Groups.All(group => (group.Placed?.Set.Replicas ?? group.Membership.Members.Count) > 1);
@@ -76,10 +74,10 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
             && config.GetString(LocationKey(plugin)) is { Length: > 0 } ? config.GetString($"{plugin}.provider-name") ?? "" : null;
 
     private Durability Verify(string store, string plugin) =>
-        plugin == LogJournal.PluginId ? StoreFiles.OpenLog(config, IsRelaxed)
-        : SqliteDatabase(config, plugin) is { Length: > 0 } database ? StoreFiles.OpenSqlite(store, database, IsRelaxed)
+        plugin == LogJournal.PluginId ? StoreFiles.OpenLog(config, settings.IsDurabilityRelaxed)
+        : SqliteDatabase(config, plugin) is { Length: > 0 } database ? StoreFiles.OpenSqlite(store, database, settings.IsDurabilityRelaxed)
         : SqlProvider(config, plugin) is not { } provider ? Durability.UnopenedStore(config, store)
-        : server?.Verify(store, provider, config.GetString(LocationKey(plugin)), IsRelaxed)
+        : server?.Verify(store, provider, config.GetString(LocationKey(plugin)), settings.IsDurabilityRelaxed)
             ?? new Durability(DurabilityLevel.Unverified, $"{Durability.Words(store)} in {provider}, whose durability is unknown");
 
     private bool IsCorrupt(Exception failure) => StoreFiles.IsCorrupt(failure) || server?.IsCorrupt(failure) == true;

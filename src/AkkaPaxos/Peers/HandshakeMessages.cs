@@ -1,0 +1,69 @@
+using System.ComponentModel;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>A node tells the other members, at its start and periodically, who it is and which members it knows.</summary>
+/// <param name="From">The node's number.</param>
+/// <param name="Address">Its address.</param>
+/// <param name="Members">The members that it knows, by number.</param>
+/// <param name="Problem">What keeps it from its work, in one line; empty where nothing does.</param>
+/// <param name="Disk">What it says of its disk, which every node does.</param>
+/// <param name="ClientUrl">Where it serves clients; empty where it does not say.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Members, string Problem,
+    DiskClaim? Disk = null, string ClientUrl = "") : IPaxosMessage
+{
+    /// <summary>Whether it reads values with a <see cref="Stamp"/>; release a534204 says nothing of it.</summary>
+    public bool ReadsStamps { get; init; }
+
+    /// <summary>The highest protocol version that it supports; null if its release does not report one.</summary>
+    internal ProtocolVersion? Version { get; init; }
+
+    /// <summary><see cref="Version"/>, or else what the other fields imply.</summary>
+    internal ProtocolVersion Supported => Version ?? (ReadsStamps ? ProtocolVersion.Stamps : ProtocolVersion.Initial);
+
+    /// <summary>Its priority as a leader.</summary>
+    public int LeaderPriority { get; init; } = 1;
+
+    /// <summary>The name of its state machine's class; empty where it does not say.</summary>
+    public string StateMachine { get; init; } = "";
+
+    /// <summary>The client URLs of the members that it does not reach.</summary>
+    internal IReadOnlyList<PeerClientUrl> AbsentClientUrls { get; init; } = [];
+
+    /// <summary>Its release of the state machine; null if it reports none.</summary>
+    internal Release? Release { get; init; }
+
+    /// <summary>Which operations it has executed or left out; null if its release cannot skip any.</summary>
+    internal SkipReport? Skips { get; init; }
+
+    /// <summary>Its clock and globalization mode; null if it reports none.</summary>
+    internal MachineReport? Machine { get; init; }
+}
+
+/// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
+/// <param name="From">The node that refuses.</param>
+/// <param name="Reason">The reason, in one line.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
+
+/// <summary>Asks the node for its <see cref="DiskMemory"/>. It replies once the disk has been read.</summary>
+internal sealed record GetDisk : INodeMessage;
+
+/// <summary>Asks the introduction which nodes are reachable; answered with <see cref="Seen"/>.</summary>
+internal sealed record GetSeen : INodeMessage;
+
+/// <summary>The nodes that are reachable, this one among them.</summary>
+/// <param name="Nodes">The nodes.</param>
+/// <param name="Problems">What keeps some of the other nodes from their work, as they say.</param>
+/// <param name="ClientUrls">Where nodes serve clients, as they last said, even if they are unreachable now.</param>
+internal sealed record Seen(IReadOnlyList<NodeId> Nodes, IReadOnlyDictionary<NodeId, string> Problems,
+    IReadOnlyDictionary<NodeId, string> ClientUrls) : INodeMessage;
+
+/// <summary>The node tells its introduction what to say to the other members.</summary>
+/// <param name="Text">What keeps the node from its work, in one line; null where nothing does.</param>
+/// <param name="IsDiskSound">Whether the node has read all that its roles need from its disk.</param>
+/// <param name="ClientUrl">Where the node serves clients; empty where that is not known.</param>
+internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientUrl = "") : INodeMessage;
