@@ -97,4 +97,54 @@ public sealed class RecollectionTests : ReplicaTestBase
         Peers.Put("acceptor", 1, ActorRefs.Nobody);
         Assert.False(Sync(StartEmpty()).IsRecalling);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Replay_stays_unverified_until_an_acceptor_that_is_down_reports_its_digests(bool hasRunBefore)
+    {
+        var digests = new Recalled(1, []).Digests.Add(2, Sync(StartReplica(node: 2)).Digest);
+        var replica = StartWhileAcceptorIsDown(new ReplicaHealth { ExpectsAcceptor = true, AcceptorKeepsDigests = hasRunBefore });
+
+        var acceptor = CreateTestProbe();
+        Peers.Put("acceptor", 1, acceptor.Ref);
+        Ticks(replica, 2);
+        Assert.Equal(new Recall(2), Next<Recall>(acceptor));
+        Assert.NotNull(Sync(replica).Doubt);
+        replica.Tell(new Recalled(2, []) { Digests = digests });
+        Assert.Null(Sync(replica).Doubt);
+    }
+
+    [Fact]
+    public void It_stops_waiting_for_an_acceptor_that_has_stopped_permanently()
+    {
+        var health = new ReplicaHealth { ExpectsAcceptor = true, AcceptorKeepsDigests = true };
+        var replica = StartWhileAcceptorIsDown(health);
+        health.ExpectsAcceptor = false;
+        Ticks(replica, 2);
+        Assert.Null(Sync(replica).Doubt);
+    }
+
+    [Fact]
+    public void It_stops_waiting_for_a_restarted_acceptor_that_keeps_no_digests()
+    {
+        var replica = StartWhileAcceptorIsDown(new ReplicaHealth { ExpectsAcceptor = true });
+        Peers.Put("acceptor", 1, CreateTestProbe().Ref);
+        Ticks(replica, 40);
+        Assert.Null(Sync(replica).Doubt);
+    }
+
+    // The replica has given up the local replay, and has slot 1 from a peer.
+    private IActorRef StartWhileAcceptorIsDown(ReplicaHealth health)
+    {
+        Peers.Put("acceptor", 1, ActorRefs.Nobody);
+        var replica = StartWaiting(1, Node(1) with { Health = health });
+        HandOver(replica, null);
+        Assert.True(Sync(replica).IsRecalling);
+        replica.Tell(Opens);
+        Ticks(replica, 40);
+        Assert.False(Sync(replica).IsRecalling);
+        Assert.NotNull(Sync(replica).Doubt);
+        return replica;
+    }
 }

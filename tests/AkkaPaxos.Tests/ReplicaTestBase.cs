@@ -57,9 +57,12 @@ public abstract class ReplicaTestBase() : RoleTestBase(Hocon, virtualTime: true)
     }
 
     /// <summary>A replica that waits for its state.</summary>
-    protected IActorRef StartWaiting(int node = 1)
+    protected IActorRef StartWaiting(int node = 1) => StartWaiting(node, Node(node));
+
+    /// <summary>A replica with this context that waits for its state.</summary>
+    protected IActorRef StartWaiting(int node, RoleContext context)
     {
-        var context = Node(node) with { StateMachine = () => Lines = new ListMachine(), Subscriptions = Subscriptions };
+        context = context with { StateMachine = () => Lines = new ListMachine(), Subscriptions = Subscriptions };
         var replica = Sys.ActorOf(Props.Create(typeof(Replica), context), $"replica-of-{node}-{Guid.NewGuid():N}");
         Peers.Put("replica", node, replica);
         return replica;

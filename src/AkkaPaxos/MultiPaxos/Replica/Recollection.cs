@@ -25,6 +25,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     private long _executedBelow;
     private long _askedFrom;
     private long _silentTicks;
+    private long? _downAt; // the value of _silentTicks when the acceptor was last seen to be down
     private long _digestSlot; // of the last digest that the acceptor was sent
     private bool _hasDigests; // the acceptor has reported those in its journal
     private bool _isUnwritten; // that digest may still be waiting for a pvalue to carry it
@@ -40,10 +41,15 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     /// <summary>Asks the acceptor for the decisions from the replica's slotOut on, unless it has no more.</summary>
     public void Ask(long slotOut)
     {
-        if (Acceptor.IsNobody()) IsUnderWay = false;
+        var isDown = Acceptor.IsNobody();
+        var mayAnswer = !isDown || context.Health.ExpectsAcceptor;
+        if (isDown) _downAt = _silentTicks;
+        IsUnderWay &= mayAnswer;
+        // Whether an acceptor keeps digests is unknown until its constructor has run, which is some time after its start.
+        var mayKeepDigests = context.Health.AcceptorKeepsDigests
+            || (_downAt is { } downAt && (_silentTicks - downAt) * context.Settings.ResendInterval < Patience);
         // Peers cannot replace the digests: they may all run the same changed release (U1).
-        log.AwaitsDigests = !_hasDigests && context.Health.AcceptorKeepsDigests
-            && (IsUnderWay || (context.Settings.VerifyReplay && !Acceptor.IsNobody()));
+        log.AwaitsDigests = !_hasDigests && mayAnswer && mayKeepDigests && (IsUnderWay || context.Settings.VerifyReplay);
         if (IsUnderWay || log.AwaitsDigests) Acceptor.Tell(new Recall(_askedFrom = slotOut), replica);
     }
 

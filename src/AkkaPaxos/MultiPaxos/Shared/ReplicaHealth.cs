@@ -10,6 +10,7 @@ internal sealed class ReplicaHealth
     private volatile bool _isReceivingState;
     private volatile bool _isBehindSnapshot;
     private volatile bool _acceptorKeepsDigests;
+    private volatile bool _expectsAcceptor;
     private volatile string? _snapshotProblem;
     private volatile bool _isHalted;
     private long _busySince = -1; // ticks of the monotonic clock; -1 between messages
@@ -37,6 +38,9 @@ internal sealed class ReplicaHealth
 
     /// <summary>Whether the local acceptor journals digests, so that the replica waits for them. A custom acceptor may not.</summary>
     public bool AcceptorKeepsDigests { get => _acceptorKeepsDigests; set => _acceptorKeepsDigests = value; }
+
+    /// <summary>Whether the node has an acceptor that has not stopped permanently. If it is down, it will start or restart.</summary>
+    public bool ExpectsAcceptor { get => _expectsAcceptor; set => _expectsAcceptor = value; }
 
     /// <summary>
     /// Whether the replica has just started and a peer's snapshot is ahead of it. The local leader then does not campaign: it would have
