@@ -4,76 +4,59 @@ using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Mutants;
 
-/// <summary>This replica executes a command each time it is decided, without a look into the session (R5).</summary>
-internal sealed class ExecutesWithoutSession(RoleContext context) : Replica(context)
+/// <summary>This replica is right, except for how it executes a single command.</summary>
+internal abstract class MisexecutesCommands(RoleContext context) : Replica(context)
 {
     protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
-        new State(application, sessions, founding);
+        new FaultyState(application, sessions, founding, Misexecute);
 
-    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
+    protected abstract Answer Misexecute(Command command, FaultyState state);
+
+    protected sealed class FaultyState(
+        IStateMachine application, int sessions, ConfigurationHistory founding, Func<Command, FaultyState, Answer> execute)
         : ReplicatedState(application, sessions, founding)
     {
-        private readonly IStateMachine _application = application;
+        public bool WasExecuted(Command command) => TryAnswer(command, out var known) && known.Outcome == Outcome.Executed;
 
-        protected override Answer ExecuteOnce(Command command) =>
-            TryAnswer(command, out var known) && known.Outcome == Outcome.Executed && command.Client != 0
-                ? new Answer(Outcome.Executed, _application.Apply(command.Operation))
-                : base.ExecuteOnce(command);
+        public Answer ApplyUnchecked(Command command) => new(Outcome.Executed, Application.Apply(command.Operation));
+
+        public Answer ExecuteCorrectly(Command command) => base.ExecuteOnce(command);
+
+        protected override Answer ExecuteOnce(Command command) => execute(command, this);
     }
+}
+
+/// <summary>This replica executes a command each time it is decided, without a look into the session (R5).</summary>
+internal sealed class ExecutesWithoutSession(RoleContext context) : MisexecutesCommands(context)
+{
+    protected override Answer Misexecute(Command command, FaultyState state) =>
+        state.WasExecuted(command) && command.Client != 0 ? state.ApplyUnchecked(command) : state.ExecuteCorrectly(command);
 }
 
 /// <summary>
 /// This replica executes also commands of sessions that it does not know (R5). Such a command may be a repeated one, whose session was
 /// forgotten after its execution.
 /// </summary>
-internal sealed class ExecutesUnknownSessions(RoleContext context) : Replica(context)
+internal sealed class ExecutesUnknownSessions(RoleContext context) : MisexecutesCommands(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
-        new State(application, sessions, founding);
-
-    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
-        : ReplicatedState(application, sessions, founding)
-    {
-        private readonly IStateMachine _application = application;
-
-        protected override Answer ExecuteOnce(Command command)
-        {
-            var answer = base.ExecuteOnce(command);
-            return answer.Outcome == Outcome.SessionUnknown ? new Answer(Outcome.Executed, _application.Apply(command.Operation)) : answer;
-        }
-    }
+    protected override Answer Misexecute(Command command, FaultyState state) =>
+        state.ExecuteCorrectly(command) is { Outcome: not Outcome.SessionUnknown } answer ? answer : state.ApplyUnchecked(command);
 }
 
 /// <summary>
 /// This replica says of each command of an unknown session that it was not executed, so the client sends it again in a new session (R5).
 /// </summary>
-internal sealed class DeniesExecution(RoleContext context) : Replica(context)
+internal sealed class DeniesExecution(RoleContext context) : MisexecutesCommands(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
-        new State(application, sessions, founding);
-
-    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
-        : ReplicatedState(application, sessions, founding)
-    {
-        protected override Answer ExecuteOnce(Command command)
-        {
-            var answer = base.ExecuteOnce(command);
-            return answer.Outcome == Outcome.SessionUnknown ? new Answer(Outcome.NotExecuted, default) : answer;
-        }
-    }
+    protected override Answer Misexecute(Command command, FaultyState state) =>
+        state.ExecuteCorrectly(command) is { Outcome: not Outcome.SessionUnknown } answer ? answer : new(Outcome.NotExecuted, default);
 }
 
 /// <summary>This replica forgets a client's answers up to its latest command, though the client waits for them (R5).</summary>
-internal sealed class ForgetsAnswers(RoleContext context) : Replica(context)
+internal sealed class ForgetsAnswers(RoleContext context) : MisexecutesCommands(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
-        new State(application, sessions, founding);
-
-    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
-        : ReplicatedState(application, sessions, founding)
-    {
-        protected override Answer ExecuteOnce(Command command) => base.ExecuteOnce(command with { Oldest = command.Sequence + 1 });
-    }
+    protected override Answer Misexecute(Command command, FaultyState state) =>
+        state.ExecuteCorrectly(command with { Oldest = command.Sequence + 1 });
 }
 
 /// <summary>This replica encodes in a snapshot the state at the time of writing, and not the state at the snapshot's slot (R3).</summary>
@@ -97,16 +80,9 @@ internal sealed class SnapshotsLaterState(RoleContext context)
 }
 
 /// <summary>This replica does not compare the epoch that a command names with the one in which it stands (E2).</summary>
-internal sealed class IgnoresEpochs(RoleContext context) : Replica(context)
+internal sealed class IgnoresEpochs(RoleContext context) : MisexecutesCommands(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
-        new State(application, sessions, founding);
-
-    private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
-        : ReplicatedState(application, sessions, founding)
-    {
-        protected override Answer ExecuteOnce(Command command) => base.ExecuteOnce(command with { Epoch = 0 });
-    }
+    protected override Answer Misexecute(Command command, FaultyState state) => state.ExecuteCorrectly(command with { Epoch = 0 });
 }
 
 /// <summary>This replica executes decisions in the order in which they arrive (R3).</summary>

@@ -2,30 +2,14 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>What a leader does about leading; <see cref="Election"/> says what takes it from one phase to the next.</summary>
-internal enum LeaderPhase
-{
-    /// <summary>It hears another leader, or waits for one.</summary>
-    Watching,
-
-    /// <summary>It hears nobody, and asks the others whom they hear.</summary>
-    Polling,
-
-    /// <summary>It has a scout, which tries to get its ballot adopted.</summary>
-    Scouting,
-
-    /// <summary>Its ballot is adopted.</summary>
-    Active,
-}
-
 /// <summary>
-/// The election of a leader, which PMMC 3 leaves open: whom a node hears, when it tries a ballot of its own, and by way of whom it reaches
+/// The election of a leader, which PMMC 3 leaves open: whom a node hears, when it tries a ballot of its own, and via whom it reaches
 /// a leader that it cannot hear. Safety needs none of this, as acceptors judge ballots.
 /// </summary>
 /// <remarks>
-/// An election is a function, as in OmniPaxos: it is told messages and ticks, and returns what the leader is to do. It knows no actor.
+/// An election is a function, as in OmniPaxos: it takes messages and ticks, and returns what the leader is to do. It knows no actor.
 /// <code>
-/// Watching --> Polling     it has heard nobody for a time-out
+/// Watching --> Polling     it has heard nobody for a timeout
 /// Polling  --> Scouting    a quorum of phase 1, itself among them, hears no leader
 /// Watching --> Scouting    the same before the timeout, if its leader is lost or the group is new, and it is next in the Succession
 /// Scouting --> Active      its ballot is adopted
@@ -40,48 +24,33 @@ internal enum LeaderPhase
 /// from trying.
 /// </para>
 /// <para>
-/// That somebody else reaches a leader keeps nobody from trying; it only shows a way by which to pass things on. Each answer says how long
-/// ago somebody heard that leader, and on its way that time only grows. So a leader that is gone is soon known nowhere.
-/// </para>
-/// <para>
-/// Answers may be lost, so a poll is repeated at every tick. Some leaders never answer: those of an earlier release, and those whose
-/// journal cannot be read. Where for long nobody knows of a leader, it is enough that a quorum of acceptors answers for a time-out.
-/// </para>
-/// <para>
-/// After <see cref="PeerLost"/> a follower polls at once and answers that it hears no leader, but keeps its timer and its route. So a wrong
-/// hint costs one poll, and the next heartbeat undoes it.
-/// </para>
-/// <para>
 /// An idle group (<see cref="TickSource"/>) needs no leader, so heartbeats are rare. A node that gets work wakes all others with a poll,
 /// and their timeouts run from then on: its client waits for a dead leader no longer than in a busy group.
 /// </para>
 /// </remarks>
-/// <param name="context">The node's.</param>
-internal sealed class Election(RoleContext context)
+internal sealed class Election
 {
-    private readonly FailureDetector _detector = new(context);
-    private readonly PollAnswers _answers = new(context);
-    private List<LeaderStep> _steps = []; // what the message at hand leads to
+    private readonly RoleContext _context;
+    private readonly FailureDetector _detector;
+    private readonly Poller _poller;
+    private readonly ElectionSteps _steps = new();
 
     // These are ticks.
-    private long _pollsSince;
     private long _scoutsSince;
     private long _insistsUntil;
     private long _polledAt; // by another node, which is not idle then
-    private long _acceptorsAnswerSince; // they have answered again and again from then ...
-    private long _acceptorsAnsweredAt = long.MinValue / 2; // ... to then
 
     private long _highestRound; // Known goes back if its campaign has failed
     private Succession? _succession; // only while watching
     private bool _scoutAdvanced; // since the last tick
-    private LeaderChanged? _announced; // what the replica was told last
 
-    private sealed record LeaseExpired(Succession Succession) : INodeMessage;
+    public Election(RoleContext context) =>
+        (_context, _detector, _poller) = (context, new FailureDetector(context), new Poller(context, _steps));
 
-    /// <summary>What the leader does about leading.</summary>
+    /// <summary>The current phase.</summary>
     public LeaderPhase Phase { get; private set; }
 
-    /// <summary>Whether the leader has a ballot of its own under way.</summary>
+    /// <summary>Whether the leader has a ballot of its own in flight.</summary>
     public bool IsRunning => Phase is LeaderPhase.Scouting or LeaderPhase.Active;
 
     /// <summary>Whether the last heartbeat, sent or received, was that of an idle leader.</summary>
@@ -90,36 +59,32 @@ internal sealed class Election(RoleContext context)
     /// <summary>The highest ballot seen, the leader's own among them.</summary>
     public Ballot Known { get; private set; }
 
-    /// <summary>The highest round that anybody has told of.</summary>
-    public long HighestRound => Math.Max(Math.Max(Known.Round, _highestRound), _answers.HighestRound);
+    /// <summary>The highest round that any node has reported.</summary>
+    public long HighestRound => Math.Max(Math.Max(Known.Round, _highestRound), _poller.HighestRound);
 
     /// <summary>Heartbeat intervals so far in which the leader did not just watch.</summary>
     public long Ticks { get; private set; }
 
-    /// <summary>The leader time-out in ticks.</summary>
-    public long TimeoutTicks { get; } = context.Settings.LeaderTimeoutTicks;
+    /// <summary>The leader timeout in ticks.</summary>
+    public long TimeoutTicks => _context.Settings.LeaderTimeoutTicks;
 
-    /// <summary>
-    /// The node to which to pass what is for the active leader, and whether it is that leader's own or one that reaches it; null where none
-    /// is known.
-    /// </summary>
+    /// <summary>The node that gets messages for the active leader, and whether it leads or relays; null if none is known.</summary>
     public (NodeId Node, bool Leads)? NextHop => Phase switch
     {
         LeaderPhase.Watching when _detector.HearsLeader => (_detector.Heard.Leader, true),
-        LeaderPhase.Polling when _answers.Route(Ticks) is { } route => (route.Via, false),
+        LeaderPhase.Polling when _poller.Route(Ticks) is { } route => (route.Via, false),
         _ => null,
     };
 
-    /// <summary>Whether the leader is to ask acceptors at this tick, as the polled leaders do not help: once a time-out.</summary>
+    /// <summary>Whether the leader is to ask acceptors at this tick, as the polled leaders do not help: once a timeout.</summary>
     public bool NeedsAcceptors => IsStuck && Ticks % TimeoutTicks == 0;
 
-    // It has polled for three time-outs, too few answer, and none of these knows of a leader.
-    private bool IsStuck => Phase == LeaderPhase.Polling && Ticks - _pollsSince >= 3 * TimeoutTicks && _answers.IsNobodyKnown(Ticks);
+    private bool IsStuck => Phase == LeaderPhase.Polling && _poller.IsStuck(Ticks);
 
     /// <summary>Takes a message that is about who leads.</summary>
     /// <param name="message">The message.</param>
     /// <param name="fromSlot">The first slot for which the leader would lead: it needs the quorums from there on.</param>
-    /// <returns>What the leader is to do, in this order; null where the message is about something else.</returns>
+    /// <returns>What the leader is to do, in this order; null if the message is about something else.</returns>
     public IReadOnlyList<LeaderStep>? Handle(object message, long fromSlot)
     {
         switch (message)
@@ -128,7 +93,7 @@ internal sealed class Election(RoleContext context)
             case Heartbeat m: OnHeartbeat(m.Ballot, m.IsIdle); break;
             case Silence: OnSilence(fromSlot); break;
             case PeerLost m: OnPeerLost(m.Node, fromSlot); break;
-            case LeaseExpired m: OnLeaseExpired(m.Succession, fromSlot); break;
+            case Succession.LeaseExpired m: _succession?.OnLeaseExpired(m, fromSlot, Ticks); break;
             case Poll m: OnPoll(m); break;
             case PollResult m: OnPollResult(m, fromSlot); break;
             case Lead m: OnLead(m); break;
@@ -136,7 +101,7 @@ internal sealed class Election(RoleContext context)
             case Preempted m: OnPreempted(m.Ballot); break;
             default: return _detector.Handle(message);
         }
-        return Steps();
+        return _steps.Take();
     }
 
     /// <summary>A heartbeat interval has passed in which the leader did not just watch.</summary>
@@ -144,7 +109,7 @@ internal sealed class Election(RoleContext context)
     /// <param name="mayIdle">Whether the leader is active, and its node has nothing to do.</param>
     public IReadOnlyList<LeaderStep> OnTick(long fromSlot, bool mayIdle = false)
     {
-        IsIdle = mayIdle && (Ticks - _polledAt) * context.Settings.HeartbeatInterval >= TickSource.IdleAfter;
+        IsIdle = mayIdle && (Ticks - _polledAt) * _context.Settings.HeartbeatInterval >= TickSource.IdleAfter;
         TickLater();
         Ticks++;
         switch (Phase)
@@ -153,16 +118,16 @@ internal sealed class Election(RoleContext context)
             // One whose scout does not advance must not keep others from trying, ...
             case LeaderPhase.Scouting when _scoutAdvanced: Beat(); break;
             case LeaderPhase.Scouting when Ticks < _insistsUntil: break;
-            case LeaderPhase.Scouting: SendPoll(); break; // ... and they may have a leader by now.
+            case LeaderPhase.Scouting: _poller.Send(); break; // ... and they may have a leader by now.
             case LeaderPhase.Polling:
-                if (_answers.Route(Ticks) is null && _announced is { IsActive: true }) Announce(Known, false);
-                SendPoll();
-                Consider(fromSlot);
+                if (_poller.Route(Ticks) is null && _steps.Announced is { IsActive: true }) _steps.Announce(Known, false);
+                _poller.Send();
+                _poller.CampaignOrRoute(fromSlot, Ticks);
                 break;
         }
 
         _scoutAdvanced = false;
-        return Steps();
+        return _steps.Take();
     }
 
     // ---- watching ----
@@ -171,57 +136,57 @@ internal sealed class Election(RoleContext context)
     public IReadOnlyList<LeaderStep> Watch()
     {
         WaitFor(_detector.Timeout.Next());
-        return Steps();
+        return _steps.Take();
     }
 
     /// <summary>As <see cref="Watch"/>, but it polls at once, because the group is not expected to have a leader.</summary>
     public IReadOnlyList<LeaderStep> WatchAndElect(long fromSlot)
     {
         WaitFor(_detector.Timeout.Next());
-        BeginSuccession(new Succession(context, NodeId.None), fromSlot);
-        return Steps();
+        BeginSuccession(NodeId.None, fromSlot);
+        return _steps.Take();
     }
 
-    private void WaitFor(TimeSpan patience)
+    private void WaitFor(TimeSpan timeout)
     {
         StopRunning();
-        Do(_detector.Wait(patience));
+        _steps.Add(_detector.Wait(timeout));
     }
 
     private void Follow(Ballot heard, bool leads)
     {
         StopRunning();
         Known = heard;
-        Do(_detector.Hear(heard, leads));
+        _steps.Add(_detector.Hear(heard, leads));
     }
 
     private void StopRunning()
     {
         (Phase, IsIdle, _succession) = (LeaderPhase.Watching, false, null);
-        Do(new LeaderStep.StopTimer(Tick.Instance));
+        _steps.Add(new LeaderStep.StopTimer(Tick.Instance));
     }
 
     private void OnHeartbeat(Ballot ballot, bool isIdle)
     {
         // The sender of a lower ballot has usually been preempted, and is about to learn it.
-        if ((ballot < Known && !HasOutlasted(ballot)) || ballot.Leader == context.Self) return;
+        if ((ballot < Known && !HasOutlasted(ballot)) || ballot.Leader == _context.Self) return;
         _highestRound = HighestRound;
         if (IsRunning) GiveUp(ballot);
         Follow(ballot, leads: true);
-        Announce(ballot, true);
+        _steps.Announce(ballot, true);
         IsIdle = isIdle;
-        if (isIdle) Do(_detector.ExpectIdleHeartbeat());
+        if (isIdle) _steps.Add(_detector.ExpectIdleHeartbeat());
     }
 
     // A timeout of polling has found no higher ballot that leads, so the campaign for Known has failed.
     private bool HasOutlasted(Ballot lower) =>
-        Phase == LeaderPhase.Polling && Ticks - _pollsSince >= TimeoutTicks && _answers.Route(Ticks)?.Ballot == lower;
+        Phase == LeaderPhase.Polling && Ticks - _poller.Since >= TimeoutTicks && _poller.Route(Ticks)?.Ballot == lower;
 
     /// <summary>The node has work, and needs a leader that is awake.</summary>
     public IReadOnlyList<LeaderStep> Wake()
     {
         LeaveIdle();
-        return Steps();
+        return _steps.Take();
     }
 
     private void LeaveIdle()
@@ -235,16 +200,9 @@ internal sealed class Election(RoleContext context)
         }
         else if (_detector.HearsLeader)
         {
-            Do(_detector.Hear(_detector.Heard, leads: true));
-            SendNewPoll();
+            _steps.Add(_detector.Hear(_detector.Heard, leads: true));
+            _poller.SendNew(); // any poll ends its receiver's idle mode
         }
-    }
-
-    // Any poll ends its receiver's idle mode.
-    private void SendNewPoll()
-    {
-        _answers.Begin();
-        SendPoll();
     }
 
     // Another leader's scout advances: it is given the time that it needs. Whether its ballot is adopted the acceptors decide.
@@ -256,16 +214,16 @@ internal sealed class Election(RoleContext context)
     private void OnSilence(long fromSlot)
     {
         if (Phase != LeaderPhase.Watching) return; // it has begun already
-        if (context.Membership.Latest.Find(context.Self) is not null) BeginPoll(fromSlot);
+        if (_context.Membership.Latest.Find(_context.Self) is not null) BeginPoll(fromSlot);
         else WaitFor(_detector.Timeout.Next()); // nobody sends heartbeats to a node that is no member
     }
 
-    // The active leader or an operator wants it to lead, so it asks nobody. It goes on asking nobody while acceptors are bound to the other
-    // one by a lease, which is shorter than a time-out.
+    // The active leader or an operator wants it to lead, so it does not poll. That lasts while acceptors are bound to the other
+    // one by a lease, which is shorter than a timeout.
     private void OnLead(Lead lead)
     {
-        if (IsRunning || (lead.Instead < Known && Known.Leader != context.Self)) return; // of a higher one of its own nothing has come
-        Do(new LeaderStep.TryToLead(Insists: true));
+        if (IsRunning || (lead.Instead < Known && Known.Leader != _context.Self)) return; // a higher ballot of its own does not count
+        _steps.Add(new LeaderStep.TryToLead(Insists: true));
     }
 
     // ---- electing before the timeout ----
@@ -273,40 +231,23 @@ internal sealed class Election(RoleContext context)
     private void OnPeerLost(NodeId node, long fromSlot)
     {
         if (!_detector.IsHearing || _detector.Heard.Leader != node || _succession is not null) return;
-        if (IsIdle) Do(_detector.Hear(_detector.Heard, leads: true)); // restores the normal timeout
+        if (IsIdle) _steps.Add(_detector.Hear(_detector.Heard, leads: true)); // restores the normal timeout
         IsIdle = false;
-        var lease = context.Settings.ReadLease;
-        var succession = new Succession(context, node) { AwaitsLease = lease > TimeSpan.Zero };
-        if (succession.AwaitsLease) Do(new LeaderStep.StartTimer(nameof(LeaseExpired), new LeaseExpired(succession), lease));
-        BeginSuccession(succession, fromSlot);
+        BeginSuccession(node, fromSlot);
     }
 
-    private void BeginSuccession(Succession succession, long fromSlot)
+    private void BeginSuccession(NodeId lost, long fromSlot)
     {
-        _succession = succession;
-        SendNewPoll();
-        TryIfNext(fromSlot);
-    }
-
-    private void OnLeaseExpired(Succession succession, long fromSlot)
-    {
-        succession.AwaitsLease = false;
-        if (succession == _succession) TryIfNext(fromSlot);
-    }
-
-    private void TryIfNext(long fromSlot)
-    {
-        if (_succession is { HasDeclined: false, AwaitsLease: false }
-            && _succession.Awaited.All(_answers.HearsNobody) && _answers.IsNobodyHeard(fromSlot, Ticks))
-            Do(new LeaderStep.TryToLead(Insists: false));
+        _succession = new Succession(_context, lost, _poller, _steps);
+        _succession.Begin(fromSlot, Ticks);
     }
 
     private void OnEarlyResult(PollResult result, long fromSlot)
     {
-        if (!_answers.Take(result, Ticks)) return;
+        if (!_poller.Take(result, Ticks)) return;
         // Only an active leader gives this answer about itself.
         if (result is { IsHeard: true, Age: not null } && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isIdle: false);
-        else TryIfNext(fromSlot);
+        else _succession?.TryIfNext(fromSlot, Ticks);
     }
 
     // ---- polling ----
@@ -315,71 +256,47 @@ internal sealed class Election(RoleContext context)
     public IReadOnlyList<LeaderStep> StartPolling(long fromSlot)
     {
         BeginPoll(fromSlot);
-        return Steps();
+        return _steps.Take();
     }
 
     private void BeginPoll(long fromSlot)
     {
-        if (Phase == LeaderPhase.Active) Announce(Known, false);
-        (Phase, _pollsSince, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
-        Do(_detector.Stop());
-        _answers.Begin();
+        if (Phase == LeaderPhase.Active) _steps.Announce(Known, false);
+        (Phase, _poller.Since, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
+        _steps.Add(_detector.Stop());
         TickLater();
-        SendPoll();
-        Consider(fromSlot);
+        _poller.SendNew();
+        _poller.CampaignOrRoute(fromSlot, Ticks);
     }
 
-    private void SendPoll() => Do(new LeaderStep.TellOthers(new Poll(context.Self, _answers.Poll)));
-
-    private void Consider(long fromSlot)
-    {
-        if (_answers.IsNobodyHeard(fromSlot, Ticks)) Do(new LeaderStep.TryToLead(Insists: false));
-        else AnnounceRoute();
-    }
-
-    /// <summary>The leader may not try to lead, so its replica has to reach another one by way of others.</summary>
+    /// <summary>The leader may not try to lead, so its replica has to reach another one via others.</summary>
     public IReadOnlyList<LeaderStep> StayBack()
     {
-        if (Phase == LeaderPhase.Polling) AnnounceRoute();
-        else if (_succession is { HasDeclined: false })
-        {
-            _succession.HasDeclined = true;
-            SendNewPoll(); // makes the others ask again
-        }
-        return Steps();
+        if (Phase == LeaderPhase.Polling) _poller.AnnounceRoute(Ticks);
+        else _succession?.Decline();
+        return _steps.Take();
     }
 
-    private void AnnounceRoute()
-    {
-        if (_answers.Route(Ticks) is { } route) Announce(route.Ballot, true, route.Via);
-    }
-
-    /// <summary>
-    /// A quorum of acceptors has answered. The leaders beside them have a time-out more: after a cut their answers may still be on the way.
-    /// </summary>
+    /// <summary>A quorum of acceptors has answered. Their leaders get another timeout, as a partition may have delayed them.</summary>
     public IReadOnlyList<LeaderStep> AcceptorsAnswer()
     {
-        if (Ticks - _acceptorsAnsweredAt > 2 * TimeoutTicks) _acceptorsAnswerSince = Ticks;
-        _acceptorsAnsweredAt = Ticks;
-        if (IsStuck && Ticks - _acceptorsAnswerSince >= TimeoutTicks) Do(new LeaderStep.TryToLead(Insists: false));
-        return Steps();
+        if (_poller.RecordAcceptors(Ticks) && IsStuck) _steps.Add(new LeaderStep.TryToLead(Insists: false));
+        return _steps.Take();
     }
 
     private void OnPoll(Poll poll)
     {
         _polledAt = Ticks;
         LeaveIdle();
-        // The leader that this node hears polls, so no quorum answers it any more. Those who heard it had better not all try at one moment.
+        // The leader that this node hears polls, so no quorum answers it any more. Those who heard it must not all campaign at once.
         if (_detector.HearsLeader && _detector.Heard.Leader == poll.From)
         {
             WaitFor(_detector.Timeout.NextPart());
-            Announce(Known, false);
+            _steps.Announce(Known, false);
         }
 
-        Do(new LeaderStep.TellLeader(poll.From, AnswerTo(poll)));
-        // The sender has just started, lost the leader or declined, so it would now answer differently.
-        if (_succession is { HasDeclined: false } && _succession.Add(poll) && !_answers.HearsNobody(poll.From))
-            Do(new LeaderStep.TellLeader(poll.From, new Poll(context.Self, _answers.Poll)));
+        _steps.Add(new LeaderStep.TellLeader(poll.From, AnswerTo(poll)));
+        _succession?.OnPoll(poll);
     }
 
     private PollResult AnswerTo(Poll poll)
@@ -390,26 +307,26 @@ internal sealed class Election(RoleContext context)
             LeaderPhase.Scouting when _scoutAdvanced || Ticks - _scoutsSince <= TimeoutTicks => Heard(Known, null),
             LeaderPhase.Watching when _succession is not null => _succession.Precedes(poll.From) ? Heard(Known, null) : Silent(Known, null),
             LeaderPhase.Watching when _detector.IsHearing => Heard(_detector.Heard, _detector.HearsLeader ? TimeSpan.Zero : null),
-            LeaderPhase.Polling when _answers.Route(Ticks) is { } route && route.Via != poll.From => Silent(route.Ballot, route.Age),
+            LeaderPhase.Polling when _poller.Route(Ticks) is { } route && route.Via != poll.From => Silent(route.Ballot, route.Age),
             _ => Silent(Known, null),
         };
 
-        PollResult Heard(Ballot ballot, TimeSpan? age) => new(context.Self, poll.Id, ballot, true, age);
-        PollResult Silent(Ballot ballot, TimeSpan? age) => new(context.Self, poll.Id, ballot, false, age);
+        PollResult Heard(Ballot ballot, TimeSpan? age) => new(_context.Self, poll.Id, ballot, true, age);
+        PollResult Silent(Ballot ballot, TimeSpan? age) => new(_context.Self, poll.Id, ballot, false, age);
     }
 
     private void OnPollResult(PollResult result, long fromSlot)
     {
         if (_succession is not null) OnEarlyResult(result, fromSlot);
-        if (Phase is not (LeaderPhase.Polling or LeaderPhase.Scouting) || !_answers.Take(result, Ticks)) return;
+        if (Phase is not (LeaderPhase.Polling or LeaderPhase.Scouting) || !_poller.Take(result, Ticks)) return;
         if (Phase == LeaderPhase.Scouting)
         {
-            if (!_answers.IsSomebodyHeard(Ticks)) return;
-            Do(new LeaderStep.EndBallot()); // its scout did not get through to a quorum, and another leader does
-            (Phase, _pollsSince) = (LeaderPhase.Polling, Ticks);
+            if (!_poller.IsSomebodyHeard(Ticks)) return;
+            _steps.Add(new LeaderStep.EndBallot()); // its scout did not get through to a quorum, and another leader does
+            (Phase, _poller.Since) = (LeaderPhase.Polling, Ticks);
         }
 
-        Consider(fromSlot);
+        _poller.CampaignOrRoute(fromSlot, Ticks);
     }
 
     // ---- scouting and active ----
@@ -421,18 +338,18 @@ internal sealed class Election(RoleContext context)
         (Phase, _scoutsSince, _scoutAdvanced, IsIdle) = (LeaderPhase.Scouting, Ticks, false, false);
         _succession = null;
         _insistsUntil = insists ? Ticks + 2 * TimeoutTicks : Ticks;
-        Do(_detector.Stop());
-        _answers.Begin();
-        return Steps();
+        _steps.Add(_detector.Stop());
+        _poller.Begin();
+        return _steps.Take();
     }
 
     /// <summary>The leader's new ballot is in its journal.</summary>
     public IReadOnlyList<LeaderStep> Tries(Ballot ballot)
     {
         Known = ballot;
-        Announce(ballot, false);
+        _steps.Announce(ballot, false);
         TickLater();
-        return Steps();
+        return _steps.Take();
     }
 
     /// <summary>The leader's ballot is adopted.</summary>
@@ -440,15 +357,15 @@ internal sealed class Election(RoleContext context)
     {
         Phase = LeaderPhase.Active;
         _detector.Timeout.Shrink();
-        Announce(Known, true);
+        _steps.Announce(Known, true);
         Beat();
-        return Steps();
+        return _steps.Take();
     }
 
     /// <summary>The leader is active, and slots are chosen.</summary>
     public void Succeeds() => _detector.Timeout.Shrink();
 
-    // A scout, commander or confirmer that was stopped may have sent its last word before, so the ballot may be an old one.
+    // A scout, commander or confirmer that was stopped may have sent its last message before, so the ballot may be an old one.
     private void OnPreempted(Ballot ballot)
     {
         if (ballot <= Known) return;
@@ -460,116 +377,22 @@ internal sealed class Election(RoleContext context)
 
         GiveUp(ballot);
         WaitFor(_detector.Timeout.Next());
-        Announce(ballot, false);
+        _steps.Announce(ballot, false);
     }
 
     private void GiveUp(Ballot higher)
     {
         Known = higher;
         _detector.Timeout.Grow();
-        Do(new LeaderStep.EndBallot());
+        _steps.Add(new LeaderStep.EndBallot());
     }
 
-    private void TickLater() => Do(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance,
-        IsIdle ? context.Ticks.IdleInterval(context.Settings.HeartbeatInterval) : context.Settings.HeartbeatInterval));
+    private void TickLater() => _steps.Add(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance,
+        IsIdle ? _context.Ticks.IdleInterval(_context.Settings.HeartbeatInterval) : _context.Settings.HeartbeatInterval));
 
     private void Beat() =>
-        Do(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { IsIdle = IsIdle }));
+        _steps.Add(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { IsIdle = IsIdle }));
 
-    // ---- what the replica is told ----
-
-    /// <summary>The replica was started again: it is told anew who leads.</summary>
-    public IReadOnlyList<LeaderStep> AnnounceAgain() => _announced is null ? [] : [new LeaderStep.TellReplica(_announced)];
-
-    private void Announce(Ballot ballot, bool active, NodeId via = default)
-    {
-        var change = new LeaderChanged(ballot, active, via);
-        if (change == _announced) return;
-        _announced = change;
-        Do(new LeaderStep.TellReplica(change));
-    }
-
-    private void Do(LeaderStep step) => _steps.Add(step);
-
-    private IReadOnlyList<LeaderStep> Steps()
-    {
-        if (_steps.Count == 0) return [];
-        var steps = _steps;
-        _steps = [];
-        return steps;
-    }
-}
-
-/// <summary>
-/// The answers to the poll under way: whether a quorum hears no leader, and by way of whom one is reached that this node cannot hear.
-/// </summary>
-/// <param name="context">The node's.</param>
-internal sealed class PollAnswers(RoleContext context)
-{
-    private readonly record struct Answer(PollResult Result, long Tick);
-
-    private readonly SortedDictionary<NodeId, Answer> _answers = [];
-    private readonly TimeSpan _tickTime = context.Settings.HeartbeatInterval;
-    private readonly long _freshTicks = 1 + context.Settings.LeaderTimeoutTicks;
-
-    /// <summary>The number of the poll.</summary>
-    public long Poll { get; private set; }
-
-    /// <summary>The highest round that others have told of.</summary>
-    public long HighestRound { get; private set; }
-
-    /// <summary>A new poll begins: answers to earlier ones do not count.</summary>
-    public void Begin()
-    {
-        Poll++;
-        _answers.Clear();
-    }
-
-    /// <summary>Takes an answer; false where it is none to this poll.</summary>
-    public bool Take(PollResult result, long tick)
-    {
-        HighestRound = Math.Max(HighestRound, result.Ballot.Round);
-        if (result.Id != Poll || result.From == context.Self) return false;
-        _answers[result.From] = new Answer(result, tick);
-        return true;
-    }
-
-    /// <summary>Whether a quorum of phase 1, this node among them, hears no leader.</summary>
-    /// <param name="fromSlot">The first slot for which this node would lead.</param>
-    /// <param name="tick">The present one.</param>
-    public bool IsNobodyHeard(long fromSlot, long tick)
-    {
-        var silent = new HashSet<NodeId> { context.Self };
-        foreach (var (node, answer) in _answers)
-            if (IsFresh(answer, tick) && !answer.Result.IsHeard) silent.Add(node);
-        return context.Membership.History.From(fromSlot).All(c => c.Phase1.IsMetBy(silent));
-    }
-
-    /// <summary>Whether a node has answered that it hears no leader, and is not about to lead.</summary>
-    public bool HearsNobody(NodeId node) => _answers.TryGetValue(node, out var answer) && !answer.Result.IsHeard;
-
-    /// <summary>Whether somebody hears an active leader.</summary>
-    public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result is { IsHeard: true, Age: not null });
-
-    /// <summary>Whether nobody who answers hears a leader or knows of an active one.</summary>
-    public bool IsNobodyKnown(long tick) => Route(tick) is null && !_answers.Values.Any(a => IsFresh(a, tick) && a.Result.IsHeard);
-
-    /// <summary>
-    /// The highest ballot whose leader others reach, which of them heard it last, and how long ago; null where nobody reaches one.
-    /// </summary>
-    public (Ballot Ballot, NodeId Via, TimeSpan Age)? Route(long tick)
-    {
-        (Ballot Ballot, NodeId Via, TimeSpan Age)? best = null;
-        foreach (var (node, answer) in _answers)
-        {
-            if (answer.Result is not { Age: { } age, Ballot: var ballot } || ballot.Leader == context.Self) continue;
-            age += (tick - answer.Tick) * _tickTime;
-            if (age > 2 * context.Settings.LeaderTimeout) continue;
-            if (best is not { } other || ballot > other.Ballot || (ballot == other.Ballot && age < other.Age)) best = (ballot, node, age);
-        }
-
-        return best;
-    }
-
-    private bool IsFresh(Answer answer, long tick) => tick - answer.Tick <= _freshTicks;
+    /// <summary>Repeats who leads, because the replica may have restarted.</summary>
+    public IReadOnlyList<LeaderStep> AnnounceAgain() => _steps.Announced is { } change ? [new LeaderStep.TellReplica(change)] : [];
 }

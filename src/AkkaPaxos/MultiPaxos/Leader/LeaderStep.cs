@@ -45,3 +45,30 @@ internal abstract record LeaderStep
     /// <summary>Send <see cref="Resend"/> to each child whose retry is due.</summary>
     internal sealed record ResendDue : LeaderStep;
 }
+
+/// <summary>Collects the steps that an <see cref="Election"/> returns for the current event.</summary>
+internal sealed class ElectionSteps
+{
+    private List<LeaderStep> _steps = [];
+
+    /// <summary>The last leader change that was sent to the replica.</summary>
+    public LeaderChanged? Announced { get; private set; }
+
+    public void Announce(Ballot ballot, bool active, NodeId via = default)
+    {
+        var change = new LeaderChanged(ballot, active, via);
+        if (change == Announced) return;
+        Announced = change;
+        Add(new LeaderStep.TellReplica(change));
+    }
+
+    public void Add(LeaderStep step) => _steps.Add(step);
+
+    public IReadOnlyList<LeaderStep> Take()
+    {
+        if (_steps.Count == 0) return [];
+        var steps = _steps;
+        _steps = [];
+        return steps;
+    }
+}

@@ -177,15 +177,12 @@ internal sealed class DecisionLog
         var (page, room) = (new List<Decision>(), _settings.PageBytes);
         for (var slot = first; _decided.TryGetValue(slot, out var decision); slot++)
         {
-            room -= SizeOf(decision);
+            room -= decision.EncodedSize();
             if (room < 0 && page.Count > 0) break;
             page.Add(decision);
         }
         return new Decisions(page);
     }
-
-    /// <summary>The encoded size of a decision, with an estimate for its slot, ballot and framing.</summary>
-    public static long SizeOf(Decision decision) => decision.Value!.Encoded.Length + 32;
 
     // ---- execution ----
 

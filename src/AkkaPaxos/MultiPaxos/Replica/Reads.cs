@@ -10,14 +10,14 @@ namespace AkkaPaxos.MultiPaxos;
 /// The reads of a replica's clients. A read takes no slot of the log: the replica answers it from its state (PMMC 4, read-only commands).
 /// </summary>
 /// <remarks>
-/// A linearizable read waits for the slot that the leader names, a held one until there is something to tell, and a serializable one for
-/// nothing. An actor beside the replica answers those that take long.
+/// A linearizable read waits for the slot that the leader names, a long poll until it has a result, and a serializable one for
+/// nothing. A child actor answers those that take long.
 /// </remarks>
 internal sealed class Reads
 {
     // Room for answers that clients fetch part by part: two of the largest that the key-value store makes.
     private const long LargeAnswerBytes = 128 << 20;
-    // A client asks again well before its read has waited for so many forward time-outs, and is forgotten.
+    // A client retries well before its read has waited for this many forward timeouts, and is forgotten.
     private const int ForwardTimeouts = 10;
 
     private readonly IActorContext _replica;
@@ -51,7 +51,7 @@ internal sealed class Reads
         _linearizable = new LinearizableReads(replica.System.Scheduler);
     }
 
-    /// <summary>Handles a message to the replica; false where it is about no read.</summary>
+    /// <summary>Handles a message to the replica; returns false if it is not about reads.</summary>
     public bool Handle(object message)
     {
         switch (message)
@@ -189,7 +189,7 @@ internal sealed class Reads
         AnswerReady();
     }
 
-    /// <summary>Answers the linearizable reads whose slot is executed, and the held ones that have something to tell.</summary>
+    /// <summary>Answers the linearizable reads whose slot is executed, and the long polls that have a result.</summary>
     public void AnswerReady()
     {
         if (_log.IsUnverified) return;
@@ -198,7 +198,7 @@ internal sealed class Reads
         Push();
     }
 
-    // ---- held reads: a client's are answered once, and those of the node's own process again and again ----
+    // ---- long polls: a client's are answered once, and those of the node's own process repeatedly ----
 
     private void Push()
     {
@@ -268,7 +268,7 @@ internal sealed class Reads
             _link.Tell(NodeId.None, "client", _replica.Sender, new AnswerPart(fetch.Id, fetch.Offset, part));
     }
 
-    // ---- reads that nobody waits for any more ----
+    // ---- abandoned reads ----
 
     private void Withdraw(HashSet<long> ids)
     {
@@ -280,11 +280,11 @@ internal sealed class Reads
     }
 
     /// <summary>A resend interval has passed.</summary>
-    /// <param name="patience">How many of them the leader is given for its answer.</param>
-    public void Tick(long patience)
+    /// <param name="timeoutTicks">How many of them the leader is given for its answer.</param>
+    public void Tick(long timeoutTicks)
     {
         _tick++;
-        if (_leadership.IsLed && _linearizable.AskAgain(_tick, patience) is { } question) _relay.AskAgain(question);
+        if (_leadership.IsLed && _linearizable.AskAgain(_tick, timeoutTicks) is { } question) _relay.AskAgain(question);
         var forgotten = _tick - ForwardTimeouts * _settings.ForwardTicks;
         _linearizable.Forget(forgotten);
         if (!_log.IsUnverified) AnswerHeld();
@@ -309,196 +309,4 @@ internal readonly record struct PendingRead(IActorRef Client, Query Query, long 
 
     /// <summary>Whether a client has asked for the same read twice.</summary>
     public bool IsSame(PendingRead other) => Query.Id == other.Query.Id && Client.Equals(other.Client);
-}
-
-/// <summary>
-/// Reads that the state machine answers once it has something to tell. The replica tries each one again whenever it has executed something.
-/// </summary>
-internal sealed class HeldReads
-{
-    private readonly List<(PendingRead Read, Func<bool, ReadOnlyMemory<byte>?> Answer)> _held = [];
-
-    /// <summary>Bytes of all of them.</summary>
-    public long Bytes { get; private set; }
-
-    /// <summary>Holds a read, unless there is something to tell already.</summary>
-    /// <param name="read">The read.</param>
-    /// <param name="answer">The state machine's <see cref="IStateMachine.HeldQuery"/> for it.</param>
-    /// <returns>The answer; null where the read is held.</returns>
-    public ReadOnlyMemory<byte>? Add(PendingRead read, Func<bool, ReadOnlyMemory<byte>?> answer)
-    {
-        if (answer(false) is { } now) return now;
-        _held.Add((read, answer));
-        Bytes += read.Bytes;
-        return null;
-    }
-
-    /// <summary>Takes the reads that have an answer.</summary>
-    /// <param name="before">Reads that came at this tick or before get one in any case.</param>
-    /// <param name="failed">Is told of the reads that the state machine fails to answer, which are given up.</param>
-    public List<(PendingRead Read, ReadOnlyMemory<byte> Answer)> TakeReady(long before, Action<PendingRead, Exception> failed)
-    {
-        List<(PendingRead, ReadOnlyMemory<byte>)> ready = [];
-        Remove(held =>
-        {
-            try
-            {
-                if (held.Answer(held.Read.Since <= before) is not { } answer) return false;
-                ready.Add((held.Read, answer));
-            }
-            catch (Exception e)
-            {
-                failed(held.Read, e);
-            }
-            return true;
-        });
-        return ready;
-    }
-
-    /// <summary>Nobody waits for these reads any more.</summary>
-    public void Withdraw(IActorRef client, IReadOnlySet<long> ids) => Remove(held => held.Read.IsOneOf(client, ids));
-
-    private void Remove(Predicate<(PendingRead Read, Func<bool, ReadOnlyMemory<byte>?> Answer)> isOver) => _held.RemoveAll(held =>
-    {
-        if (!isOver(held)) return false;
-        Bytes -= held.Read.Bytes;
-        return true;
-    });
-}
-
-/// <summary>Reads that take long: the <see cref="LongReader"/> answers one, and others wait for it.</summary>
-internal sealed class LongReads
-{
-    // Each one may take as long as a read of all keys.
-    private const int MostWaiting = 64;
-
-    private readonly List<PendingRead> _waiting = [];
-    private PendingRead? _running;
-    private CancellationTokenSource? _cancel;
-
-    /// <summary>Whether the reader works.</summary>
-    public bool IsBusy => _running is not null;
-
-    /// <summary>The reader is given this read.</summary>
-    /// <returns>Canceled when the read is withdrawn.</returns>
-    public CancellationToken Start(PendingRead read)
-    {
-        (_running, _cancel) = (read, new CancellationTokenSource());
-        return _cancel.Token;
-    }
-
-    /// <summary>Has a read wait; false where too many do.</summary>
-    public bool TryWait(PendingRead read)
-    {
-        if (_running?.IsSame(read) == true || _waiting.Any(read.IsSame)) return true; // its client is impatient
-        if (_waiting.Count >= MostWaiting) return false;
-        _waiting.Add(read);
-        return true;
-    }
-
-    /// <summary>The reader is done.</summary>
-    /// <returns>The next read; null where none waits.</returns>
-    public PendingRead? Next()
-    {
-        _cancel?.Dispose();
-        (_running, _cancel) = (null, null);
-        if (_waiting is not [var next, ..]) return null;
-        _waiting.RemoveAt(0);
-        return next;
-    }
-
-    /// <summary>Nobody waits for these reads any more.</summary>
-    public void Withdraw(IActorRef client, IReadOnlySet<long> ids)
-    {
-        if (_running is { } running && running.IsOneOf(client, ids)) _cancel!.Cancel();
-        _waiting.RemoveAll(r => r.IsOneOf(client, ids));
-    }
-}
-
-/// <summary>The replica's child that answers long reads, one at a time, while the replica goes on executing.</summary>
-internal sealed class LongReader : UntypedActor
-{
-    /// <inheritdoc/>
-    protected override void OnReceive(object message)
-    {
-        if (message is AnswerLong read) Sender.Tell(Answer(read), Self);
-        else Unhandled(message);
-    }
-
-    private static LongAnswer Answer(AnswerLong read)
-    {
-        try
-        {
-            return new LongAnswer(read.Asked, read.Work(read.Cancel), null);
-        }
-        catch (OperationCanceledException) when (read.Cancel.IsCancellationRequested)
-        {
-            return new LongAnswer(read.Asked, null, null);
-        }
-        catch (Exception e)
-        {
-            return new LongAnswer(read.Asked, null, e);
-        }
-    }
-}
-
-/// <summary>Replica to its reader: answer this read. The reader replies with a <see cref="LongAnswer"/>.</summary>
-/// <param name="Asked">The read.</param>
-/// <param name="Work">Makes the answer.</param>
-/// <param name="Cancel">Canceled when nobody waits for the answer any more.</param>
-internal sealed record AnswerLong(PendingRead Asked, Func<CancellationToken, ReadOnlyMemory<byte>> Work, CancellationToken Cancel)
-    : INodeMessage;
-
-/// <summary>The reader to its replica: what became of a read.</summary>
-/// <param name="Asked">The read.</param>
-/// <param name="Result">The answer; null where the work was canceled or failed.</param>
-/// <param name="Failure">Why it failed.</param>
-internal sealed record LongAnswer(PendingRead Asked, ReadOnlyMemory<byte>? Result, Exception? Failure) : INodeMessage;
-
-/// <summary>Answers that are too large for a message, kept until their clients have fetched them.</summary>
-/// <param name="mostBytes">Bytes that are kept; a single answer may be larger.</param>
-internal sealed class LargeAnswers(long mostBytes)
-{
-    private sealed record Held(ReadOnlyMemory<byte> Bytes)
-    {
-        public long Since { get; set; }
-    }
-
-    private readonly Dictionary<(IActorRef Client, long Id), Held> _held = [];
-    private long _bytes;
-
-    /// <summary>Keeps an answer, in the place of an earlier one to the same read; false where there is no room.</summary>
-    public bool TryHold(IActorRef client, long id, ReadOnlyMemory<byte> answer, long tick)
-    {
-        Drop((client, id));
-        if (_bytes > 0 && _bytes + answer.Length > mostBytes) return false;
-        _held.Add((client, id), new Held(answer) { Since = tick });
-        _bytes += answer.Length;
-        return true;
-    }
-
-    /// <summary>A part of an answer; null where the answer is not here.</summary>
-    public ReadOnlyMemory<byte>? Part(IActorRef client, long id, long offset, long bytes, long tick)
-    {
-        if (!_held.TryGetValue((client, id), out var held) || offset < 0 || offset >= held.Bytes.Length) return null;
-        held.Since = tick;
-        return held.Bytes.Slice((int)offset, (int)Math.Min(bytes, held.Bytes.Length - offset));
-    }
-
-    /// <summary>The client has these answers, or does not want them.</summary>
-    public void Withdraw(IActorRef client, IEnumerable<long> ids)
-    {
-        foreach (var id in ids) Drop((client, id));
-    }
-
-    /// <summary>Drops the answers that nobody has fetched a part of since a tick.</summary>
-    public void Forget(long before)
-    {
-        foreach (var key in _held.Where(h => h.Value.Since < before).Select(h => h.Key).ToList()) Drop(key);
-    }
-
-    private void Drop((IActorRef, long) key)
-    {
-        if (_held.Remove(key, out var held)) _bytes -= held.Bytes.Length;
-    }
 }

@@ -141,7 +141,7 @@ internal sealed class SnapshotWriter(string replica, SavedSnapshot counts, Saved
         {
             _onDecisions = null;
             Decision[] page = [.. decisions.Entries.TakeWhile(d => d.Slot < _snapshot.SlotOut)];
-            _logBytes = page.Length == 0 ? null : _logBytes + page.Sum(DecisionLog.SizeOf);
+            _logBytes = page.Length == 0 ? null : _logBytes + page.Sum(decision => decision.EncodedSize());
             if (page.Length == 0) then();
             else Save(SavedDecisions.PersistenceId(replica), slot, new SavedDecisions(page), () => SaveLog(from, page[^1].Slot + 1, then));
         };
