@@ -87,6 +87,13 @@ public sealed partial class ScenarioFile
     [GeneratedRegex(@"^\s*([A-Za-z][a-z][a-z-]+)(?:\s|$)")]
     private static partial Regex FirstWord();
 
+    /// <summary>An error that points to a word of a line.</summary>
+    internal ScenarioException ErrorAt(ScenarioLine line, string word, string problem)
+    {
+        var at = Regex.Match(line.Text, $@"(?<![\w-]){Regex.Escape(word)}(?![\w-])");
+        return new ScenarioException(Name, line.Number, at.Success ? at.Index + 1 : 1, $"\"{word}\", {problem}");
+    }
+
     /// <summary>The same without what the commands are expected to print.</summary>
     internal ScenarioFile WithoutOutput() => Parse(Name, With([.. Lines.Select(_ => (IReadOnlyList<string>)[])]));
 

@@ -1,0 +1,119 @@
+using AkkaPaxos.TestKit.Diagrams;
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.TestKit.Scenarios;
+
+/// <summary>Draws a scenario's events: the whole run as a diagram, and the current command as its output.</summary>
+internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network)
+{
+    private readonly DiagramBuilder _whole = new(protocol.Participants.SelectMany(p => p.Lines));
+    private readonly TextDiagram _page = new([.. new SortedSet<Lifeline>(protocol.Participants.SelectMany(p => p.Lines))]);
+    private DiagramBuilder _command = new(), _commandByName = new();
+    private HashSet<long> _sentEarlier = [];
+    private TimerDue? _undrawnTimer; // while heartbeats are hidden, a timer is drawn only if it sends something else
+
+    public Diagram Diagram => _whole.Build();
+
+    public bool HidesHeartbeats { get; set; }
+
+    /// <summary>The command's output as in files of release a534204, which draw a forwarded message from its original sender.</summary>
+    public Func<IReadOnlyList<string>> OutputByName { get; private set; } = () => [];
+
+    public void BeginCommand()
+    {
+        (_command, _commandByName) = (new(Diagram.Lifelines), new(Diagram.Lifelines));
+        (_sentEarlier, OutputByName) = ([.. network.InFlight.Select(m => m.Id)], () => []);
+    }
+
+    /// <summary>Returns a command's output, and sets <see cref="OutputByName"/> to its other form.</summary>
+    public IReadOnlyList<string> Print(Func<bool, IReadOnlyList<string>> output)
+    {
+        OutputByName = () => output(true);
+        return output(false);
+    }
+
+    /// <summary>The command's events, and the messages that it has left pending.</summary>
+    public IReadOnlyList<string> PrintEvents() => Print(isByName =>
+        [.. (isByName ? _commandByName : _command).Build().Rows.Select(r => _page.Line(r).TrimEnd()),
+            .. Groups(network.InFlight.Where(m => !_sentEarlier.Contains(m.Id)), isByName).Select(g => $"sent: {g}")]);
+
+    public void DiscardUndrawnTimer() => _undrawnTimer = null;
+
+    public void Observe(SimulationEvent what)
+    {
+        switch (what)
+        {
+            case MessageLeft e when _undrawnTimer is { } timer && !IsHidden(e.Message): Draw(timer); break;
+            case MessageDelivered e:
+                _undrawnTimer = null;
+                Draw(e.Message, false);
+                break;
+            case MessageDropped e: Draw(e.Message, true); break;
+            case NodeCrashed e: Remark(NoteKind.Crash, $"{e.Node} crashes", Lines(e.Node)); break;
+            case NodeStarted e: Remark(NoteKind.Restart, $"{e.Node} restarts", Lines(e.Node)); break;
+            case DiskLost e: Remark(NoteKind.Remark, $"{e.Node} loses its disk", Lines(e.Node)); break;
+            case TimerDue e when HidesHeartbeats: _undrawnTimer = e; break;
+            case TimerDue e: Draw(e); break;
+            case RoleFailed e when protocol.Line(e.Node, e.Role, "") is var line:
+                Remark(NoteKind.Crash, $"{line.Name} fails: {ScenarioRun.FirstLine(e.Cause.Message)}", [line]);
+                break;
+        }
+    }
+
+    /// <summary>A message as it is drawn.</summary>
+    public Arrow Arrow(MessageInFlight message, bool isByName = false)
+    {
+        var label = protocol.Label(message.Message);
+        var from = isByName ? message.Sender : message.FromRole;
+        // A message without a sender comes from the node as a whole, so from the role it goes to.
+        if (from.Length == 0) from = message.ToRole;
+        return new Arrow(protocol.Line(message.From, from, label.Name), protocol.Line(message.To, message.ToRole, label.Name), label);
+    }
+
+    public bool IsHidden(MessageInFlight message) => HidesHeartbeats && protocol.IsHeartbeat(network, message.Message);
+
+    private void Draw(TimerDue timer)
+    {
+        var line = protocol.Line(timer.Node, timer.Role, "");
+        Remark(NoteKind.Timeout, $"{line.Name} times out: {timer.Key}", [line]);
+        _undrawnTimer = null;
+    }
+
+    private void Draw(MessageInFlight message, bool isLost)
+    {
+        if (IsHidden(message)) return;
+        var (from, to, label) = Arrow(message, isByName: false);
+        _whole.Message(from, to, label, isLost);
+        _command.Message(from, to, label, isLost);
+        _commandByName.Message(Arrow(message, isByName: true).From, to, label, isLost);
+    }
+
+    public void Remark(NoteKind kind, string text, IReadOnlyList<Lifeline>? lines = null)
+    {
+        _whole.Note(kind, text, lines);
+        _command.Note(kind, text, lines);
+        _commandByName.Note(kind, text, lines);
+    }
+
+    private List<Lifeline> Lines(string node) =>
+        [.. protocol.Participants.Where(p => p.Node == node).SelectMany(p => p.Lines).Distinct().Order()];
+
+    /// <summary>Messages in short: <c>p1 -> a1 a2 a3 Prepare(1.1)</c>, <c>a1 a2 -> p1 Promise(1.1, {null,null})</c>.</summary>
+    public IEnumerable<string> Groups(IEnumerable<MessageInFlight> messages, bool isByName = false)
+    {
+        var broadcasts = Runs(messages.Select(m => Arrow(m, isByName)), (a, b) => a.From == b.From && a.Label.Equals(b.Label));
+        var merged = Runs(broadcasts, (a, b) => a[0].Label.Joins(b[0].Label) && a.Select(x => x.To).SequenceEqual(b.Select(x => x.To)));
+        return merged.Select(m =>
+            $"{string.Join(' ', m.Select(g => g[0].From))} -> {string.Join(' ', m[0].Select(a => a.To))} "
+            + MessageLabel.Text([.. m.Select(g => g[0].Label)]));
+    }
+
+    private static List<List<T>> Runs<T>(IEnumerable<T> items, Func<T, T, bool> areAlike)
+    {
+        List<List<T>> runs = [];
+        foreach (var item in items)
+            if (runs is [.., var last] && areAlike(last[0], item)) last.Add(item);
+            else runs.Add([item]);
+        return runs;
+    }
+}
