@@ -39,7 +39,7 @@ public sealed class GroupsTests
 
     private static void RunUntilAllGroups(SimulationSettings settings, Func<SimulatedGroup, bool> condition)
     {
-        var world = new ClusterWorld(1, 3, settings with { Groups = 3, Clients = 1, Think = TimeSpan.FromMilliseconds(200) }, false);
+        var world = new MemberCluster(1, 3, settings with { Groups = 3, Clients = 1, Think = TimeSpan.FromMilliseconds(200) }, false);
         world.Start();
         using var _ = world.Driver.Enter();
         for (var second = 1; second <= 60 && !world.Groups.All(condition); second++) world.RunTo(TimeSpan.FromSeconds(second));

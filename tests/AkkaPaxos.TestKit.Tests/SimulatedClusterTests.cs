@@ -75,7 +75,7 @@ public sealed class SimulatedClusterTests
             var settings = SimulationSettings.Calm
                 with
             { Journal = JournalModel.Log, Clients = 4, Think = TimeSpan.FromMilliseconds(5), Protocol = Truncating };
-            var world = new ClusterWorld(seed, 3, settings, true);
+            var world = new MemberCluster(seed, 3, settings, true);
             world.Start();
             using var _ = world.Driver.Enter();
             world.RunTo(TimeSpan.FromSeconds(10));
@@ -188,7 +188,7 @@ public sealed class SimulatedClusterTests
     public void A_node_that_restarts_is_in_the_system_of_its_last_life_only_where_that_is_kept(bool isKept)
     {
         const string Node = "n9"; // a name that no other test uses: their runs would take its system
-        var world = new ClusterWorld(1, 9, SimulationSettings.Calm, isKept);
+        var world = new MemberCluster(1, 9, SimulationSettings.Calm, isKept);
         world.Start();
         using var _ = world.Driver.Enter();
         world.RunTo(TimeSpan.FromSeconds(2));

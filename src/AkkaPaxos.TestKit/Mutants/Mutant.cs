@@ -20,8 +20,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
     /// <summary>Makes a faulty folder for the journal's log out of a good one; null where the roles are faulty.</summary>
     internal Func<ILogFolder, ILogFolder>? LogFlaw { get; init; }
 
-    /// <inheritdoc cref="SimulationSettings.TrustsOwnDisk"/>
-    internal bool TrustsOwnDisk { get; init; }
+    /// <inheritdoc cref="SimulationSettings.LifecycleFlaw"/>
+    internal LifecycleFlaw? LifecycleFlaw { get; init; }
 
     /// <inheritdoc cref="SimulationSettings.SyncsLaterState"/>
     internal bool SyncsLaterState { get; init; }
@@ -130,10 +130,10 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Replica<LeavesWindowOpen>("leaves-window-open", "liveness", "does not fill the window after a change with no-ops"),
         Replica<ChangesVotesTooEarly>("changes-votes-too-early", "M3", "changes voters before a majority has persisted earlier decisions"),
         Replica<IgnoresConfigurations>("ignores-configurations", "M1", "keeps using the initial configuration"),
-        new("trusts-its-disk", "M2", "a node uses its disk although its peers know that it is outdated", new Dictionary<string, Type>())
-        {
-            TrustsOwnDisk = true
-        },
+        Lifecycle("trusts-its-disk", "M2", "uses its disk although its peers know that it is outdated", LifecycleMutants.TrustsItsDisk),
+        Lifecycle("stays-on-old-disk", "liveness", "never replaces a disk that it must not use", LifecycleMutants.StaysOnOldDisk),
+        Lifecycle("rebuilds-in-place", "liveness", "rebuilds its state on the damaged files", LifecycleMutants.RebuildsInPlace),
+        Lifecycle("blames-disk-for-bug", "U2", "gives up its disk if user code throws", LifecycleMutants.BlamesDiskForBug),
         new("checkpoints-later-state", "failure",
             "a state machine's files hold the state at sync time, not at the checkpoint", new Dictionary<string, Type>())
         {
@@ -180,6 +180,9 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
 
     private static Mutant Confirmer<T>(string name, string rule, string flaw) where T : Confirmer =>
         Leader<LeaderWithConfirmer<T>>(name, rule, flaw);
+
+    private static Mutant Lifecycle(string name, string rule, string flaw, LifecycleFlaw change) =>
+        new(name, rule, $"a node {flaw}", new Dictionary<string, Type>()) { LifecycleFlaw = change };
 
     private static Mutant Log(string name, string flaw, Func<ILogFolder, ILogFolder> folder) =>
         new(name, "S1", $"the log journal {flaw}", new Dictionary<string, Type>()) { LogFlaw = folder };

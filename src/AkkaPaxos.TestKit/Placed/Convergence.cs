@@ -57,8 +57,8 @@ internal static class Convergence
         var observer = cluster.Observer;
         if (machine.Process is not { } node || node.Map?.Version != observer.Map.Version) return $"{machine} lacks the latest map";
         var wanted = observer.Map.Groups.Values.Where(group => group.HasMember(machine.Id)).Select(group => group.Name).ToHashSet();
-        if (!wanted.SetEquals(node.Held.Keys))
-            return $"{machine} runs {string.Join(", ", node.Held.Keys)}, not {string.Join(", ", wanted)}";
+        if (!wanted.SetEquals(node.Held))
+            return $"{machine} runs {string.Join(", ", node.Held)}, not {string.Join(", ", wanted)}";
         // A replica that never joined its group leaves only the id that it drew.
         return machine.Node.Disk.IdsWithData.FirstOrDefault(id => observer.OwnerOf(id) is var (group, role) && !wanted.Contains(group)
             && (role is not ("disk" or "disk-mark") || observer.DiskOf(machine, group).Founding is not null)) is { } leftover

@@ -60,7 +60,13 @@ internal sealed class PlacedClients(PlacementObserver observer)
         {
             _pending.Remove(number);
             if (!node.IsAlive) return;
-            if (answer is null) observer.Violated("failure", $"a call of {node.Machine} to group {group} failed");
+            if (answer is null)
+            {
+                history.Info($"call {number}");
+                var isExpected = kind == CallKind.Read ? node.Cluster.Faults.Counts.ContainsKey("threw-in-query")
+                    : node.Cluster.PoisonOf(group).Contains(HistoryOf(group).Entries[call]);
+                if (!isExpected) observer.Violated("failure", $"a call of {node.Machine} to group {group} failed");
+            }
             else if (observer.LogOf(group) is not { } log) observer.Violated("P1", $"group {group} answered before it was established");
             else history.Ok($"call {number}", check(log.Executions, answer.Value, floors));
             Answered++;

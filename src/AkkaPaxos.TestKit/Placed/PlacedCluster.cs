@@ -1,10 +1,6 @@
-using System.Collections.Concurrent;
-using Akka.Actor;
-using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Simulation;
@@ -33,8 +29,8 @@ internal sealed class Machine(NodeId id, SimulatedNode node)
     /// <summary>Until then it can create no file, and its journal and snapshot writes do not complete.</summary>
     public TimeSpan DiskFullUntil { get; set; }
 
-    /// <summary>The running process; null while it is down or starting.</summary>
-    public PlacedNode? Process { get; set; }
+    /// <summary>The running process; null while it is down.</summary>
+    public PlacedNode? Process => (PlacedNode?)node.Process;
 
     /// <summary>The maps that it has saved, oldest first. Its file has the last one.</summary>
     public List<ClusterMap> SavedMaps { get; } = [];
@@ -48,67 +44,40 @@ internal sealed class Machine(NodeId id, SimulatedNode node)
     public override string ToString() => node.Name;
 }
 
-/// <summary>
-/// A cluster with placed groups in virtual time. Its nodes run the real placement, routing, handshake and roles. The network, the disks,
-/// Akka.Cluster and the supervisors that start and stop groups are simulated.
-/// </summary>
-internal sealed class PlacedCluster : SimulatedWorld, IDisposable
+/// <summary>A <see cref="ClusterWorld"/> whose nodes run the real placement and routing. Akka.Cluster is simulated.</summary>
+internal sealed class PlacedCluster : ClusterWorld, IDisposable
 {
-    private static readonly ConcurrentDictionary<string, PaxosSettings> Templates = new();
-
-    private readonly Random _random;
-    private readonly TimeSpan? _syncDelay;
     private readonly SimulationDriver.Scope _scope;
     private readonly Dictionary<string, Machine> _byName;
 
     /// <summary>Creates the machines, and starts none. Only the calling thread may use the cluster.</summary>
     /// <param name="seed">Determines the whole run.</param>
     /// <param name="shape">The nodes and groups.</param>
-    /// <param name="settings">The speed of the network and the disks, the faults of messages, and the disabled faults.</param>
+    /// <param name="settings">The speed of the network and the disks, and their faults.</param>
     /// <param name="mutant">The bug that all nodes have; null for none.</param>
     public PlacedCluster(int seed, ClusterShape shape, SimulationSettings settings, PlacementMutant? mutant = null)
-        : base(new Random(SeededChance.Seed(seed, "schedule")), null)
+        : base(seed, settings with { SnapshotDelay = shape.SnapshotDelay }, keepsSystems: true)
     {
-        (Seed, Shape, Mutant, _syncDelay, _random) = (seed, shape, mutant, settings.SyncDelay, RandomFor(seed, "machines"));
-        Template = Templates.GetOrAdd(shape.Protocol, protocol => new PaxosSettings(ConfigurationFactory.ParseString($$"""
-            akkapaxos {
-              node-id = 1
-              members = [{ id = 1, address = "akka://n1" }]
-              state-machine = "{{typeof(ClusterWorld.NoStateMachine).AssemblyQualifiedName}}"
-              {{protocol}}
-            }
-            """)));
-        Faults = new FaultSchedule(seed, Driver, () => settings);
-        Network = new PlacedNetwork(this, settings);
+        (Shape, Mutant, Protocol) = (shape, mutant, MultiPaxosNode.Settings(shape.Protocol) with { MayIdle = true });
+        GroupNames.AddRange(shape.Entities.GroupNames);
         AkkaCluster = new SimulatedAkkaCluster(this);
         Observer = new PlacementObserver(this);
         Clients = new PlacedClients(Observer);
-        Machines = [.. shape.Ids.Select(id => new Machine(id, new SimulatedNode(this, ClusterShape.NameOf(id), start =>
-            [new SimulatedRole(PlacedNode.Role, Props.Create(typeof(NodeRunner), new PlacedNode(this, this[id], start)))])))];
+        Machines = [.. shape.Ids.Select(id => new Machine(id, AddMember(id.Value, life => new PlacedNode(this, this[id], life).Start())))];
         _byName = Machines.ToDictionary(machine => machine.Node.Name);
         _scope = Driver.Enter();
     }
-
-    public int Seed { get; }
 
     public ClusterShape Shape { get; }
 
     public PlacementMutant? Mutant { get; }
 
     /// <summary>Creates the entities' state machine on a machine; null for the simulator's own store.</summary>
-    public Func<Machine, StateMachine.IStateMachine>? NewEntities { get; init; }
+    public Func<Machine, IStateMachine>? NewEntities { get; init; }
 
-    /// <summary>The versions of that state machine that the nodes support.</summary>
-    public MultiPaxos.MemberVersions? Versions { get; init; }
-
-    /// <summary>The settings that each group of each node copies.</summary>
-    public PaxosSettings Template { get; }
+    public ProtocolSettings Protocol { get; }
 
     public IReadOnlyList<Machine> Machines { get; }
-
-    public FaultSchedule Faults { get; }
-
-    public PlacedNetwork Network { get; }
 
     public SimulatedAkkaCluster AkkaCluster { get; }
 
@@ -117,9 +86,9 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
     public PlacedClients Clients { get; }
 
     /// <summary>The faults, the changes of the map and the nodes' warnings, one line each.</summary>
-    public List<string> Events { get; } = [];
+    public List<string> Notes { get; } = [];
 
-    public TimeSpan Now => Driver.Now;
+    protected override ClusterObserver Verdict => Observer.All;
 
     public IEnumerable<PlacedNode> Running => Machines.Select(machine => machine.Process).OfType<PlacedNode>();
 
@@ -135,16 +104,10 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
 
     public static Random RandomFor(int seed, string purpose) => new(SeededChance.Seed(seed, purpose));
 
-    public void Note(string what) => Events.Add(FormattableString.Invariant($"{Now.TotalSeconds,7:0.000} s  {what}"));
+    public void Note(string what) => Notes.Add(FormattableString.Invariant($"{Now.TotalSeconds,7:0.000} s  {what}"));
 
     /// <summary>Runs until a time, or until the first violation.</summary>
-    public void RunFor(TimeSpan time)
-    {
-        var until = Now + time;
-        do Driver.RunReady();
-        while (Observer.Violation is null && Driver.FireNext(until));
-        if (Observer.Violation is null) Driver.MoveTo(until);
-    }
+    public void RunFor(TimeSpan time) => RunTo(Now + time);
 
     /// <summary>Runs until nothing is missing, and reports a violation if that takes too long.</summary>
     /// <param name="invariant">The name of that violation.</param>
@@ -163,19 +126,14 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
     private void NoteReplicas()
     {
         foreach (var node in Running.ToList())
-            foreach (var group in node.Held.Keys.ToList())
-                Note($"{node.Machine} has {group} " + (node.Machine.Node.Current!
-                    .Ask($"{PlacedNode.Role}/{group}/replica", GetReplicaStatus.Instance) is [ReplicaStatus replica]
+            foreach (var group in node.Held.ToList())
+                Note($"{node.Machine} has {group} " + (node.Life.Ask($"{group}.replica", GetReplicaStatus.Instance) is [ReplicaStatus replica]
                     ? $"at slot {replica.SlotOut}, ballot {replica.Ballot}{(replica.IsLed ? "" : ", no leader")}" : "without a replica"));
     }
 
     public void Dispose()
     {
-        foreach (var machine in Machines)
-        {
-            machine.Process = null;
-            machine.Node.Crash();
-        }
+        End();
         _scope.Dispose();
     }
 
@@ -184,27 +142,27 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
     /// <summary>Starts a machine's process, unless it runs or the machine is dead.</summary>
     public void Start(Machine machine)
     {
-        if (machine.Node.Current is not null || machine.IsDead) return;
-        Note($"{machine} starts");
-        machine.Node.Start();
-        AkkaCluster.OnStarted(machine);
+        if (machine.Node.Current is null && !machine.IsDead) Restart(machine.Node.Name);
     }
 
-    /// <summary>Ends a machine's process, if it runs. Some of its writes that were not synced reach the disk.</summary>
+    public override void Restart(string name)
+    {
+        Note($"{name} starts");
+        base.Restart(name);
+        AkkaCluster.OnStarted(this[name]);
+    }
+
+    /// <summary>Ends a machine's process, if it runs.</summary>
     public void Crash(Machine machine)
     {
-        if (machine.Node.Current is null) return;
-        Note($"{machine} crashes");
-        machine.Process = null;
-        machine.Node.Crash();
-        foreach (var tail in (DiskTail[])[machine.Node.Disk.JournalTail, machine.Node.Disk.SnapshotTail])
-            machine.Node.Synced(tail.Crash(tail.InWholeWrites(_random.Next(tail.Unsynced + 1))));
+        if (machine.Node.Current is not null) Crash(machine.Node.Name);
+    }
+
+    protected override void Crash(SimulatedNode node, ref SeededChance chance)
+    {
+        Note($"{node.Name} crashes");
+        base.Crash(node, ref chance);
         AkkaCluster.OnChanged();
-        // A killed process closes its connections, and a machine that loses power does not.
-        if (_random.Next(3) == 0) return;
-        var address = machine.Address;
-        foreach (var other in Running)
-            Faults.After(TimeSpan.FromMilliseconds(10 * _random.NextDouble()), () => other.OnPeerLost(address));
     }
 
     public void Restart(Machine machine, TimeSpan downtime)
@@ -221,26 +179,51 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
     public void LoseDisk(Machine machine)
     {
         Crash(machine);
-        Note($"{machine} loses its disk");
-        machine.Node.Disk = new SimulatedDisk();
-        Observer.OnDiskLost(machine);
+        ReplaceDisk(machine.Node);
     }
+
+    protected override void ReplaceDisk(SimulatedNode node)
+    {
+        Note($"{node.Name} loses its disk");
+        base.ReplaceDisk(node);
+        Observer.OnDiskLost(this[node.Name]);
+    }
+
+    /// <summary>Cuts the links from one node to another for which a condition holds.</summary>
+    public void Cut(Func<NodeId, NodeId, bool> cut, TimeSpan time, string name)
+    {
+        Note(FormattableString.Invariant($"{name} begins, for {time.TotalSeconds:0.000} s"));
+        Cut([.. from a in Shape.Ids from b in Shape.Ids where a != b && cut(a, b) select ($"n{a}", $"n{b}")], time);
+        AkkaCluster.OnChanged();
+        Faults.After(time, AkkaCluster.OnChanged);
+    }
+
+    /// <summary>Whether every group can do without a machine's disk.</summary>
+    public bool IsExpendable(Machine machine) => !IsOtherDamaged(machine.Node.Name) && !Observer.GroupsThatNeed(machine).Any();
+
+    protected override bool MayDamage(string node) => IsExpendable(this[node]);
+
+    protected override bool MayStart(string node) => !this[node].IsDead;
+
+    protected override string AddressOf(SimulatedNode node) => this[node.Name].Address;
+
+    protected override SimulatedNode Someone(ref SeededChance chance) =>
+        Running.Where(node => node.Held.Any()).ToList() is [_, ..] hosts ? hosts[chance.Next(hosts.Count)].Life.Node : Members[0];
 
     // ---- what the nodes do ----
 
-    public override SimulatedSystem SystemFor(Incarnation life) => SimulatedSystem.Ready(life, Config, isKept: true);
+    protected override ClusterObserver? ObserverOf(string node, string? group) => Observer.LogOn(this[node], group);
 
     public override void Send(Frame frame)
     {
-        Observer.OnSent(this[frame.From.Name], frame);
-        Network.Send(frame);
+        if (frame.From.Process is PlacedNode { HasChangedContract: true } && SimulatedNode.GroupOf(frame.Target) is var group)
+            Observer.Check("contract", group is null or ClusterMap.PlacementGroup,
+                () => $"{frame.From.Name} calls group {group} with a changed contract");
+        base.Send(frame);
     }
 
-    public override TimeSpan SyncDelay(SimulatedNode node) => this[node.Name].DiskFullUntil > Now ? this[node.Name].DiskFullUntil - Now
-        : _syncDelay ?? TimeSpan.FromMicroseconds(_random.Next(50, 5000));
-
-    public override TimeSpan TurnDelay(string path) => Shape.SnapshotDelay > TimeSpan.Zero
-        && path.Contains("snapshotter/writer-", StringComparison.Ordinal) ? Shape.SnapshotDelay * _random.NextDouble() : TimeSpan.Zero;
+    public override TimeSpan SyncDelay(SimulatedNode node) =>
+        this[node.Name].DiskFullUntil > Now ? this[node.Name].DiskFullUntil - Now : base.SyncDelay(node);
 
     public override void OnSynced(SimulatedNode node, IReadOnlyList<IDiskOperation> operations)
     {
@@ -251,24 +234,9 @@ internal sealed class PlacedCluster : SimulatedWorld, IDisposable
         }
     }
 
-    public override void OnTold(SimulatedNode node, ActorCell cell, Envelope envelope) =>
-        Observer.OnTold(this[node.Name], cell.Self.Path, envelope);
-
-    public override void OnFailed(SimulatedNode node, string role, Exception cause) =>
-        Observer.Violated(cause is InvariantViolationException known ? known.Invariant : "failure", $"{node.Name}/{role}: {cause}");
-
     public override void OnPublished(SimulatedNode node, object what)
     {
-        switch (what)
-        {
-            case UnhandledMessage m:
-                Observer.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
-                break;
-            // An older map can start a replica that was partly erased. The handshake must refuse that disk.
-            case Error e when !this[node.Name].HasLostMap || !e.LogSource.Contains($"{Gatekeeper.Role}/", StringComparison.Ordinal):
-                Observer.Violated("failure", $"{node.Name}: {e}");
-                break;
-            case LogEvent e: Note($"{node.Name} logs: {e.Message}"); break;
-        }
+        if (what is LogEvent e) Note($"{node.Name} logs: {e.Message}");
+        base.OnPublished(node, what);
     }
 }

@@ -7,77 +7,45 @@ using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Placed;
 
-/// <summary>
-/// One process of a <see cref="PlacedCluster"/>. It connects the real agent, routes and sessions as <see cref="NodePlacement"/> and
-/// <see cref="Paxos"/> do on a real node.
-/// </summary>
-internal sealed class PlacedNode : IPlacementHost
+/// <summary>One process of a <see cref="PlacedCluster"/>. It hosts the real agent, as <see cref="NodePlacement"/> does.</summary>
+internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarnation life)
+    : SimulatedProcess(cluster, life, SettingsOf(cluster, machine)), IPlacementHost
 {
-    /// <summary>The name of its <see cref="NodeRunner"/>, the parent of all its actors.</summary>
-    public const string Role = "paxos";
-
-    private const string NoSpace = "No space left on device";
-    private const int GroupDepth = 4; // of /user/node/paxos/<group>
-
-    private readonly NodeStart _start;
-    private readonly Random _random;
-    private readonly OrderedDictionary<string, PlacedGroup> _groups = [];
-    private readonly OrderedDictionary<string, (PaxosSession Session, GroupRoute Route)> _sessions = [];
-    private readonly Dictionary<(string Address, string Actor), IActorRef> _links = [];
+    private readonly Random _random = PlacedCluster.RandomFor(cluster.Seed, $"start {life.Number} of {machine}");
+    private readonly Dictionary<(string Address, string Path), IActorRef> _links = [];
     private ClusterMembers _members = ClusterMembers.None;
-    private IActorContext _runner = null!;
     private IActorRef _agent = ActorRefs.Nobody;
 
-    public PlacedNode(PlacedCluster cluster, Machine machine, NodeStart start)
-    {
-        (Cluster, Machine, _start, HasChangedContract) = (cluster, machine, start, machine.HasChangedContract);
-        _random = PlacedCluster.RandomFor(cluster.Seed, $"start {start.Number} of {machine}");
-        foreach (var set in cluster.Shape.Sets)
-            foreach (var name in set.GroupNames) _groups.Add(name, cluster.Mutant?.Group?.Invoke(name, set) ?? new PlacedGroup(name, set));
-        LivePeers = new LivePeers(peer =>
-        {
-            foreach (var group in Held.Values.Where(group => group.Settings.Membership.Latest.Find(peer) is not null)) group.Ticks.Wake();
-        });
-    }
+    public PlacedCluster Cluster { get; } = cluster;
 
-    public PlacedCluster Cluster { get; }
+    public Machine Machine { get; } = machine;
 
-    public Machine Machine { get; }
-
-    public NodeId Id => Machine.Id;
-
-    public bool IsAlive => Machine.Process == this;
-
-    public bool HasChangedContract { get; }
+    public bool HasChangedContract { get; } = machine.HasChangedContract;
 
     private bool IsDiskFull => Cluster.Now < Machine.DiskFullUntil;
 
-    public LivePeers LivePeers { get; }
-
-    /// <summary>The groups that it runs now.</summary>
-    public OrderedDictionary<string, HeldGroup> Held { get; } = [];
+    /// <summary>The names of the groups that it runs now.</summary>
+    public IEnumerable<string> Held => Groups.Select(group => group.Settings.Group);
 
     /// <summary>The agent's latest map; null if it has none.</summary>
     public ClusterMap? Map { get; private set; }
 
-    /// <summary>The group that an actor belongs to; null if it is no role and no child of one.</summary>
-    public static string? GroupOf(ActorPath actor)
-    {
-        if (actor.Depth <= GroupDepth) return null;
-        while (actor.Depth > GroupDepth) actor = actor.Parent;
-        return actor.Name;
-    }
+    private static IEnumerable<PaxosSettings> SettingsOf(PlacedCluster cluster, Machine machine) =>
+        from set in cluster.Shape.Sets
+        from name in set.GroupNames
+        let self = new Member(machine.Id, machine.Address)
+        select Template.CopyFor(name, self, new([self], window: cluster.Protocol.Window), cluster.Protocol, null,
+            cluster.Mutant?.Group?.Invoke(name, set) ?? new PlacedGroup(name, set));
 
     /// <summary>Starts the actors that do not belong to a group.</summary>
-    public void Boot(IActorContext runner)
+    public void Start()
     {
-        (_runner, Machine.Process) = (runner, this);
-        var (shape, groups) = (Cluster.Shape, _groups.Values.ToList());
+        var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
         var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)]);
         var settings = new PlacementSettings("", self.Zone, shape.PlacementReplicas, shape.RepairAfter, shape.MaxMoves,
             Cluster.MayBootstrap);
         var held = Cluster.Mutant?.Held?.Invoke(self, groups, this) ?? new HeldGroups(self, groups, this);
-        _agent = runner.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, shape.IsHost(Id), settings, groups, [],
+        _agent = System.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, shape.IsHost(Id), settings, groups, [],
             SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)
         {
             Seeds = [.. Cluster.Seeds.Select(seed => seed.Address)],
@@ -87,24 +55,28 @@ internal sealed class PlacedNode : IPlacementHost
                 [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
             },
         }), "agent");
-        runner.ActorOf(Props.Create(typeof(StoredGroupsScan), _groups.Keys.ToList(), Id, _agent), "scan");
-        runner.ActorOf(Props.Create(typeof(PeerMonitor), new NodeHeartbeat(Id, _start.Number), (Func<IEnumerable<IActorRef>>)OtherMonitors,
-            LivePeers), PeerMonitor.Name);
-        foreach (var group in groups) group.Changed += () => Held.GetValueOrDefault(group.Name)?.Ticks.Wake();
+        System.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.ConvertAll(group => group.Name), Id, _agent), "scan");
+        StartMonitor(Life.Number);
     }
 
     /// <summary>Returns a number that nothing else draws.</summary>
     public ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    /// <summary>A reference to an actor below the <see cref="NodeRunner"/> of whichever node has an address.</summary>
-    public IActorRef LinkTo(string address, string actor) => _links.GetValueOrDefault((address, actor))
-        ?? (_links[(address, actor)] = new AddressLink(Cluster, _start, address, $"{Role}/{actor}"));
+    public override Func<ulong> DiskNumbers(string group) => Draw;
 
-    /// <summary>Whether a message passes the <see cref="PeerFence"/> of the role that it is for.</summary>
-    public bool Admits(Frame frame) => frame.Message is Locate
-        ? Cluster.Mutant?.IgnoresProbe?.Invoke(this, Cluster[frame.From.Name]) != true
-        : frame.Target.Depth != GroupDepth + 1 || frame.Target.Name == Gatekeeper.Role
-            || Held.GetValueOrDefault(frame.Target.Parent.Name)?.Admits(frame) == true;
+    public override RoleContext Adapt(string role, RoleContext context) => context with
+    {
+        Seed = (int)Draw(),
+        Versions = Cluster.Settings.Versions,
+        StateMachine = () => context.Group == ClusterMap.PlacementGroup ? new PlacementStateMachine()
+            : Cluster.NewEntities?.Invoke(Machine) ?? Cluster.NewStore(context.Group, Name),
+    };
+
+    public override IActorRef LinkTo(string address, string path) =>
+        _links.GetValueOrDefault((address, path)) ?? (_links[(address, path)] = new AddressLink(this, address, path));
+
+    public override bool Admits(Frame frame) =>
+        frame.Message is Locate ? Cluster.Mutant?.IgnoresProbe?.Invoke(this, Cluster[frame.From.Name]) != true : base.Admits(frame);
 
     public bool HasAkkaMember(Machine other) => _members.All.Any(member => member.Address == other.Address);
 
@@ -113,40 +85,22 @@ internal sealed class PlacedNode : IPlacementHost
         if (!members.All.SequenceEqual(_members.All)) _agent.Tell(_members = members, ActorRefs.NoSender);
     }
 
-    /// <summary>The connection to a node was closed.</summary>
-    public void OnPeerLost(string address)
+    public override void ReportLost(string address)
     {
-        if (!IsAlive) return;
         _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
-        foreach (var (_, route) in _sessions.Values) route.OnPeerLost(address);
-        foreach (var group in Held.Values)
-            foreach (var member in group.Settings.Membership.Members.Where(m => m.Id != Id && group.Settings.AddressOf(m) == address))
-                group.Leader(Id).Tell(new PeerLost(member.Id), ActorRefs.NoSender);
+        base.ReportLost(address);
     }
 
     /// <summary>The node's session with a group. It is opened on first use, because most nodes call few groups.</summary>
     public PaxosSession SessionOf(string group)
     {
-        if (_sessions.TryGetValue(group, out var open)) return open.Session;
-        var route = new GroupRoute(_groups[group], Id, () => Held.GetValueOrDefault(group)?.Replica(Id) ?? ActorRefs.Nobody,
-            address => LinkTo(address, $"{group}/replica"), _start.System.Scheduler);
         // Real transports tell a session from its predecessor by the actor's uid, which simulated links ignore.
-        var session = PaxosSession.Open(_runner, route, new SessionSettings(), $"session-{group}-{_start.Number}", () => (long)Draw());
-        route.Changed += session.Reroute;
-        _sessions.Add(group, (session, route));
-        return session;
+        if (this[group].Session is null) this[group].OpenSession($"session-{group}-{Life.Number}", () => (long)Draw());
+        return this[group].Session;
     }
-
-    /// <summary>The node's own replica of a group has started or stopped.</summary>
-    public void Reroute(string group) => _sessions.GetValueOrDefault(group).Session?.Reroute();
-
-    private IEnumerable<IActorRef> OtherMonitors() => Held.Values
-        .SelectMany(group => group.Settings.Membership.Members.Where(member => member.Id != Id).Select(group.Settings.AddressOf))
-        .OfType<string>().Distinct().Select(address => LinkTo(address, PeerMonitor.Name));
 
     private void OnPublished(AgentState state)
     {
-        foreach (var group in Held.Keys) _groups[group].Condition = IsDiskFull ? new() { Group = group, Fault = NoSpace } : null;
         if (state.Map is { } map && !ReferenceEquals(map, Map)) Cluster.Observer.OnMap(Machine, Map = map);
     }
 
@@ -158,21 +112,21 @@ internal sealed class PlacedNode : IPlacementHost
     {
         if (!IsAlive) return;
         Cluster.Observer.OnMap(Machine, Map = map);
-        if (IsDiskFull) throw new IOException(NoSpace);
+        if (IsDiskFull) throw new IOException("No space left on device");
         Machine.SavedMaps.Add(map);
     }
 
-    public void Start(PlacedGroup group, IReadOnlyList<Member>? members)
+    public void Start(PlacedGroup group, IReadOnlyList<Member>? members) => Supervisor.Tell(new HoldGroup(group.Name, members));
+
+    public void Stop(PlacedGroup group) => Supervisor.Tell(new ReleaseGroup(group.Name, null));
+
+    public void Erase(string group, IActorRef replyTo)
     {
-        var settings = Cluster.Template.CopyFor(group, new Member(Id, Machine.Address), members);
-        _runner.Self.Tell(new NodeRunner.Hold(new HeldGroup(this, settings)), ActorRefs.NoSender);
+        if (IsAlive) Cluster.Observer.OnErasing(Machine, group);
+        Supervisor.Tell(new ReleaseGroup(group, replyTo));
     }
 
-    public void Stop(PlacedGroup group) => _runner.Self.Tell(new ReleaseGroup(group.Name, null), ActorRefs.NoSender);
-
-    public void Erase(string group, IActorRef replyTo) => _runner.Self.Tell(new ReleaseGroup(group, replyTo), ActorRefs.NoSender);
-
-    public IActorRef AgentAt(string address) => LinkTo(address, "agent");
+    public IActorRef AgentAt(string address) => LinkTo(address, "/user/agent");
 
     public long? FreeBytes => IsDiskFull ? 0 : null;
 
@@ -188,5 +142,24 @@ internal sealed class PlacedNode : IPlacementHost
             Cluster.LoseDisk(Machine);
             Cluster.Start(Machine);
         });
+    }
+
+    /// <summary>Sends to an actor of the machine that has an address at that moment. The message is lost if none has.</summary>
+    private sealed class AddressLink(PlacedNode from, string address, string path) : ActorRefBase
+    {
+        private Machine? _machine;
+        private IActorRef _link = ActorRefs.Nobody;
+
+        public override ActorPath Path => field ??= ActorPath.Parse(address + path);
+
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            if (_machine?.Address != address || _machine == from.Machine)
+            {
+                _machine = from.Cluster.Machines.FirstOrDefault(machine => machine.Address == address);
+                _link = _machine is null ? ActorRefs.Nobody : from.System.Provider.ResolveActorRef($"akka://{_machine}{path}");
+            }
+            _link.Tell(message, sender);
+        }
     }
 }

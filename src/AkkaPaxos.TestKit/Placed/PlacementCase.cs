@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.Placed;
 /// <param name="Case">The run.</param>
 /// <param name="Shape">Its cluster.</param>
 /// <param name="Violation">The first violation; null if every invariant held.</param>
-/// <param name="Events">See <see cref="PlacedCluster.Events"/>.</param>
+/// <param name="Events">See <see cref="PlacedCluster.Notes"/>.</param>
 /// <param name="Faults">How often each fault happened.</param>
 /// <param name="Checks">How often each invariant was checked.</param>
 /// <param name="Answered">The number of calls that were answered.</param>
@@ -59,9 +59,7 @@ internal sealed record PlacementCase(int Seed)
     {
         var random = PlacedCluster.RandomFor(Seed, "case");
         var (shape, time) = (DrawShape(random), Time ?? DefaultTime);
-        var lossy = random.Next(2) * 0.02;
-        var settings = new SimulationSettings { Drop = lossy, Duplicate = lossy, Delay = lossy, Without = Without.ToHashSet() };
-        using var cluster = new PlacedCluster(Seed, shape, settings, Mutant);
+        using var cluster = new PlacedCluster(Seed, shape, DrawFaults(random), Mutant);
         var faults = new PlacementFaults(cluster);
         var founders = Math.Max(shape.Replicas, shape.PlacementReplicas) + random.Next(3);
         foreach (var machine in cluster.Machines.Take(founders)) cluster.Start(machine);
@@ -77,7 +75,7 @@ internal sealed record PlacementCase(int Seed)
         // These faults need groups that have moved away from the first nodes, and back.
         if (cluster.Observer is { Violation: null, Destroyed.Count: 0 } && faults.InjectLast(random)) CheckEnd(cluster, faults, random);
         if (cluster.Observer.Violation is null) cluster.Clients.CheckHistories();
-        return new(this, shape, cluster.Observer.Violation, cluster.Events, cluster.Faults.Counts, cluster.Observer.Checks,
+        return new(this, shape, cluster.Observer.Violation, cluster.Notes, cluster.Faults.Counts, cluster.Observer.Checks,
             cluster.Clients.Answered, cluster.Now, cluster.Driver.Trace.Value);
     }
 
@@ -86,6 +84,35 @@ internal sealed record PlacementCase(int Seed)
         + (Nodes is null ? "" : $" --nodes {Nodes}") + (Groups is null ? "" : $" --groups {Groups}")
         + (Time is { } time ? string.Create(CultureInfo.InvariantCulture, $" --time {time.TotalMilliseconds}ms") : "")
         + (Without.Count == 0 ? "" : $" --without {string.Join(',', Without)}") + (Mutant is null ? "" : $" --mutant {Mutant}");
+
+    // The faults of every cluster. PlacementFaults aims crashes, partitions and lost disks itself.
+    private SimulationSettings DrawFaults(Random random)
+    {
+        var lossy = random.Next(2) * 0.02;
+        return new SimulationSettings
+        {
+            Without = Without.ToHashSet(),
+            Drop = lossy,
+            Duplicate = lossy,
+            Delay = lossy,
+            Reorder = lossy > 0,
+            Journal = random.Next(4) == 0 ? JournalModel.Log : JournalModel.Sql,
+            HasFiles = random.Next(3) == 0,
+            TornWrites = 0.5,
+            ClockDrift = random.Next(2) * 0.02,
+            LostPeers = TimeSpan.FromSeconds(10),
+            RoleCrashes = Mean(),
+            SlowDisks = Mean(),
+            FailingDisks = Mean(),
+            CorruptRecords = Mean(),
+            ClockJumps = Mean(),
+            Stalls = Mean(),
+            DamagedFiles = Mean(),
+            Poison = Mean(),
+        }.WithApplicationFaults(Seed, all: false);
+
+        TimeSpan? Mean() => random.Next(3) == 0 ? TimeSpan.FromSeconds(5) : null;
+    }
 
     // Small clusters are more frequent, because they are cheaper and their nodes hold several groups.
     private ClusterShape DrawShape(Random random)

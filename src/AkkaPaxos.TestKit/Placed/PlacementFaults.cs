@@ -30,18 +30,23 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         ("resolver", 20, (faults, random) => faults.DownMinority(random)),
     ];
 
+    // The placement changes the members itself, and its clients reconnect with their nodes.
+    private static readonly string[] OfMemberLists = ["focus", "reconfiguration", "reconnect", "rolled-back-disk"];
+
     private readonly HashSet<Machine> _drained = [];
     private readonly HashSet<Machine> _moved = [];
     private bool _hasEnded;
 
     /// <summary>The names that <c>--without</c> takes.</summary>
-    public static IEnumerable<string> Kinds => [.. All.Select(fault => fault.Kind), "wiped-seeds", "drop", "duplicate", "delay"];
+    public static IEnumerable<string> Kinds =>
+        All.Select(fault => fault.Kind).Append("wiped-seeds").Union(Runner.SimulationCase.FaultKinds.Except(OfMemberLists));
 
     private ClusterMap Map => cluster.Observer.Map;
 
     /// <summary>Starts a random subset of the kinds, so that no kind always hides what another would show.</summary>
     public void Begin(Random subset)
     {
+        cluster.ScheduleFaults();
         foreach (var (kind, mean, inject) in All.Where(_ => subset.Next(4) > 0))
             cluster.Faults.Every(kind, _ => _hasEnded ? null : TimeSpan.FromSeconds(mean), chance =>
             {
@@ -57,15 +62,14 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         cluster.Note("the faults end");
         _hasEnded = true;
-        cluster.Network.EndFaults();
         cluster.AkkaCluster.EndFaults();
         foreach (var machine in cluster.Machines)
         {
             // Without a restart, a node whose disk was full may get no groups for minutes.
             if (machine.HasChangedContract || machine.HasNewRelease || machine.DiskFullUntil > TimeSpan.Zero) cluster.Crash(machine);
             (machine.HasChangedContract, machine.HasNewRelease, machine.DiskFullUntil) = (false, false, TimeSpan.Zero);
-            cluster.Start(machine);
         }
+        cluster.EndFaults();
     }
 
     /// <summary>Injects one more fault into a cluster that has converged.</summary>
@@ -138,7 +142,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
             4 => ($"the cut between n{one} and all but n{other}", (from, to) => (from == one || to == one) && from != other && to != other),
             _ => ($"the isolation of n{one}", (from, to) => from == one || to == one),
         };
-        cluster.Network.Cut(partition.Cut, Outage(random), partition.Name);
+        cluster.Cut(partition.Cut, Outage(random), partition.Name);
         return true;
     }
 
@@ -154,7 +158,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         var side = cluster.Running.Select(node => node.Id).OrderBy(_ => random.Next()).Take((cluster.Running.Count() - 1) / 2).ToList();
         var (stableAfter, downtime) = (Seconds(random, 2), Outage(random));
-        cluster.Network.Cut((from, to) => side.Contains(from) != side.Contains(to), stableAfter + downtime,
+        cluster.Cut((from, to) => side.Contains(from) != side.Contains(to), stableAfter + downtime,
             $"the resolved partition of nodes {string.Join(' ', side)}");
         cluster.Faults.After(stableAfter, () =>
         {
@@ -261,7 +265,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
 
     private bool Kill(Random random)
     {
-        if (Victim(random, machine => MayRetire(machine) && IsExpendable(machine)) is not { } machine) return false;
+        if (Victim(random, machine => MayRetire(machine) && cluster.IsExpendable(machine)) is not { } machine) return false;
         cluster.LoseDisk(machine);
         cluster.Note($"{machine} is dead");
         machine.IsDead = true;
@@ -270,11 +274,9 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
 
     // ---- disks ----
 
-    private bool IsExpendable(Machine machine) => !cluster.Observer.GroupsThatNeed(machine).Any();
-
     private bool LoseDisk(Random random)
     {
-        if (Victim(random, IsExpendable) is not { } machine) return false;
+        if (Victim(random, cluster.IsExpendable) is not { } machine) return false;
         ReplaceDisk(machine, random);
         return true;
     }

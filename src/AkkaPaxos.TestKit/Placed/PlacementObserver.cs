@@ -1,10 +1,8 @@
 using System.IO.Hashing;
 using System.Text.RegularExpressions;
-using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
-using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Simulation;
 using Google.Protobuf;
 
@@ -18,11 +16,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
 {
     // A leader counts on a silent member for five seconds, and may meanwhile promote it or remove another voter.
     private static readonly TimeSpan TimeBetweenLosses = TimeSpan.FromSeconds(6);
-    private static readonly ApplicationFaults NoFaults = new((_, _) => { });
 
-    // It collects the violations and the counts of all logs.
-    private readonly ClusterObserver _all =
-        new(() => cluster.Now, MultiPaxosNode.Founding(1), _ => DiskId.None, false, null) { RunsChangedRelease = _ => false };
     private readonly Dictionary<(string Group, ulong Identity), ClusterObserver> _logs = [];
     private readonly Dictionary<(string Group, long Attempt), ulong> _bootstrapped = [];
     private readonly Dictionary<(Machine, string Group), (DiskMemory Records, ClusterObserver? Log)> _disks = [];
@@ -30,11 +24,15 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
     private readonly Dictionary<long, ulong> _mapHashes = []; // by version
     private readonly Dictionary<string, TimeSpan> _lastLoss = [];
 
+    /// <summary>Collects the violations and the counts of all logs.</summary>
+    public ClusterObserver All { get; } =
+        new(() => cluster.Now, MultiPaxosNode.Founding(1), _ => DiskId.None, false, null) { RunsChangedRelease = _ => false };
+
     /// <summary>The first violation; null if every invariant has held.</summary>
-    public Violation? Violation => _all.Violations.Count > 0 ? _all.Violations[0] : null;
+    public Violation? Violation => All.Violations.Count > 0 ? All.Violations[0] : null;
 
     /// <inheritdoc cref="ClusterObserver.Checks"/>
-    public IReadOnlyDictionary<string, long> Checks => _all.Checks;
+    public IReadOnlyDictionary<string, long> Checks => All.Checks;
 
     /// <summary>The latest map that any node has learned from the placement group.</summary>
     public ClusterMap Map { get; private set; } = ClusterMap.Empty;
@@ -42,19 +40,15 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
     /// <summary>The groups that have lost more disks than they tolerate. They must stay safe, but need not serve.</summary>
     public HashSet<string> Destroyed { get; } = [];
 
-    public void Check(string invariant, bool holds, Func<string> what) => _all.Check(invariant, holds, what);
+    public void Check(string invariant, bool holds, Func<string> what) => All.Check(invariant, holds, what);
 
-    public void Violated(string invariant, string what) => _all.Violated(invariant, what);
+    public void Violated(string invariant, string what) => All.Violated(invariant, what);
 
     /// <summary>The log of an established group; null before that.</summary>
     public ClusterObserver? LogOf(string group) =>
         Map.Groups.GetValueOrDefault(group) is { Stage: GroupStage.Established } record ? _logs[(group, record.Identity)] : null;
 
     public DiskMemory DiskOf(Machine machine, string group) => _disks.GetValueOrDefault((machine, group)).Records ?? DiskMemory.Empty;
-
-    public IStateMachine NewStateMachine(Machine machine, string group) => group == ClusterMap.PlacementGroup
-        ? new PlacementStateMachine()
-        : cluster.NewEntities?.Invoke(machine) ?? new SimulatedStore(machine.Node.Name, LogOn(machine, group)!, NoFaults);
 
     /// <summary>The group and the role of a persistence id.</summary>
     public (string Group, string Role) OwnerOf(string persistenceId)
@@ -64,23 +58,12 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
         return _persistenceIds[persistenceId] = (parts[1].Value, parts[2].Value);
     }
 
-    private ClusterObserver? LogOn(Machine machine, string? group) => group is null ? null : _disks.GetValueOrDefault((machine, group)).Log;
+    public ClusterObserver? LogOn(Machine machine, string? group) => group is null ? null : _disks.GetValueOrDefault((machine, group)).Log;
 
     [GeneratedRegex(@"^paxos-(.+)-\d+-([a-z].*)$")]
     private static partial Regex PersistenceId();
 
-    // ---- messages and writes ----
-
-    public void OnSent(Machine from, Frame frame)
-    {
-        var group = PlacedNode.GroupOf(frame.Target);
-        if (from.Process?.HasChangedContract == true)
-            Check("contract", group is null or ClusterMap.PlacementGroup, () => $"{from} calls group {group} with a changed contract");
-        LogOn(from, group)?.Sent(frame);
-    }
-
-    public void OnTold(Machine machine, ActorPath receiver, Envelope envelope) =>
-        LogOn(machine, PlacedNode.GroupOf(receiver))?.Told(machine.Node, receiver, envelope, cluster.Driver.Running is not null);
+    // ---- writes ----
 
     public void OnSynced(Machine machine, string persistenceId, object payload)
     {
@@ -101,16 +84,16 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
         return _logs.GetValueOrDefault(key) ?? (_logs[key] = new ClusterObserver(() => cluster.Now, founding,
             node => DiskOf(cluster[node], group).Own?.Disk ?? DiskId.None, false, null)
         {
-            RunsChangedRelease = _ => false,
+            RunsChangedRelease = node => cluster.ApplicationOf(group, node).Running is ApplicationFaults.Changed,
             HasReusedAddress = node => cluster[node].HasReusedAddress,
-            Beside = (group, _all),
+            Beside = (group, All),
         });
     }
 
     // An abandoned attempt may finish its bootstrap late, but no attempt bootstraps twice.
     private void CheckBootstrap(Machine machine, string group, Configuration founding)
     {
-        if (machine.Process?.Held.GetValueOrDefault(group)?.Settings.Placed is not { Local.Attempt: var attempt }) return;
+        if (machine.Process?.FindHeld(group)?.Settings.Placed is not { Local.Attempt: var attempt }) return;
         var identity = PlacedGroup.IdentityOf(founding);
         _bootstrapped.TryAdd((group, attempt), identity);
         Check("P1", _bootstrapped[(group, attempt)] == identity, () => $"{machine} has bootstrapped group {group} a second time, empty");
@@ -133,7 +116,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
             Check("P1", (group.Stage, group.Identity) == (before.Stage, before.Identity), () => $"group {group.Name} was created again");
             Check("map", !group.Departures.Keys.Any(group.HasMember), () => $"a member has a departure: {Describe(group)}");
             Check("map", group.Configuration >= before.Configuration, () => $"the configuration of group {group.Name} went back");
-            if (!group.Voters.IsSubsetOf(before.Voters)) _all.Count("new voter");
+            if (!group.Voters.IsSubsetOf(before.Voters)) All.Count("new voter");
         }
         Map = map;
     }

@@ -30,9 +30,9 @@ internal sealed record PlacementThroughput(double PerSecond, double MessagesPerW
         foreach (var node in cluster.Running)
             for (var caller = 0; caller < callersPerNode; caller++) WriteForever(node);
         Run(time / 2);
-        var (answered, sent) = (clients.Answered, cluster.Network.Messages);
+        var (answered, sent) = (clients.Answered, cluster.Messages);
         Run(time);
-        var (writes, messages) = ((double)(clients.Answered - answered), cluster.Network.Messages - sent);
+        var (writes, messages) = ((double)(clients.Answered - answered), cluster.Messages - sent);
         return new(writes / time.TotalSeconds, messages / writes, 2 * messages * settings.MessageCost / (shape.Nodes * time));
 
         void WriteInTurn(PlacedNode node, IEnumerator<string> rest)

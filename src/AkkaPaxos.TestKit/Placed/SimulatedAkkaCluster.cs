@@ -73,7 +73,7 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
     }
 
     private bool Reaches(Machine viewer, Machine other) =>
-        !_suspected.Contains(other) && !cluster.Network.IsCut(viewer.Id, other.Id) && !cluster.Network.IsCut(other.Id, viewer.Id);
+        !_suspected.Contains(other) && !cluster.IsCut($"{viewer}", $"{other}") && !cluster.IsCut($"{other}", $"{viewer}");
 
     private static bool IsRunning((Machine Machine, int Start) member) => member.Machine.Node.Current?.Number == member.Start;
 

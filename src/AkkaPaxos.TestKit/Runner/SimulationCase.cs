@@ -45,9 +45,10 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The kinds of fault that can be disabled.</summary>
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
-        "blocked-replica", "changed-release", "clock-drift", "clock-jump", "corrupt-record", "crash", "delay", "drop", "duplicate",
-        "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition", "reconfiguration", "reconnect", "reorder",
-        "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code", "torn-write",
+        "blocked-replica", "changed-release", "clean-stop", "clock-drift", "clock-jump", "corrupt-record", "crash", "damaged-files",
+        "delay", "drop", "duplicate", "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition", "poison",
+        "reconfiguration", "reconnect", "reorder", "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code",
+        "torn-write",
     ];
 
     /// <summary>The keys that <see cref="Protocol"/> can override.</summary>
@@ -164,7 +165,7 @@ public sealed record SimulationCase(int Seed)
             LogFlaw = mutant?.LogFlaw,
             HasFiles = HasFiles || drawn.HasFiles,
             OldRelease = OldRelease,
-            TrustsOwnDisk = mutant?.TrustsOwnDisk == true,
+            LifecycleFlaw = mutant?.LifecycleFlaw,
             SyncsLaterState = mutant?.SyncsLaterState == true,
             Groups = Groups ?? drawn.Groups,
             Quorums = Quorums ?? drawn.Quorums,
@@ -192,6 +193,10 @@ public sealed record SimulationCase(int Seed)
             HasMasters = drawn.HasMasters && hasAll && !OldRelease && !Exempt.Contains("E3"),
             Stalls = hasAll && !Exempt.Contains("L1") ? drawn.Stalls : null,
             ChangedReleases = hasAll && !Exempt.Contains("U1") ? drawn.ChangedReleases : null,
+            CleanStops = hasAll ? drawn.CleanStops : null,
+            DamagedFiles = hasAll ? drawn.DamagedFiles : null,
+            Poison = hasAll && checksU2 ? drawn.Poison : null,
+            HasHandshakes = drawn.HasHandshakes && !OldRelease,
             ThrowingCode = checksU2 ? drawn.ThrowingCode : null,
             StorageErrors = checksU2 ? drawn.StorageErrors : null,
             HasFiles = drawn.HasFiles && checksU2,

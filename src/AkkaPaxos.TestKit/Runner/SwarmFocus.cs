@@ -14,7 +14,7 @@ internal static class SwarmFocus
 
     private static readonly Func<SimulationSettings, SimulationSettings>[] All =
     [
-        Lease, Masters, LeaseAndCrashes, LeaseAndDrift, FastFailover, Members, Members, LongLogs, OlderDisks, Files,
+        Lease, Masters, LeaseAndCrashes, LeaseAndDrift, FastFailover, Members, Members, LongLogs, OlderDisks, Files, Repairs,
         drawn => drawn with { Groups = 3 },
     ];
 
@@ -68,6 +68,21 @@ internal static class SwarmFocus
     };
 
     private static SimulationSettings OlderDisks(SimulationSettings drawn) => drawn with { RolledBackDisks = FromSeconds(0.5) };
+
+    // A node repairs itself only while its peers are serving, which frequent faults would prevent.
+    private static SimulationSettings Repairs(SimulationSettings drawn) => drawn.WithoutFaults() with
+    {
+        HasHandshakes = true,
+        HasFiles = true,
+        DamagedFiles = FromSeconds(4),
+        Poison = FromSeconds(8),
+        CorruptRecords = FromSeconds(10),
+        PartitionTime = FromSeconds(10),
+        CleanStops = FromSeconds(8),
+        Crashes = FromSeconds(8),
+        Drop = drawn.Drop,
+        Protocol = drawn.Protocol! with { SnapshotSlots = 20 },
+    };
 
     private static SimulationSettings Files(SimulationSettings drawn) =>
         drawn with { HasFiles = true, StorageErrors = FromSeconds(0.5), Questions = 0.5, Crashes = FromSeconds(1) };

@@ -14,9 +14,32 @@ internal enum StoreCall
     Checkpoint,
 }
 
+internal sealed class PoisonException() : Exception("no release can apply this operation");
+
+/// <summary>The entry of a group that throws on every node, in every release.</summary>
+internal sealed class PoisonedEntry
+{
+    private ulong? _entry;
+
+    public bool IsArmed { get; set; }
+
+    public bool HasStruck => _entry is not null;
+
+    public long Slot { get; private set; }
+
+    public bool Contains(ulong entry) => entry == _entry;
+
+    public void ThrowIfPoisoned(ulong entry, long slot, ExecutionObserver executions)
+    {
+        if (IsArmed && !HasStruck && executions.FirstExecution(entry) is null) (_entry, Slot) = (entry, slot);
+        if (Contains(entry)) throw new PoisonException();
+    }
+}
+
 /// <summary>The faults of one group's <see cref="SimulatedStore"/> on one node. They outlive restarts of the node.</summary>
 /// <param name="injected">Is told of each exception before it is thrown: the call, and whether it is a storage error.</param>
-internal sealed class ApplicationFaults(Action<StoreCall, bool> injected)
+/// <param name="poison">Shared by the group's nodes.</param>
+internal sealed class ApplicationFaults(Action<StoreCall, bool> injected, PoisonedEntry? poison = null)
 {
     private const string BugMessage = "the simulated release has a bug";
     private const string StorageMessage = "the simulated disk failed";
@@ -50,6 +73,8 @@ internal sealed class ApplicationFaults(Action<StoreCall, bool> injected)
 
         public bool ChangesState => changesState;
     }
+
+    public PoisonedEntry? Poison => poison;
 
     /// <summary>The faulty release that the node runs; null if it runs the correct one.</summary>
     public Release? Running { get; set; }

@@ -399,7 +399,7 @@ internal sealed class ClusterObserver(
             case Progress m when Executions.IsTotal: Progressed(node, m); break;
             case Reconfigure { Force: true } m: _insisted.Add(m.Changes); break;
             // A leader may pass this on to a child, when the replica has told it of a later slot already.
-            case Executed m when toName.EndsWith("leader", StringComparison.Ordinal): _slotOut[node] = m.SlotOut; break;
+            case Executed m when toName.AsSpan().TrimEnd("-0123456789") is "leader": _slotOut[node] = m.SlotOut; break;
             case Propose m:
                 var slotOut = _slotOut.GetValueOrDefault(node, 1);
                 if (m.Value.Configuration is { } configuration) CheckChange(node, configuration);

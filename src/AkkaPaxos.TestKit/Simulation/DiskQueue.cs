@@ -13,7 +13,6 @@ internal sealed class DiskQueue
     private readonly Func<SimulatedDisk, DiskTail> _tailOf;
     private readonly Queue<(int Writes, Action<Exception?> Done)> _waiting = new();
     private Incarnation _life = null!;
-    private DiskTail _tail = null!;
     private int _covered; // the number of entries that the sync under way covers
     private bool _isIdleSoon;
 
@@ -37,7 +36,9 @@ internal sealed class DiskQueue
 
     public SimulatedDisk Disk => _life.Node.Disk;
 
-    private SimulatedLog? Log => _tail == Disk.JournalTail ? Disk.Log : null;
+    private DiskTail Tail => _tailOf(Disk);
+
+    private SimulatedLog? Log => Tail == Disk.JournalTail ? Disk.Log : null;
 
     /// <summary>Whether an exception comes from a disk that failed, or from a record that the disk has changed.</summary>
     public static bool IsOfDisk(Exception e) => e is IOException or SerializationException;
@@ -47,7 +48,7 @@ internal sealed class DiskQueue
     {
         if (_system.Life is not { IsAlive: true } life) return false;
         if (life == _life) return true;
-        (_life, _tail, _covered, _isIdleSoon) = (life, _tailOf(life.Node.Disk), 0, false);
+        (_life, _covered, _isIdleSoon) = (life, 0, false);
         _waiting.Clear();
         return true;
     }
@@ -60,7 +61,7 @@ internal sealed class DiskQueue
     /// <param name="done">Runs when they are on disk, or with the exception where the disk failed.</param>
     public void Add(IReadOnlyList<IDiskOperation> operations, Action<Exception?> done)
     {
-        _tail.Write(operations);
+        Tail.Write(operations);
         _waiting.Enqueue((operations.Count, done));
         if (_covered == 0) Start();
     }
@@ -87,7 +88,7 @@ internal sealed class DiskQueue
         while (_waiting.Count > 0)
         {
             _covered = _waiting.Count;
-            _tail.Begin();
+            Tail.Begin();
             var delay = _waiting.Any(w => w.Writes > 0) ? _life.Node.World.SyncDelay(_life.Node) : TimeSpan.Zero;
             if (delay > TimeSpan.Zero)
             {
@@ -128,7 +129,7 @@ internal sealed class DiskQueue
         for (; _covered > 0; _covered--)
         {
             var (writes, done) = _waiting.Dequeue();
-            if (writes > 0 && Log is null) _life.Node.Synced(_tail.Sync(writes));
+            if (writes > 0 && Log is null) _life.Node.Synced(Tail.Sync(writes));
             done(writes > 0 ? failure : null);
         }
     }
@@ -138,7 +139,7 @@ internal sealed class DiskQueue
     {
         try
         {
-            _life.Node.Synced(_tail.Commit(log));
+            _life.Node.Synced(Tail.Commit(log));
             return null;
         }
         catch (Exception e) when (IsOfDisk(e))

@@ -75,13 +75,10 @@ public static class MultiPaxosNode
     /// <summary>The roles of one node, each with its context.</summary>
     internal static IEnumerable<(SimulatedRole Role, RoleContext Context)> Contexts(
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
-        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk, SimulatedGroup? group = null, bool electsAtStart = false,
-        bool reusesChildren = false)
+        int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk)
     {
-        var (prefix, master) = (group?.Prefix ?? "", group?.Masters[node.Name] ?? new MasterLease());
-        var ticks = group?.Ticks[node.Name] ?? new TickSource();
-        var (peers, direct) = (node.PeersIn(prefix, areDirect: false), node.PeersIn(prefix, areDirect: true));
-        var health = group?.Health[node.Name] ?? new ReplicaHealth();
+        var (master, ticks, health) = (new MasterLease(), new TickSource(), new ReplicaHealth());
+        var (peers, direct) = (node.Peers(), node.DirectPeers());
         var roles = Classes(classes);
         node.World.OnMultiPaxosRoles(node.Name, membership.Founding.Latest, disk, roles.Except(Product));
         foreach (var (name, role) in roles)
@@ -89,25 +86,20 @@ public static class MultiPaxosNode
             // The seed differs by node, role and start, so that a leader that comes back does not wait just as long as before.
             var ownSeed = name.Aggregate(seed, (s, c) => unchecked(s * 31 + c));
             ownSeed = unchecked((ownSeed * 31 + self) * 31 + node.Number);
-            var context = new RoleContext(new NodeId(self), group?.Name ?? SimulatedGroup.First, membership, Beside.Contains(name)
+            var context = new RoleContext(new NodeId(self), SimulatedGroup.First, membership, Beside.Contains(name)
                 ? direct : peers, settings, stateMachine, ownSeed)
             {
                 Disk = disk,
-                ElectsAtStart = electsAtStart,
-                // Seeds that were recorded for custom roles must keep their schedule.
-                ReusesChildren = reusesChildren && classes?.Values.All(type => type.Assembly == typeof(Leader).Assembly) != false,
                 Master = master,
                 Ticks = ticks,
                 Health = health,
-                LivePeers = group?.LivePeers[node.Name],
-                Versions = group?.Versions,
-                StateFolder = $"/simulated/{node.Name}/{prefix}state",
+                StateFolder = $"/simulated/{node.Name}/state",
             };
-            yield return (new SimulatedRole(prefix + name, Props.Create(role, context)), context);
+            yield return (new SimulatedRole(name, Props.Create(role, context)), context);
         }
     }
 
-    private static IEnumerable<(string Name, Type Class)> Classes(IReadOnlyDictionary<string, Type>? own)
+    internal static IReadOnlyList<(string Name, Type Class)> Classes(IReadOnlyDictionary<string, Type>? own)
     {
         own ??= new Dictionary<string, Type>();
         var added = own.Where(o => Product.All(p => p.Name != o.Key)).OrderBy(o => o.Key, StringComparer.Ordinal);

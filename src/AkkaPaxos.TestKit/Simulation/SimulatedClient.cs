@@ -235,6 +235,10 @@ internal sealed class SimulatedClient(
                 GiveUp(write.Lane);
                 _observer.Refused(name, write.Entry, write.Epoch, BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span));
                 break;
+            case ReplyStatus.Stale when group.Poison.Contains(write.Entry):
+                _writes.Remove(reply.Sequence);
+                GiveUp(write.Lane);
+                break;
             case ReplyStatus.SessionUnknown:
                 OpenSession();
                 break;

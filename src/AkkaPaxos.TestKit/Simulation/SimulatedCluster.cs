@@ -18,9 +18,9 @@ public readonly record struct Traffic(string From, string To, long Messages, lon
 public sealed class SimulatedCluster
 {
     private const int MinOperations = 20;
-    private readonly ClusterWorld _world;
+    private readonly MemberCluster _world;
 
-    private SimulatedCluster(ClusterWorld world) => _world = world;
+    private SimulatedCluster(MemberCluster world) => _world = world;
 
     /// <summary>Starts a cluster.</summary>
     /// <param name="seed">The source of all randomness.</param>
@@ -41,7 +41,7 @@ public sealed class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfLessThan(settings.Groups, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.GroupSize ?? nodes, nodes);
         if (settings.Clients > 0) settings.Workload?.Validate(settings.Clients, settings.Topology?.Regions.Count ?? 1);
-        var world = new ClusterWorld(seed, nodes, settings, keepsSystems);
+        var world = new MemberCluster(seed, nodes, settings, keepsSystems);
         world.Start();
         return new SimulatedCluster(world);
     }

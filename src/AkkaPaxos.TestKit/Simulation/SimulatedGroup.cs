@@ -1,5 +1,4 @@
 using AkkaPaxos.Consensus;
-using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -19,7 +18,7 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
     public string Name { get; } = NameOf(number);
 
     /// <summary>What stands before the names of its roles: <c>g2.acceptor</c>. The first group's have nothing there.</summary>
-    public string Prefix { get; } = number == 1 ? "" : $"{NameOf(number)}.";
+    public string Prefix => PrefixOf(Name);
 
     public Configuration Founding => founding;
 
@@ -27,31 +26,17 @@ internal sealed class SimulatedGroup(int number, Configuration founding, IReadOn
 
     public ClusterObserver Observer => observer;
 
+    public required PoisonedEntry Poison { get; init; }
+
     public ClientCounts Clients { get; } = new();
-
-    /// <summary>By node, what its latest life knows of the members, where nodes have no introductions.</summary>
-    public SortedDictionary<string, Membership> Memberships { get; } = new(StringComparer.Ordinal);
-
-    /// <summary>By node, the lease of its latest life.</summary>
-    public SortedDictionary<string, MasterLease> Masters { get; } = new(StringComparer.Ordinal);
-
-    /// <summary>By node, the condition of the replica in its latest life.</summary>
-    public Dictionary<string, ReplicaHealth> Health { get; } = [];
-
-    /// <summary>By node, the pace of the roles in its latest life.</summary>
-    public Dictionary<string, TickSource> Ticks { get; } = [];
-
-    /// <summary>By node, the result of the monitor in its latest life; null if it has none.</summary>
-    public Dictionary<string, LivePeers?> LivePeers { get; } = [];
 
     /// <summary>The nodes that have left the group, and do not run it until they are members again.</summary>
     public HashSet<string> Dismissed { get; } = [];
 
-    /// <inheritdoc cref="SimulationSettings.Versions"/>
-    public MemberVersions? Versions { get; init; }
-
     /// <summary>Compares the replicas of a test's own state machine.</summary>
     public ReplicaComparison Comparison { get; } = new(observer);
+
+    public static string PrefixOf(string group) => group == First ? "" : $"{group}.";
 
     public static string NameOf(int number) => number == 1 ? First : $"g{number}";
 

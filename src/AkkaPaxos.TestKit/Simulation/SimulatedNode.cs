@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Dispatch.SysMsg;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Simulation;
@@ -10,11 +9,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <summary>A top role of a simulated node.</summary>
 /// <param name="Name">Its name, as messages show it: <c>acceptor</c>.</param>
 /// <param name="Props">The props of its actor.</param>
-public sealed record SimulatedRole(string Name, Props Props)
-{
-    /// <summary>The name of the <see cref="Gatekeeper"/> whose gate must be open for it to run; null if it always runs.</summary>
-    internal string? Gate { get; init; }
-}
+public sealed record SimulatedRole(string Name, Props Props);
 
 /// <summary>One start of a node, with all that the node's roles may need at that start.</summary>
 public sealed class NodeStart
@@ -60,14 +55,10 @@ public sealed class NodeStart
     /// <param name="nodeName">The name of the node with a number; by default <c>n1</c> for 1.</param>
     public IPeerDirectory Peers(Func<NodeId, string>? nodeName = null) => new LinkDirectory(this, nodeName ?? (id => $"n{id}"), Peer);
 
-    /// <summary>The directory for the roles of a group.</summary>
-    /// <param name="prefix">The group's <see cref="SimulatedGroup.Prefix"/>.</param>
-    /// <param name="areDirect">Whether their messages to their own node's roles always arrive at once.</param>
-    internal IPeerDirectory PeersIn(string prefix, bool areDirect) =>
-        new LinkDirectory(this, id => $"n{id}", areDirect ? PeerOrOwn : Peer, prefix);
+    /// <summary>A directory whose messages to this node's own roles always arrive at once.</summary>
+    internal IPeerDirectory DirectPeers() => new LinkDirectory(this, id => $"n{id}", PeerOrOwn);
 
-    private sealed class LinkDirectory(
-        NodeStart node, Func<NodeId, string> nodeName, Func<string, string, IActorRef> peer, string prefix = "") : IPeerDirectory
+    private sealed class LinkDirectory(NodeStart node, Func<NodeId, string> nodeName, Func<string, string, IActorRef> peer) : IPeerDirectory
     {
         private readonly Dictionary<(NodeId, string), IActorRef> _known = [];
 
@@ -84,7 +75,7 @@ public sealed class NodeStart
         public IActorRef Find(NodeId id, string role)
         {
             if (!_known.TryGetValue((id, role), out var found))
-                _known.Add((id, role), found = (role is "snapshotter" or "fetcher" ? node.PeerOrOwn : peer)(nodeName(id), prefix + role));
+                _known.Add((id, role), found = (role is "snapshotter" or "fetcher" ? node.PeerOrOwn : peer)(nodeName(id), role));
             return found;
         }
     }
@@ -134,16 +125,28 @@ internal sealed class Incarnation(SimulatedNode node, int number)
         Driver.Running is { } running && SimulatedNode.RoleOf(running) is var role && role != running ? role
         : sender is null ? "" : SimulatedNode.RoleOf(sender.ToStringWithoutAddress());
 
-    /// <summary>The present actor of a role.</summary>
-    public IActorRef Role(string role) => System.Provider.ResolveActorRef(SimulatedNode.PathOf(node.Name, role));
+    /// <summary>The production node that it runs; null if it runs only single roles.</summary>
+    public SimulatedProcess? Process { get; set; }
+
+    /// <summary>The current actor of a role, named as by <see cref="SimulatedNode.RoleOf"/>.</summary>
+    public IActorRef Role(string role)
+    {
+        if (Process is null) return System.Provider.ResolveActorRef(SimulatedNode.PathOf(node.Name, role));
+        var names = role.Split('/');
+        var (group, top) = names[0].Split('.', 2) is [var prefix, var name] ? (prefix, name) : (SimulatedGroup.First, names[0]);
+        var actor = Process.FindHeld(group)?[top] ?? ActorRefs.Nobody;
+        return actor.IsNobody() ? actor : System.Provider.ResolveActorRef(actor.Path / names.Skip(1));
+    }
+
+    public IActorRef NewAsker(Action<object> answered) => new Asker(System, answered);
 
     /// <summary>Asks a role, as from within the node; returns the answers that need neither the network nor time.</summary>
     public IReadOnlyList<object> Ask(string role, object question)
     {
-        var asker = new Asker(System);
-        Role(role).Tell(question, asker);
+        List<object> answers = [];
+        Role(role).Tell(question, NewAsker(answers.Add));
         Driver.RunReady();
-        return asker.Answers;
+        return answers;
     }
 
     public void End()
@@ -152,33 +155,36 @@ internal sealed class Incarnation(SimulatedNode node, int number)
         _system.End();
     }
 
-    private sealed class Asker(ExtendedActorSystem system) : SimulatedRef
+    private sealed class Asker(ExtendedActorSystem system, Action<object> answered) : SimulatedRef
     {
-        public List<object> Answers { get; } = [];
-
         public override ActorPath Path { get; } = system.Provider.RootPath / "asker";
 
         public override IActorRefProvider Provider => system.Provider;
 
-        protected override void TellInternal(object message, IActorRef sender) => Answers.Add(message);
+        protected override void TellInternal(object message, IActorRef sender) => answered(message);
     }
 }
 
 /// <summary>A simulated node has a name, a disk and, while it is up, an actor system.</summary>
-internal sealed class SimulatedNode
+internal sealed class SimulatedNode(SimulatedWorld world, string name, Action<Incarnation> boot)
 {
-    /// <summary>The name of the actor above its roles.</summary>
-    public const string Supervisor = "node";
+    private const string Prefix = "/user/node/";
+    private const string GroupsPrefix = "/user/paxos/";
 
-    private const string Prefix = $"/user/{Supervisor}/";
-    private readonly Func<NodeStart, IEnumerable<SimulatedRole>> _roles;
+    /// <summary>A node with single roles, such as clients or those of a scenario.</summary>
+    public SimulatedNode(SimulatedWorld world, string name, Func<NodeStart, IEnumerable<SimulatedRole>> roles) : this(world, name,
+        boot: life => life.System.ActorOf(Props.Create(typeof(RoleParent), life, roles(new NodeStart(life)).ToArray()), "node"))
+    {
+    }
 
-    public SimulatedNode(SimulatedWorld world, string name, Func<NodeStart, IEnumerable<SimulatedRole>> roles) =>
-        (World, Name, _roles) = (world, name, roles);
+    public SimulatedWorld World => world;
 
-    public SimulatedWorld World { get; }
+    public string Name => name;
 
-    public string Name { get; }
+    public SimulatedProcess? Process => Current?.Process;
+
+    /// <summary>Whether it has ever moved a disk aside itself.</summary>
+    public bool HasReplacedDisk { get; set; }
 
     public SimulatedDisk Disk { get; set; } = new();
 
@@ -215,15 +221,27 @@ internal sealed class SimulatedNode
     public static string RoleOf(string path)
     {
         var at = path.IndexOf(Prefix, StringComparison.Ordinal);
-        return at < 0 ? path : path[(at + Prefix.Length)..];
+        if (at >= 0) return path[(at + Prefix.Length)..];
+        // /user/paxos/g2/leader-3/scout-1 is g2.leader/scout-1.
+        at = path.IndexOf(GroupsPrefix, StringComparison.Ordinal);
+        if (at < 0 || path[(at + GroupsPrefix.Length)..].Split('/', 3) is not [var group, var role, .. var child]) return path;
+        if (role.AsSpan().TrimEnd("0123456789") is [.. var stem, '-']) role = stem.ToString();
+        return child is [] ? SimulatedGroup.PrefixOf(group) + role : $"{SimulatedGroup.PrefixOf(group)}{role}/{child[0]}";
+    }
+
+    /// <summary>The group of a role or a client, or of one of its children; null if its path names none.</summary>
+    public static string? GroupOf(ActorPath actor)
+    {
+        while (actor.Depth > 3) actor = actor.Parent;
+        return actor.Depth < 3 ? null : actor.Parent.Name == "paxos" ? actor.Name
+            : actor.Name.IndexOf('.') is > 0 and var dot ? actor.Name[..dot] : null;
     }
 
     public void Start()
     {
         var incarnation = Current = new Incarnation(this, ++Starts);
         incarnation.Boot();
-        var roles = _roles(new NodeStart(incarnation)).ToArray();
-        incarnation.System.ActorOf(Props.Create(typeof(NodeSupervisor), incarnation, roles), Supervisor);
+        boot(incarnation);
     }
 
     public void Crash()
@@ -243,11 +261,10 @@ internal sealed class SimulatedNode
     public void Synced(IReadOnlyList<IDiskOperation> operations) => World.OnSynced(this, operations);
 }
 
-/// <summary>Runs a node's roles at <c>/user/node</c>. A role that fails is stopped, and reported.</summary>
-internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] roles) : UntypedActor, IWithTimers
+/// <summary>Runs single roles at <c>/user/node</c>. A role that fails is stopped, and reported.</summary>
+internal sealed class RoleParent(Incarnation incarnation, SimulatedRole[] roles) : UntypedActor, IWithTimers
 {
     private readonly HashSet<string> _over = [];
-    private readonly HashSet<string> _openGates = [];
 
     private sealed record StartRole(string Name);
 
@@ -255,7 +272,7 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
 
     protected override void PreStart()
     {
-        foreach (var role in roles.Where(r => r.Gate is null)) Start(role);
+        foreach (var role in roles) Start(role);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
@@ -284,16 +301,7 @@ internal sealed class NodeSupervisor(Incarnation incarnation, SimulatedRole[] ro
             case WriteFailed:
                 break; // the role stops, and is started again like any other
             case StartRole m:
-                if (roles.First(r => r.Name == m.Name) is var role
-                    && (role.Gate is null || _openGates.Contains(role.Gate)) && Context.Child(role.Name).IsNobody()) Start(role);
-                break;
-            case Gatekeeper.Gate m:
-                var gate = Sender.Path.Name;
-                if (m.IsOpen) _openGates.Add(gate);
-                else _openGates.Remove(gate);
-                foreach (var waiting in roles.Where(r => r.Gate == gate))
-                    if (!m.IsOpen) Context.Stop(Context.Child(waiting.Name));
-                    else if (Context.Child(waiting.Name).IsNobody()) Start(waiting);
+                if (Context.Child(m.Name).IsNobody()) Start(roles.First(r => r.Name == m.Name));
                 break;
             default:
                 Unhandled(message);

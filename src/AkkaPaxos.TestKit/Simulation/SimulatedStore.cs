@@ -57,6 +57,7 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
         var (entry, call) = SimulatedCalls.DecodeWrite(operation.Span);
         (_values, var result) = Model.Step(_values, call);
         Inject(StoreCall.Apply); // in the middle of the operation
+        faults.Poison?.ThrowIfPoisoned(entry, at.Slot, _executions);
         var after = _executions.SequencesOf(call).Select(name => (name, State: _sequences.GetValueOrDefault(name).After(entry))).ToArray();
         if (faults.Running is ApplicationFaults.Changed release && at.Slot < release.BelowSlot)
         {
@@ -233,6 +234,7 @@ internal sealed class SimulatedFileStore(
 
     public ReadOnlyMemory<byte>? Open(string folder)
     {
+        if (files.IsDamaged) throw new InvalidDataException("the simulated files are damaged");
         if (files.Latest is not { } kept) return null;
         State = kept.Content;
         return kept.Replica;
@@ -298,11 +300,19 @@ internal sealed class SimulatedFiles
 
     public void Write(Kept checkpoint) => Latest = checkpoint;
 
-    public void Sync() => _synced = Latest;
+    public void Sync() => (_synced, IsRebuilding) = (Latest, false);
+
+    /// <summary>Whether they cannot be opened.</summary>
+    public bool IsDamaged { get; set; }
+
+    /// <summary>Whether damaged files were deleted, and no checkpoint has replaced them.</summary>
+    public bool IsRebuilding { get; private set; }
+
+    public void Delete() => (_synced, Latest, IsRebuilding, IsDamaged) = (null, null, IsRebuilding || IsDamaged, false);
 
     /// <summary>The node has crashed, and the latest checkpoint had not reached the disk.</summary>
     public void Lose() => Latest = _synced;
 
     /// <summary>The files as they are while the node is down.</summary>
-    public SimulatedFiles Copy() => new() { _synced = _synced, Latest = Latest };
+    public SimulatedFiles Copy() => (SimulatedFiles)MemberwiseClone();
 }

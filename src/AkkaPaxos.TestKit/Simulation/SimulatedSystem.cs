@@ -79,9 +79,8 @@ internal sealed class SimulatedSystem
     public void End()
     {
         if (!_isKept) return;
-        var node = Actors.Provider.ResolveActorRef(Actors.Provider.RootPath / "user" / SimulatedNode.Supervisor);
         Life = null;
-        Actors.Stop(node);
+        foreach (var actor in Actors.Provider.Guardian.Children) Actors.Stop(actor);
         Dispatcher.RunAll();
         if (Dispatcher.IsEmpty) Spare.GetOrAdd((Actors.Name, _config), _ => new ConcurrentStack<SimulatedSystem>()).Push(this);
     }

@@ -105,8 +105,23 @@ public sealed record SimulationSettings
     /// <summary>Makes a faulty folder out of a good one, for a mutant of the log; null for none.</summary>
     internal Func<ILogFolder, ILogFolder>? LogFlaw { get; init; }
 
-    /// <summary>Whether nodes run on their disks whatever others know of these, for a mutant.</summary>
-    internal bool TrustsOwnDisk { get; init; }
+    /// <summary>Breaks the lifecycle of every group, for a mutant; null for none.</summary>
+    internal Mutants.LifecycleFlaw? LifecycleFlaw { get; init; }
+
+    /// <summary>Whether nodes start with the handshake even without <see cref="RolledBackDisks"/>.</summary>
+    internal bool HasHandshakes { get; init; }
+
+    /// <summary>The longest time for one step of writing a snapshot.</summary>
+    internal TimeSpan SnapshotDelay { get; init; } = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The mean time between clean stops, with a leadership transfer and a final snapshot; null for none.</summary>
+    internal TimeSpan? CleanStops { get; init; }
+
+    /// <summary>The mean time between restarts with damaged state files, if nodes have handshakes; null for none.</summary>
+    internal TimeSpan? DamagedFiles { get; init; }
+
+    /// <summary>The mean time until a command throws on every node and must be skipped, if nodes have handshakes; null for never.</summary>
+    internal TimeSpan? Poison { get; init; }
 
     /// <summary>The number of clients, which write and read continuously.</summary>
     public int Clients { get; init; } = 3;
@@ -291,7 +306,7 @@ public sealed record SimulationSettings
         {
             Drop: 0, Duplicate: 0, Delay: 0, Reorder: false, Crashes: null, Partitions: null, SlowDisks: null, FailingDisks: null,
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
-            Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null,
+            Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null, CleanStops: null, DamagedFiles: null, Poison: null,
             RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null,
         };
 
@@ -414,7 +429,7 @@ public sealed record SimulationSettings
     internal SimulationSettings WithApplicationFaults(int seed, bool all)
     {
         var random = new SeededChance(seed, "application-faults");
-        return this with { ThrowingCode = Mean(8), StorageErrors = Mean(1), ChangedReleases = Mean(8) };
+        return this with { ThrowingCode = Mean(8), StorageErrors = Mean(1), ChangedReleases = Mean(8), CleanStops = Mean(6) };
 
         TimeSpan? Mean(double seconds) =>
             all ? TimeSpan.FromSeconds(seconds) : random.Next(3) > 0 ? null : TimeSpan.FromSeconds(seconds * (0.2 + random.NextDouble()));
@@ -476,6 +491,9 @@ public sealed record SimulationSettings
         LostDisks = null,
         LostPeers = null,
         Stalls = null,
+        CleanStops = null,
+        DamagedFiles = null,
+        Poison = null,
         RolledBackDisks = null,
         ThrowingCode = null,
         StorageErrors = null,

@@ -35,7 +35,7 @@ public sealed class PaxosEntities
     /// <param name="system">The actor system.</param>
     /// <param name="name">The name of the groups in <c>akkapaxos.groups</c>.</param>
     /// <exception cref="ConfigurationException">The groups do not exist or have no <c>count</c>.</exception>
-    public static PaxosEntities Get(ActorSystem system, string name) => PaxosNode.Of(system).Entities.GetValueOrDefault(name)
+    public static PaxosEntities Get(ActorSystem system, string name) => NodeExtension.Of(system).Entities.GetValueOrDefault(name)
         ?? throw new SettingException(CountKey(name), $"{CountKey(name)} is not set: specify the number of groups for the entities");
 
     /// <summary>The configured groups, in order.</summary>

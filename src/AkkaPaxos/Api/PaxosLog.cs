@@ -77,7 +77,7 @@ public sealed class PaxosLog
         while (!failed.IsCompleted && !_terminated.IsCompleted)
         {
             cancellation.ThrowIfCancellationRequested();
-            var asked = Paxos.Ask<LogPage>(_replica(), new ReadLog(fromSlot), cancellation);
+            var asked = Waiter.RealTime.Ask<LogPage>(_replica(), new ReadLog(fromSlot), cancellation);
             if (await Task.WhenAny(asked, failed, _terminated).ConfigureAwait(false) != asked) break;
             if (await asked.ConfigureAwait(false) is { } page) return page;
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);

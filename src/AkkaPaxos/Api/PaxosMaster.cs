@@ -27,7 +27,7 @@ public sealed class PaxosMaster
                 ": a master needs a lease; set it to several times leader.heartbeat-interval, and below leader.timeout");
         (_paxos, _lease, _system) = (paxos, lease, system);
         lease.IsWanted = true;
-        paxos.Ticks.Wake();
+        paxos.Runtime.Ticks.Wake();
     }
 
     /// <summary>Whether this node is currently the master. If so, it has executed everything decided under earlier masters.</summary>
@@ -63,7 +63,7 @@ public sealed class PaxosMaster
     /// <exception cref="InvalidOperationException">No other node that can lead is reachable.</exception>
     public async Task DropMaster(CancellationToken cancellation = default)
     {
-        if (!await _paxos.MakeWay(cancellation).ConfigureAwait(false))
+        if (!await _paxos.Runtime.MakeWay(cancellation).ConfigureAwait(false))
             throw new InvalidOperationException($"node {_paxos.Settings.NodeId} remains the master of group {_paxos.Settings.Group}: "
                 + "no other node that can lead is reachable");
     }

@@ -81,6 +81,9 @@ public sealed class Membership
     /// <summary>The protocol version that the group may use.</summary>
     internal ClusterVersion Version { get; }
 
+    /// <summary>Whether a node was a member, but is not in the latest configuration.</summary>
+    internal bool IsRemoved(NodeId node) => Latest.Find(node) is null && History.FindLast(node) is not null;
+
     /// <summary>The clocks of the other members.</summary>
     internal PeerClocks Clocks { get; }
 

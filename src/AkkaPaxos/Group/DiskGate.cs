@@ -1,4 +1,3 @@
-using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 
@@ -40,46 +39,34 @@ internal sealed class DiskGate(PaxosSettings settings, bool hasPredecessor)
         message is GetDisk or DiskMemory or Node.Admissibility or RecordPeer or RecordFounding or Found or Join or MembersLearned
             or RecordClientUrl;
 
-    /// <summary>Passes what the disk, the introduction or the node itself says on to whom it concerns.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="disk">The disk's actor; null while it does not run. What it misses then is said again.</param>
-    /// <param name="introduction">The introduction's actor.</param>
-    /// <param name="node">The node's own reference.</param>
-    public void Pass(object message, IActorRef? disk, IActorRef introduction, IActorRef node)
+    /// <summary>Routes a message between the disk and the handshake. What the disk misses while it is down is repeated.</summary>
+    public IEnumerable<GroupStep> Pass(object message)
     {
         switch (message)
         {
-            case DiskMemory said:
-                Memory = said with { HasPredecessor = hasPredecessor };
+            case DiskMemory recorded:
+                Memory = recorded with { HasPredecessor = hasPredecessor };
                 if (Memory is { IsMember: true, Founding: { } founding }) settings.Membership.Found(founding);
                 if (Memory.Configurations is { } configurations) settings.Membership.Learn(configurations);
-                introduction.Tell(Memory, node);
                 break;
-            case GetDisk when Memory is not null: introduction.Tell(Memory, node); break;
-            // The introduction is told as soon as the disk has been read.
-            case GetDisk: break;
-            case Admissibility judged: Admissibility = judged; break;
-            case MembersLearned: RecordMembers(disk, node); return;
-            default: disk?.Tell(message, node); return;
+            case Admissibility judged:
+                Admissibility = judged;
+                return RecordAcknowledgement();
+            case MembersLearned: return RecordMembers();
+            case not GetDisk: return ToDisk(message);
         }
-        // The disk records the welcome before any role runs: see DiskStart.
-        if (Admissibility is { MayRun: true, IsOver: false } && Memory is { IsWelcomed: false }) disk?.Tell(new Welcomed(), node);
+        return Memory is null ? [] : [new GroupStep.ToRole(Introduction.Name, Memory), .. RecordAcknowledgement()];
     }
 
-    /// <summary>
-    /// Has the node told at once when the members change. Should all nodes start again before that is on record, they would wait for
-    /// members that have been removed.
-    /// </summary>
-    public void Watch(IActorRef node) => settings.Membership.Learned += () => node.Tell(new MembersLearned(), ActorRefs.NoSender);
+    // This precedes the start of any role: see DiskStart.
+    private GroupStep[] RecordAcknowledgement() =>
+        Admissibility is { MayRun: true, IsOver: false } && Memory is { IsWelcomed: false } ? ToDisk(new Welcomed()) : [];
 
-    /// <summary>
-    /// Has the disk record the latest members, where they are news to it. The node asks again and again, as a write may have failed.
-    /// </summary>
-    public void RecordMembers(IActorRef? disk, IActorRef node)
-    {
-        if (Memory is { IsMember: true } memory && memory.IsNews(settings.Membership.History))
-            disk?.Tell(new RecordMembers(settings.Membership.History), node);
-    }
+    /// <summary>Makes the disk record the latest members, if it lacks them. Call it repeatedly, because a write may fail.</summary>
+    public GroupStep[] RecordMembers() => Memory is { IsMember: true } memory && memory.IsNews(settings.Membership.History)
+        ? ToDisk(new RecordMembers(settings.Membership.History)) : [];
+
+    private static GroupStep[] ToDisk(object message) => [new GroupStep.ToRole(GroupState.DiskRole, message)];
 
     /// <summary>
     /// Whether the node has been removed from the members and may end. A majority of the others must have on disk what was decided while

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
@@ -51,8 +50,10 @@ internal sealed class NodeRole(string name)
     /// <summary>The role's name in the registry.</summary>
     public string Name { get; } = name;
 
-    /// <summary>The role's actor; null while the role does not run.</summary>
-    public IActorRef? Actor { get; private set; }
+    public bool IsRunning { get; private set; }
+
+    /// <summary>The name of its latest actor. Each start has a path of its own: see <see cref="RoleRouter"/>.</summary>
+    public string ActorName => $"{Name}-{_starts}";
 
     /// <summary>Whether the role has run before.</summary>
     public bool HasStarted { get; private set; }
@@ -72,30 +73,23 @@ internal sealed class NodeRole(string name)
     /// <summary>What the role says of its journal and snapshots.</summary>
     public StoreWatch Journal { get; private set; } = new();
 
-    /// <summary>How long after its next start the role is to leave its journal alone.</summary>
-    public TimeSpan WritesAfter { get; set; }
-
     /// <summary>Whether the role runs, and has read what it needs from its journal.</summary>
-    public bool HasReadJournal => Actor is not null && !Journal.IsReading;
+    public bool HasReadJournal => IsRunning && !Journal.IsReading;
 
     /// <summary>Whether the role has read its journal, and has run for this long without failing.</summary>
     public bool HasRunFor(TimeSpan time, DateTimeOffset now) => HasReadJournal && now - _startedAt >= time;
 
     /// <summary>What keeps the role from its work now; null where nothing does.</summary>
-    public string? ProblemAt(DateTimeOffset now) => Actor is null ? Problem : Journal.Problem(now);
+    public string? ProblemAt(DateTimeOffset now) => IsRunning ? Journal.Problem(now) : Problem;
 
-    /// <summary>The role starts. Each start has a path of its own: see <see cref="RoleRouter"/>.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="create">Creates the role's actor by this name.</param>
-    public void Run(DateTimeOffset now, Func<string, IActorRef> create) =>
-        (Actor, _startedAt, HasStarted) = (create($"{Name}-{++_starts}"), now, true);
+    public void Run(DateTimeOffset now) => (IsRunning, _startedAt, HasStarted, _starts) = (true, now, true, _starts + 1);
 
     /// <summary>Forgets the failures of a stopped role, which were about a disk that has been replaced.</summary>
-    public void Reset() => (Problem, Cause, AfterEnd, Journal, WritesAfter, _backoff, _journalBadSince, HasStarted) =
-        (null, null, AfterEnd.StartsAgain, new StoreWatch(), TimeSpan.Zero, MinBackoff, null, false);
+    public void Reset() => (Problem, Cause, AfterEnd, Journal, _backoff, _journalBadSince, HasStarted) =
+        (null, null, AfterEnd.StartsAgain, new StoreWatch(), MinBackoff, null, false);
 
     /// <summary>The role has ended.</summary>
-    public void End() => Actor = null;
+    public void End() => IsRunning = false;
 
     /// <summary>How long the role pauses now, before it starts again or before it writes.</summary>
     public TimeSpan NextPause(DateTimeOffset now)
@@ -107,7 +101,7 @@ internal sealed class NodeRole(string name)
     }
 
     /// <summary>Logs how the role's journal does: at the first sign of a problem, each minute while that lasts, and at its end.</summary>
-    public void SayHowJournalDoes(NodeId node, ILoggingAdapter log, DateTimeOffset now)
+    public void LogJournalProblem(NodeId node, ILoggingAdapter log, DateTimeOffset now)
     {
         if (Journal.Problem(now) is { } problem)
         {

@@ -2,29 +2,10 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Consensus;
-using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Threads;
 
 namespace AkkaPaxos.Node;
-
-/// <summary>From a group: a majority has acknowledged this node, so its id is its own.</summary>
-internal sealed record NodeAcknowledged : INodeMessage;
-
-/// <summary>From a group, repeatedly: it cannot use this disk, and the other nodes can do without it.</summary>
-/// <param name="Stores">Identifies the disk, because a report may arrive after the disk was replaced.</param>
-/// <param name="Reason">What is wrong with the disk.</param>
-internal sealed record DiskUnusable(StoresSetup Stores, string Reason) : INodeMessage;
-
-/// <summary>From the placement: run a group on this node.</summary>
-/// <param name="Group">Its name.</param>
-/// <param name="Members">Its members; null for the configured ones.</param>
-internal sealed record HoldGroup(string Group, IReadOnlyList<Member>? Members) : INodeMessage;
-
-/// <summary>From the placement: stop running a group. Its supervisor returns this message once the roles have stopped.</summary>
-/// <param name="Group">Its name.</param>
-/// <param name="ErasesFor">Whom to notify once its data is deleted; null to keep the data.</param>
-internal sealed record ReleaseGroup(string Group, IActorRef? ErasesFor) : INodeMessage;
 
 /// <summary>
 /// <c>/user/paxos</c>: the parent of each group's <see cref="GroupSupervisor"/>. It does what concerns all groups at once: it joins the
@@ -33,8 +14,10 @@ internal sealed record ReleaseGroup(string Group, IActorRef? ErasesFor) : INodeM
 /// <remarks>
 /// Data is moved aside only while a majority of the other nodes serves every group, and only after every role has stopped.
 /// </remarks>
-internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
+internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTimers
 {
+    public const string Name = "paxos";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
     // Longer than the plugins' timeout for a write.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
@@ -42,7 +25,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<string, IActorRef> _groups = [];
     private readonly GroupPresence _presence = new(node.Settings);
-    private readonly HashSet<Paxos> _quiescent = []; // at the last poll
+    private readonly HashSet<GroupRuntime> _quiescent = []; // at the last poll
     private StoresSetup? _abandoned;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -53,11 +36,11 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         if (_groups.Count > 1) Timers.TickAfter(PollInterval);
     }
 
-    private IEnumerable<Paxos> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
+    private IEnumerable<GroupRuntime> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
 
     // A placed group keeps its supervisor when it moves away, because its paths cannot be reused: see RoleRouter.
-    private IActorRef SupervisorOf(Paxos group) => _groups.GetValueOrDefault(group.Settings.Group)
-        ?? (_groups[group.Settings.Group] = Context.ActorOf(group.Supervisor, group.Settings.Group));
+    private IActorRef SupervisorOf(GroupRuntime group) => _groups.GetValueOrDefault(group.Settings.Group)
+        ?? (_groups[group.Settings.Group] = Context.ActorOf(node.SupervisorOf(group), group.Settings.Group));
 
     // Only a bug or a lack of memory makes a child or this actor fail. A group cannot be restarted at its old path: see RoleRouter.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
@@ -101,7 +84,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
                 break;
             case ReleaseGroup release: OnRelease(release); break;
             case DiskUnusable disk:
-                if (disk.Stores != _abandoned && disk.Stores == node.Storage.Stores) RunTask(() => ReplaceDisk(disk.Reason));
+                if (disk.Stores != _abandoned && disk.Stores == node.Stores) RunTask(() => ReplaceDisk(disk.Reason));
                 break;
             default: Unhandled(message); break;
         }
@@ -115,17 +98,17 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
             // The group may belong to an entity type that this release lacks.
             var settings = node.Settings.Groups.FirstOrDefault(group => group.Group == release.Group)
                 ?? node.Settings.Groups.First(group => group.Placed is not null);
-            Action<DiskId> deleteFiles = disk => StateFolder.Of(disk, node.Storage.Stores.Durability, settings.DataDirectory).Delete();
+            Action<DiskId> deleteFiles = disk => node.DeleteState(release.Group, disk);
             Context.ActorOf(Props.Create(typeof(GroupEraser), release.Group, settings.NodeId, settings.Roles, deleteFiles, agent));
         }
     }
 
     // The answer of a quiescent group does not change.
-    private void Poll(Paxos group)
+    private void Poll(GroupRuntime group)
     {
         if (!group.Ticks.IsQuiescent) _quiescent.Remove(group);
         else if (!_quiescent.Add(group)) return;
-        group.Peers.Find(node.Settings.NodeId, Introduction.Name).Tell(new GetSeen(), Self);
+        group[Introduction.Name].Tell(new GetSeen(), Self);
     }
 
     private void TellGroups(object message)
@@ -137,7 +120,7 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
     private void JoinAkkaCluster()
     {
         if (node.Settings.HasPlacement) return; // see AkkaMembership
-        if (!node.Settings.Shared.JoinCluster || !node.ClusterJoin.IsNobody() || !Context.System.Settings.HasCluster
+        if (!node.Settings.JoinCluster || !node.ClusterJoin.IsNobody() || !Context.System.Settings.HasCluster
             || !Akka.Cluster.Cluster.Get(Context.System).Settings.SeedNodes.IsEmpty) return;
         // Peers know only the paths of groups, so each group forwards from its own. A generated name collides with no group's.
         Func<NodeId, IActorRef> find = member =>
@@ -145,14 +128,12 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         node.ClusterJoin = Context.ActorOf(Props.Create(typeof(ClusterJoin), node.Settings, find));
     }
 
-    // This actor takes no other message meanwhile. The files are moved within one of its turns, so the actor system cannot terminate and
-    // unlock the directory halfway.
+    // This actor takes no other message meanwhile.
     private async Task ReplaceDisk(string reason)
     {
-        var storage = node.Storage;
-        if (storage.WhyRecoveryIsManual is { } manual)
+        if (node.WhyDiskIsUnmanaged is { } manual)
         {
-            _abandoned = storage.Stores;
+            _abandoned = node.Stores;
             node.WhyRecoveryIsManual = manual;
             _log.Error("node {0} cannot replace its disk automatically: {1}; stop it, move its data away and start it again",
                 node.Settings.NodeId, manual);
@@ -161,20 +142,18 @@ internal sealed class NodeSupervisor(PaxosNode node) : UntypedActor, IWithTimers
         }
         await Task.WhenAll(node.Groups.Select(group => group.HandOver())).ConfigureAwait(true);
         if (!node.ServingPeers.InAllGroups) return;
-        _abandoned = storage.Stores;
-        storage.MarkLost(reason);
-        if (!storage.CanReopen)
+        _abandoned = node.Stores;
+        if (!node.MarkDiskLost(reason))
         {
             TellGroups(new StartAgain($"it is replacing its disk: {reason}"));
             return;
         }
         try
         {
-            await Task.WhenAll(_groups.Values.Select(group => group.Ask(new DetachDisk(), StopTimeout))).ConfigureAwait(true);
-            await NodeStorage.AskPlugins(Context.System, new CloseFiles(), StopTimeout).ConfigureAwait(true);
-            storage.Open();
-            await NodeStorage.AskPlugins(Context.System, new ReopenFiles(), StopTimeout).ConfigureAwait(true);
-            TellGroups(new AttachDisk(storage.Stores));
+            await Task.WhenAll(_groups.Values.Select(group => node.Waiter.Ask<Akka.Done>(group, new DetachDisk(), StopTimeout, default)))
+                .ConfigureAwait(true);
+            await node.ReopenStores(StopTimeout).ConfigureAwait(true);
+            TellGroups(new AttachDisk(node.Stores));
         }
         catch (ConfigurationException e)
         {

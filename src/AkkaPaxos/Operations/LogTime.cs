@@ -6,7 +6,7 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Node;
 
 /// <summary>Compares a group's log time with the clocks, and sets it back on an operator's request.</summary>
-internal sealed class LogTime(Paxos group, ITimeProvider clock)
+internal sealed class LogTime(GroupRuntime group)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(40);
@@ -16,14 +16,14 @@ internal sealed class LogTime(Paxos group, ITimeProvider clock)
     {
         get
         {
-            var local = clock.Now;
-            return local - group.Settings.Membership.Clocks.Correct(local, clock.MonotonicClock, MaxSkew);
+            var local = Clock.Now;
+            return local - group.Settings.Membership.Clocks.Correct(local, Clock.MonotonicClock, MaxSkew);
         }
     }
 
     private TimeSpan MaxSkew => group.Settings.Protocol.MaxClockSkew;
 
-    private IActorRef Replica => group.Peers.Replica(group.Settings.NodeId);
+    private ITimeProvider Clock => group.Node.System.Scheduler;
 
     public string? Warning(ReplicaStatus? replica) => replica is null || MaxSkew == TimeSpan.Zero || !IsAhead(replica.Time) ? null
         : $"the log's time is in the future ({replica.Time:yyyy-MM-dd}), so timers wait; once all clocks are correct, "
@@ -37,7 +37,7 @@ internal sealed class LogTime(Paxos group, ITimeProvider clock)
         {
             group.ThrowIfStopped();
             if (!group.Settings.Roles.Contains("replica")) return TimeSpan.Zero;
-            var replica = await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellationToken).ConfigureAwait(false);
+            var replica = await group.AskReplica(cancellationToken).ConfigureAwait(false);
             if (replica is not { IsLed: true, IsRecalling: false, Doubt: null }) continue;
             if (!IsAhead(replica.Time))
             {
@@ -49,11 +49,11 @@ internal sealed class LogTime(Paxos group, ITimeProvider clock)
                 throw new InvalidOperationException($"a member of group {group.Settings.Group} has not reported that it supports a reset "
                     + "of the log's time; start every member with this release, or remove it");
             wrong ??= replica.Time;
-            Replica.Tell(new Request([TimeReset.RecordOf(replica.Time)]), ActorRefs.Nobody);
+            group.Replica.Tell(new Request([TimeReset.RecordOf(replica.Time)]), ActorRefs.Nobody);
         }
     }
 
     // Two tolerated clocks may be twice the skew apart. The members' time lags briefly after a pause, so the local clock must agree.
     private bool IsAhead(DateTimeOffset logTime) =>
-        2 * MaxSkew + Margin is var tolerance && logTime - clock.Now > tolerance && logTime - group.Now > tolerance;
+        2 * MaxSkew + Margin is var tolerance && logTime - Clock.Now > tolerance && logTime - group.Now > tolerance;
 }

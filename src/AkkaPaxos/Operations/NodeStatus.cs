@@ -75,31 +75,6 @@ public sealed record NodeStatus(
     public string? NotReady =>
         Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner and does not vote until it is promoted"
             : IsReconfiguring ? "a membership change has not taken effect yet" : null);
-
-    /// <summary>Joins the warnings that are not null; null if there is none.</summary>
-    internal static string? JoinWarnings(params string?[] warnings) =>
-        string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } joined ? joined : null;
-
-    /// <summary>
-    /// Who is best to lead in the place of the node that does, under <paramref name="next"/>: of the voters that are heard of and may lead,
-    /// the one that has executed most.
-    /// </summary>
-    /// <param name="next">Who votes then.</param>
-    /// <param name="members">Who may lead.</param>
-    /// <returns><see cref="NodeId.None"/> where there is no such node.</returns>
-    internal NodeId Successor(Configuration next, Membership members) => Peers
-        .Where(p => p.NodeId != Leader && p.Votes && p.IsReachable && next.HasVoter(p.NodeId) && members.PriorityOf(p.NodeId) > 0)
-        .OrderByDescending(p => p.SlotOut).Select(p => p.NodeId).FirstOrDefault();
-}
-
-/// <summary>A role of a node.</summary>
-/// <param name="Name">Its name in the registry.</param>
-/// <param name="IsRunning">Whether it runs now.</param>
-/// <param name="Problem">What blocks the role or, if nothing does, why it last failed; null if it never failed.</param>
-public sealed record RoleStatus(string Name, bool IsRunning, string? Problem)
-{
-    /// <summary>The role's custom class; null if it is the built-in one.</summary>
-    public string? Class { get; init; }
 }
 
 /// <summary>A member as seen by this node.</summary>
@@ -120,37 +95,4 @@ public sealed record PeerStatus(
 {
     /// <summary>The highest version of the state machine that it last reported; 0 if it has not since this node started.</summary>
     public int SupportedVersion { get; init; }
-}
-
-/// <summary>The node can no longer participate.</summary>
-/// <param name="message">One line.</param>
-/// <param name="startAgain">Whether restarting the node in a new actor system resolves the failure.</param>
-/// <param name="isRemoved">Whether the node stopped only because it was removed from the cluster.</param>
-public sealed class NodeFailedException(string message, bool startAgain = false, bool isRemoved = false) : PaxosException(message)
-{
-    /// <summary>Whether the node stopped only because it was removed from the cluster.</summary>
-    public bool IsRemoved { get; } = isRemoved;
-
-    /// <summary>Whether restarting the node in a new actor system resolves the failure.</summary>
-    public bool StartAgain { get; } = startAgain;
-
-    /// <summary>
-    /// Why this group's replica has stopped, such as a <see cref="StateMachine.StateMachineException"/>; null if the node as a whole has.
-    /// If it is set, the process should keep running: its other groups are unaffected, and a restart would fail the same way.
-    /// </summary>
-    public Exception? ReplicaFailure { get; init; }
-
-    /// <summary>Whether the call needs a local replica, and the placement has put the group on other nodes.</summary>
-    internal bool IsElsewhere { get; init; }
-
-    /// <summary>Whether the failure may have damaged any part of the process, so that a new actor system is not enough.</summary>
-    internal bool NeedsNewProcess { get; private init; }
-
-    /// <summary>A part of the node ran out of memory, or failed where nothing can restart it.</summary>
-    /// <param name="part">What failed.</param>
-    /// <param name="cause">Why.</param>
-    internal static NodeFailedException Crashed(string part, Exception cause) => new(cause.IsOutOfMemory()
-        ? $"{part} ran out of memory with a heap limit of {Heap.Limit >> 20} MiB; restart the process, with more memory if this recurs"
-        : $"{part} failed: {cause.GetType().Name}: {cause.OneLine()}; restart the process", startAgain: true)
-    { NeedsNewProcess = true };
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
@@ -6,19 +5,21 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Node;
 
 /// <summary>One call of <c>Paxos.SkipOperationAsync</c>: it leads this node through the steps of the <see cref="SkipAgreement"/>.</summary>
-/// <param name="paxos">The group.</param>
+/// <param name="group">The group.</param>
 /// <param name="slot">The slot in which the state machine threw.</param>
 /// <param name="absent">The members that need not agree if they are unreachable.</param>
-internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<NodeId> absent)
+internal sealed class OperationSkip(GroupRuntime group, long slot, IReadOnlyCollection<NodeId> absent)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     // Members that have just started report within this time.
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PromiseTimeout = TimeSpan.FromSeconds(30);
 
-    private NodeId Self => paxos.Settings.NodeId;
+    private Waiter Waiter => group.Node.Waiter;
 
-    private IReadOnlyList<NodeId> Members => paxos.Settings.Membership.Replicas(slot);
+    private NodeId Self => group.Settings.NodeId;
+
+    private IReadOnlyList<NodeId> Members => group.Settings.Membership.Replicas(slot);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -28,7 +29,7 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
         }
         catch (NodeFailedException e) when (e.ReplicaFailure is StateMachineException { InnerException: OperationStoppedException } next)
         {
-            await new OperationSkip(paxos, next.Slot, absent).RunAsync(cancellationToken).ConfigureAwait(false);
+            await new OperationSkip(group, next.Slot, absent).RunAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -36,11 +37,11 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
     {
         if (absent.Where(node => !Members.Contains(node)).ToList() is [var stranger, ..])
             throw Refused($"node {stranger} is not a member; the members are {string.Join(", ", Members)}");
-        var roles = await paxos.AskRoles(cancellationToken).ConfigureAwait(false) ?? throw Refused($"node {Self} does not answer");
+        var roles = await group.AskRoles(cancellationToken).ConfigureAwait(false) ?? throw Refused($"node {Self} does not answer");
         var (agreement, skip) = (roles.Skips!, FindSkip(roles));
         var required = await CheckMembersAsync(agreement, skip, cancellationToken).ConfigureAwait(false);
         agreement.Plan(skip);
-        for (var (waited, isApproved) = (Stopwatch.StartNew(), false); !agreement.Own.Recorded.Contains(skip);)
+        for (var (start, isApproved) = (Waiter.Now, false); !agreement.Own.Recorded.Contains(skip);)
         {
             if (!agreement.Includes(skip)) throw Refused(Executed(agreement, skip) ?? "another member has executed the operation");
             // A provisional state may depend on earlier skips whose calls did not complete.
@@ -48,17 +49,17 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
             var silent = required.Where(node => !skips.All(s => ReportOf(agreement, node)?.AgreesTo(s) == true)).ToList();
             if (silent.Count == 0) skips.ForEach(agreement.Approve);
             isApproved |= silent.Count == 0;
-            if (!isApproved && waited.Elapsed > ReportTimeout)
+            if (!isApproved && Waiter.Now - start > ReportTimeout)
             {
                 // A member that has just died still counted as reachable when the skip was planned.
                 if (silent.Except(await ReachableAsync(cancellationToken).ConfigureAwait(false)).ToList() is [var lost, ..])
                     throw Pending(lost, "has become unreachable");
-                if (waited.Elapsed > PromiseTimeout) throw Pending(silent[0], "has not agreed to it");
+                if (Waiter.Now - start > PromiseTimeout) throw Pending(silent[0], "has not agreed to it");
             }
-            if ((await paxos.AskRoles(cancellationToken).ConfigureAwait(false))?.SlowCall is { } slow)
+            if ((await group.AskRoles(cancellationToken).ConfigureAwait(false))?.SlowCall is { } slow)
                 throw new OutcomeUnknownException(
                     $"the skip in slot {slot} is pending, so keep any akkapaxos.stop-at and request it again; meanwhile, {slow}");
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            await Waiter.Delay(Pause, cancellationToken).ConfigureAwait(false);
             ThrowIfFailedOtherwise(agreement, skip);
         }
     }
@@ -66,10 +67,10 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
     // The failure that is being skipped lasts until the replica restarts.
     private void ThrowIfFailedOtherwise(SkipAgreement agreement, Skip skip)
     {
-        if (paxos.WhyRestartIsNeeded is { } why) throw new NodeFailedException(why);
+        if (group.WhyRestartIsNeeded is { } why) throw new NodeFailedException(why);
         try
         {
-            paxos.ThrowIfStopped();
+            group.ThrowIfStopped();
         }
         catch (NodeFailedException e) when (agreement.Own.Recorded.Contains(skip)
             || (e.ReplicaFailure is StateMachineException { Command: { } command } thrown && new Skip(thrown.Slot, command) == skip))
@@ -92,7 +93,7 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
     // Returns the members that must promise to leave the operation out.
     private async Task<List<NodeId>> CheckMembersAsync(SkipAgreement agreement, Skip skip, CancellationToken cancellationToken)
     {
-        for (var waited = Stopwatch.StartNew(); ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
+        for (var start = Waiter.Now; ; await Waiter.Delay(Pause, cancellationToken).ConfigureAwait(false))
         {
             if (Executed(agreement, skip) is { } executed) throw Refused(executed);
             var reachable = await ReachableAsync(cancellationToken).ConfigureAwait(false);
@@ -103,18 +104,17 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
                     : ReportOf(agreement, node) is not { EverExecutedBelow: > 0 } ? $"node {node} has not reported what it has executed; "
                         + $"retry once it has loaded its state, or stop it and name it as absent (--absent {node})"
                     : null).FirstOrDefault(p => p is not null)
-                ?? (paxos.Settings.Membership.At(slot).IsKeptBy(required.ToHashSet()) ? null : "too few members are running to decide it");
+                ?? (group.Settings.Membership.At(slot).IsKeptBy(required.ToHashSet()) ? null : "too few members are running to decide it");
             if (problem is null) return Executed(agreement, skip) is { } late ? throw Refused(late) : required;
-            if (waited.Elapsed > ReportTimeout) throw Refused(problem);
+            if (Waiter.Now - start > ReportTimeout) throw Refused(problem);
         }
     }
 
     private async Task<IReadOnlyList<NodeId>> ReachableAsync(CancellationToken cancellationToken) =>
-        (await Paxos.Ask<Seen>(paxos.Peers.Find(Self, "introduction"), new GetSeen(), cancellationToken).ConfigureAwait(false))?.Nodes
-            ?? [Self];
+        (await group.AskSeen(cancellationToken).ConfigureAwait(false))?.Nodes ?? [Self];
 
     private OutcomeUnknownException Pending(NodeId node, string why) =>
-        new($"the skip in slot {slot} is pending, because node {node} {why}; request it again (--group {paxos.Settings.Group}) once that "
+        new($"the skip in slot {slot} is pending, because node {node} {why}; request it again (--group {group.Settings.Group}) once that "
             + $"node runs, or name it as absent (--absent {node}) if it is down and you are sure that it has not executed the operation");
 
     private string? Executed(SkipAgreement agreement, Skip skip) =>
@@ -124,5 +124,5 @@ internal sealed class OperationSkip(Paxos paxos, long slot, IReadOnlyCollection<
 
     private SkipReport? ReportOf(SkipAgreement agreement, NodeId node) => node == Self ? agreement.Own : agreement.Of(node);
 
-    private SkipRefusedException Refused(string reason) => new($"slot {slot} of group {paxos.Settings.Group} cannot be skipped: {reason}");
+    private SkipRefusedException Refused(string reason) => new($"slot {slot} of group {group.Settings.Group} cannot be skipped: {reason}");
 }

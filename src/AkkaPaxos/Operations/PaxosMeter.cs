@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using AkkaPaxos.Journal;
 
 namespace AkkaPaxos.Node;
 
@@ -27,7 +28,7 @@ internal sealed class PaxosMeter : IDisposable
 
     private readonly KeyValuePair<string, object?> _node;
     private readonly Meter _meter;
-    private readonly CachedReading<(Paxos Group, NodeStatus? Status)[]> _statuses;
+    private readonly CachedReading<(GroupRuntime Group, NodeStatus? Status)[]> _statuses;
 
     public PaxosMeter(PaxosNode node)
     {
@@ -49,53 +50,53 @@ internal sealed class PaxosMeter : IDisposable
             s => Math.Max(0, s.Peers.Select(p => p.SlotOut).DefaultIfEmpty().Max() - s.SlotOut));
         Gauge("akkapaxos.slots.unsaved", "{slot}", "slots executed but not yet in a snapshot on disk",
             s => Math.Max(0, s.SlotOut - s.SnapshotSlot));
-        Counter("akkapaxos.slots.executed", "{slot}", "log slots executed", (_, s) => Math.Max(0, s.SlotOut - 1));
+        Counter("akkapaxos.slots.executed", "{slot}", "log slots executed", s => Math.Max(0, s.SlotOut - 1));
         Counter("akkapaxos.journal.commits", "{commit}",
-            "journal syncs; reported only with akkapaxos.journal = log", (group, _) => group.JournalCommits.Count);
+            "journal syncs; reported only with akkapaxos.journal = log", _ => JournalCommits.Of(node.System).Count);
         Counter("akkapaxos.links.messages", "{message}", "messages sent to other nodes over direct links",
-            (group, _) => group.Traffic?.Messages);
-        Counter("akkapaxos.links.sent", "By", "bytes sent to other nodes over direct links", (group, _) => group.Traffic?.Bytes);
+            _ => node.Direct?.Traffic.Messages);
+        Counter("akkapaxos.links.sent", "By", "bytes sent to other nodes over direct links", _ => node.Direct?.Traffic.Bytes);
         Counter("akkapaxos.links.dropped", "{message}", "messages dropped because the send queue for a node was full",
-            (group, _) => group.Traffic?.DroppedMessages);
-        _meter.CreateObservableGauge("akkapaxos.links.waiting", () => MeasureEach("to", (group, s) => group.Traffic is null ? []
-                : s.Peers.Where(p => p.NodeId != s.NodeId).Select(p => ($"{p.NodeId}", group.Waiting(p)))),
+            _ => node.Direct?.Traffic.DroppedMessages);
+        _meter.CreateObservableGauge("akkapaxos.links.waiting", () => MeasureEach("to", s => node.Direct is not { } links ? []
+                : s.Peers.Where(p => p.NodeId != s.NodeId).Select(p => ($"{p.NodeId}", links.Node(p.Address).WaitingBytes))),
             "By", "bytes queued for another node on a direct link");
-        _meter.CreateObservableGauge("akkapaxos.queue.length", () => MeasureEach("queue", (_, s) => s.Queues),
+        _meter.CreateObservableGauge("akkapaxos.queue.length", () => MeasureEach("queue", s => s.Queues),
             null, "items queued on this node: waiting commands, undecided proposals, pending journal writes");
         _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => MeasureEach("reason",
-                (_, s) => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
+                s => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
             "{vote}", "votes that were requested but not cast, or not counted");
 
         // All groups share the journal, so the first one reports its syncs.
         var syncs = _meter.CreateHistogram<double>("akkapaxos.journal.sync.duration", "s",
             "duration of journal syncs; reported only with akkapaxos.journal = log", advice: SecondsAdvice);
         var first = GroupTag(node.AllGroups[0]);
-        node.AllGroups[0].JournalCommits.Timed = took => syncs.Record(took.TotalSeconds, _node, first);
+        JournalCommits.Of(node.System).Timed = took => syncs.Record(took.TotalSeconds, _node, first);
 
         void Gauge(string name, string? unit, string description, Func<NodeStatus, long> read) =>
-            _meter.CreateObservableGauge(name, () => Measure((_, status) => read(status)), unit, description);
+            _meter.CreateObservableGauge(name, () => Measure(status => read(status)), unit, description);
 
-        void Counter(string name, string unit, string description, Func<Paxos, NodeStatus, long?> read) =>
+        void Counter(string name, string unit, string description, Func<NodeStatus, long?> read) =>
             _meter.CreateObservableCounter(name, () => Measure(read), unit, description);
     }
 
     /// <summary>The tag of all our measurements. It is also the tag of their meters, so that a listener can select one node.</summary>
     public static KeyValuePair<string, object?> NodeTag(int node) => new("node", node);
 
-    private static KeyValuePair<string, object?> GroupTag(Paxos group) => new("group", group.Settings.Group);
+    private static KeyValuePair<string, object?> GroupTag(GroupRuntime group) => new("group", group.Settings.Group);
 
-    private IEnumerable<(Paxos Group, NodeStatus Status)> Statuses() =>
+    private IEnumerable<(GroupRuntime Group, NodeStatus Status)> Statuses() =>
         from read in _statuses.Latest() ?? [] where read.Status is not null && read.Group.IsHeld select (read.Group, read.Status);
 
-    private IEnumerable<Measurement<long>> Measure(Func<Paxos, NodeStatus, long?> read) =>
+    private IEnumerable<Measurement<long>> Measure(Func<NodeStatus, long?> read) =>
         from each in Statuses()
-        let value = read(each.Group, each.Status)
+        let value = read(each.Status)
         where value is not null
         select new Measurement<long>(value.Value, _node, GroupTag(each.Group));
 
-    private IEnumerable<Measurement<long>> MeasureEach(string tag, Func<Paxos, NodeStatus, IEnumerable<(string Of, long Value)>> read) =>
+    private IEnumerable<Measurement<long>> MeasureEach(string tag, Func<NodeStatus, IEnumerable<(string Of, long Value)>> read) =>
         from each in Statuses()
-        from part in read(each.Group, each.Status)
+        from part in read(each.Status)
         select new Measurement<long>(part.Value, _node, GroupTag(each.Group), new(tag, part.Of));
 
     public void Dispose() => _meter.Dispose();

@@ -1,4 +1,3 @@
-using Akka;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.MultiPaxos;
@@ -7,41 +6,46 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>The snapshots that a node's host asks for: for a backup, on request, and at a clean stop.</summary>
-/// <param name="settings">The group's settings.</param>
-/// <param name="peers">Finds the local roles.</param>
-/// <param name="throwIfStopped">Ends a wait if the replica has stopped.</param>
-internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers, Action throwIfStopped)
+/// <summary>A group's whole state at one moment.</summary>
+/// <param name="SlotOut">The state includes every slot below this one.</param>
+/// <param name="Chunks">
+/// The state's bytes; enumerate them once. Each chunk is encoded on demand, so overwritten values stay in memory until the last one is
+/// read.
+/// </param>
+public sealed record StateSnapshot(long SlotOut, IEnumerable<ReadOnlyMemory<byte>> Chunks)
 {
-    private const string ShutdownPhase = CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
+    // Small enough to stay off the large object heap.
+    internal const int ChunkBytes = 64 << 10;
+}
+
+/// <summary>The snapshots that a node's host asks for: for a backup, on request, and at a clean stop.</summary>
+internal static class PaxosSnapshots
+{
+    public const string ShutdownPhase = CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     // An accepted slot stays undecided if the other nodes are stopping too.
     private static readonly TimeSpan DecisionTimeout = TimeSpan.FromSeconds(1);
 
-    private IActorRef Replica => peers.Replica(settings.NodeId);
-
-    private IActorRef Snapshotter => peers.Snapshotter(settings.NodeId);
-
     /// <summary>See <see cref="Paxos.Snapshot"/>.</summary>
-    public async Task<StateSnapshot> Capture(CancellationToken cancellation)
+    public static async Task<StateSnapshot> Snapshot(this GroupRuntime group, CancellationToken cancellation)
     {
-        ThrowIfSlotless();
-        var captured = await Ask<CapturedState>(() => Replica, GetSnapshot.Instance, cancellation).ConfigureAwait(false);
-        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(Labeled(captured), StateSnapshot.ChunkBytes));
+        ThrowIfSlotless(group);
+        var captured = await Ask<CapturedState>(group, "replica", GetSnapshot.Instance, cancellation).ConfigureAwait(false);
+        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(Labeled(group, captured), StateSnapshot.ChunkBytes));
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> Labeled(CapturedState captured)
+    private static IEnumerable<ReadOnlyMemory<byte>> Labeled(GroupRuntime group, CapturedState captured)
     {
-        var label = new StateMachine.Proto.SnapshotLabel { Group = settings.Group }.ToByteArray();
+        var label = new StateMachine.Proto.SnapshotLabel { Group = group.Settings.Group }.ToByteArray();
         foreach (var (index, part) in captured.Encode().Index()) yield return index == 0 ? (byte[])[.. part.Span, .. label] : part;
     }
 
     /// <summary>See <see cref="Paxos.SaveSnapshotAsync"/>.</summary>
-    public async Task<long> Save(CancellationToken cancellation)
+    public static async Task<long> SaveSnapshot(this GroupRuntime group, CancellationToken cancellation)
     {
-        ThrowIfSlotless();
-        var replica = await Status(cancellation).ConfigureAwait(false);
-        var answer = await Ask<object>(() => Snapshotter, new SaveSnapshotNow(replica.SlotOut), cancellation).ConfigureAwait(false);
+        ThrowIfSlotless(group);
+        var replica = await AwaitReplica(group, cancellation).ConfigureAwait(false);
+        var answer = await Ask<object>(group, "snapshotter", new SaveSnapshotNow(replica.SlotOut), cancellation).ConfigureAwait(false);
         return answer is SnapshotSaved saved ? saved.SlotOut : throw (SnapshotFailedException)answer;
     }
 
@@ -49,91 +53,82 @@ internal sealed class PaxosSnapshots(PaxosSettings settings, PeerDirectory peers
     /// At the end of a clean stop, halts the replica, journals its digest and saves a snapshot. The next start then replays nothing, so it
     /// may run other code or settings. If the log has readers, it is archived first.
     /// </summary>
-    public void SaveAtShutdown(ActorSystem system, Func<bool> skipsSnapshot, Func<LogArchive?> archiveOfReaders)
+    public static async Task SaveFinalSnapshot(this GroupRuntime group, TimeSpan timeout, LogArchive? archive, bool skipsSnapshot = false)
     {
-        var shutdown = CoordinatedShutdown.Get(system);
-        shutdown.AddTask(ShutdownPhase, $"paxos-{settings.Group}-saves-snapshot", async () =>
+        using var deadline = group.Node.Waiter.CancelAfter(timeout);
+        try
         {
-            // A little less than the phase has, so that the warning is logged.
-            using var deadline = new CancellationTokenSource(shutdown.Timeout(ShutdownPhase) * 0.95);
-            try
+            if (group.Replica.IsNobody() || group.Settings.Registry.WhySlotless is not null) return;
+            if ((await AwaitReplica(group, deadline.Token).ConfigureAwait(false)).Doubt is not null) return;
+            await ExecuteAccepted(group, deadline.Token).ConfigureAwait(false);
+            group["snapshotter"].Tell(new StopExecuting(), ActorRefs.NoSender);
+            var recorded = Ask<RecordExecuted>(group, "replica", new StopExecuting(), deadline.Token);
+            if (archive is not null)
             {
-                if (Replica.IsNobody() || settings.Registry.WhySlotless is not null) return Done.Instance;
-                if ((await Status(deadline.Token).ConfigureAwait(false)).Doubt is not null) return Done.Instance;
-                await ExecuteAccepted(deadline.Token).ConfigureAwait(false);
-                Snapshotter.Tell(new StopExecuting(), ActorRefs.NoSender);
-                var recorded = Ask<RecordExecuted>(() => Replica, new StopExecuting(), deadline.Token);
-                if (archiveOfReaders() is { } archive)
-                {
-                    var halted = await Status(deadline.Token).ConfigureAwait(false);
-                    await archive.SaveAsync(from => Ask<LogPage>(() => Replica, new ReadLog(from), deadline.Token), halted.SlotOut,
-                        deadline.Token).ConfigureAwait(false);
-                }
-                await Task.WhenAll(recorded, skipsSnapshot() ? Task.CompletedTask : Save(deadline.Token)).ConfigureAwait(false);
+                var halted = await AwaitReplica(group, deadline.Token).ConfigureAwait(false);
+                await archive.SaveAsync(from => Ask<LogPage>(group, "replica", new ReadLog(from), deadline.Token), halted.SlotOut,
+                    deadline.Token).ConfigureAwait(false);
             }
-            catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)
-            {
-                system.Log.Warning("node {0} is stopping without a final snapshot of group {1}, and will replay its log: {2}",
-                    settings.NodeId,
-                    settings.Group, e is OperationCanceledException
-                        ? $"saving it took longer than akka.coordinated-shutdown.phases.{ShutdownPhase}.timeout" : e.OneLine());
-            }
-            return Done.Instance;
-        });
+            await Task.WhenAll(recorded, skipsSnapshot ? Task.CompletedTask : group.SaveSnapshot(deadline.Token)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or SnapshotFailedException or NodeFailedException)
+        {
+            group.Node.System.Log.Warning("node {0} is stopping without a final snapshot of group {1}, and will replay its log: {2}",
+                group.Settings.NodeId, group.Settings.Group, e is OperationCanceledException
+                    ? $"saving it took longer than akka.coordinated-shutdown.phases.{ShutdownPhase}.timeout" : e.OneLine());
+        }
     }
 
     // Other nodes acknowledge writes on the strength of this node's votes. If its snapshot holds every slot that it voted for, each
     // acknowledged write is in a majority's snapshots, and nodes that execute it again with other code cannot outvote them (U1).
-    private async Task ExecuteAccepted(CancellationToken cancellation)
+    private static async Task ExecuteAccepted(GroupRuntime group, CancellationToken cancellation)
     {
-        var stopped = await Paxos.Ask<StoppedAccepting>(peers.Acceptor(settings.NodeId), new StopAccepting(), cancellation)
-            .ConfigureAwait(false);
+        var stopped = await group.Ask<StoppedAccepting>(group["acceptor"], new StopAccepting(), cancellation).ConfigureAwait(false);
         for (var waited = TimeSpan.Zero; stopped is not null && waited < DecisionTimeout; waited += Pause)
         {
-            if ((await Status(cancellation).ConfigureAwait(false)).SlotOut > stopped.HighestSlot) return;
-            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            if ((await AwaitReplica(group, cancellation).ConfigureAwait(false)).SlotOut > stopped.HighestSlot) return;
+            await group.Node.Waiter.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
 
-    private void ThrowIfSlotless()
+    private static void ThrowIfSlotless(GroupRuntime group)
     {
-        if (settings.Registry.WhySlotless is { } why) throw new SnapshotFailedException(why);
+        if (group.Settings.Registry.WhySlotless is { } why) throw new SnapshotFailedException(why);
     }
 
     // A replica that is loading its state may drop the question.
-    private async Task<ReplicaStatus> Status(CancellationToken cancellation)
+    private static async Task<ReplicaStatus> AwaitReplica(GroupRuntime group, CancellationToken cancellation)
     {
         while (true)
         {
-            throwIfStopped();
-            if (await Paxos.Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellation).ConfigureAwait(false) is { } status)
-                return status;
-            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            group.ThrowIfStopped();
+            if (await group.AskReplica(cancellation).ConfigureAwait(false) is { } status) return status;
+            await group.Node.Waiter.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
 
     // A role may take long to answer, so the question is repeated only if the role has restarted.
-    private async Task<T> Ask<T>(Func<IActorRef> role, object question, CancellationToken cancellation)
+    private static async Task<T> Ask<T>(GroupRuntime group, string role, object question, CancellationToken cancellation)
     {
         while (true)
         {
             using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var asked = role();
-            var answer = asked.IsNobody() ? null : asked.Ask<T>(question, Timeout.InfiniteTimeSpan, asking.Token);
+            var asked = group[role];
+            var answer = asked.IsNobody() ? null : group.Node.Waiter.Ask<T>(asked, question, Timeout.InfiniteTimeSpan, asking.Token);
             try
             {
-                while (asked.Equals(role()))
+                while (asked.Equals(group[role]))
                 {
                     cancellation.ThrowIfCancellationRequested();
-                    throwIfStopped();
-                    var pause = Task.Delay(Pause, asking.Token);
+                    group.ThrowIfStopped();
+                    var pause = group.Node.Waiter.Delay(Pause, asking.Token);
                     if (await Task.WhenAny(answer ?? pause, pause).ConfigureAwait(false) == answer)
                         return await answer.ConfigureAwait(false);
                 }
             }
             finally
             {
-                await asking.CancelAsync().ConfigureAwait(false);
+                asking.Cancel(); // CancelAsync would leave the simulator's thread
             }
         }
     }

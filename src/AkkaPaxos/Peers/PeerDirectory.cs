@@ -13,7 +13,7 @@ namespace AkkaPaxos.Node;
 /// Finds the roles of all nodes. Other nodes' roles are found by a path without incarnation, which stays good when the peer starts again;
 /// this node's own roles are the actors that its supervisor last made.
 /// </summary>
-internal sealed class PeerDirectory : IPeerDirectory
+internal class PeerDirectory : IPeerDirectory
 {
     // Each attempt to connect is three lines in a host's log, so attempts become rare there. An actor system of the node's own logs none of
     // them, and tries at once.
@@ -57,22 +57,30 @@ internal sealed class PeerDirectory : IPeerDirectory
     public IActorRef Fetcher(NodeId node) => Find(node, "fetcher");
 
     /// <summary>A node's role; <see cref="ActorRefs.Nobody"/> where the node is not known, or does not run the role now.</summary>
-    public IActorRef Find(NodeId node, string role)
+    public virtual IActorRef Find(NodeId node, string role)
     {
-        if (node == _settings.NodeId) return _own.GetValueOrDefault(role, ActorRefs.Nobody);
+        if (node == _settings.NodeId) return FindOwn(role);
         if (AddressOf(node) is not { } address) return ActorRefs.Nobody;
         if (_remote.TryGetValue((node, role), out var known) && known.Address == address) return known.Link;
-        var path = role == PeerMonitor.Name ? $"/user/{role}" : RoleContext.PathOf("", _settings.Group, role);
-        IActorRef link = Links.Add(node, role, ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + path));
-        if (Direct is not null) link = Direct.Node(address).Actor(path, link);
+        var link = LinkTo(node, role, address);
         if (role is not (Introduction.Name or ClusterJoin.Name or PeerMonitor.Name)) link = Fence.Guard(address, link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 
-    /// <summary>The group's replica at an Akka address, for a session. That node need not be a known member.</summary>
-    public IActorRef ReplicaAt(string address)
+    public IActorRef FindOwn(string role) => _own.GetValueOrDefault(role, ActorRefs.Nobody);
+
+    protected string PathOf(string role) => role == PeerMonitor.Name ? $"/user/{role}" : RoleContext.PathOf("", _settings.Group, role);
+
+    protected virtual IActorRef LinkTo(NodeId node, string role, string address)
     {
-        var path = RoleContext.PathOf("", _settings.Group, "replica");
+        IActorRef link = Links.Add(node, role, ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + PathOf(role)));
+        return Direct?.Node(address).Actor(PathOf(role), link) ?? link;
+    }
+
+    /// <summary>The group's replica at an Akka address, for a session. That node need not be a known member.</summary>
+    public virtual IActorRef ReplicaAt(string address)
+    {
+        var path = PathOf("replica");
         return Direct?.Node(address).Actor(path) ?? ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + path);
     }
 

@@ -245,12 +245,14 @@ public sealed class PaxosSettings
     /// <summary>Replaces the configured members with those that the placement has given the group.</summary>
     internal void UseMembers(IEnumerable<Member> members) => _configuredMembers = new(members, window: _configuredMembers.Window);
 
-    /// <summary>These settings for a placed group on another node. A simulation starts too many groups to parse those of each.</summary>
-    internal PaxosSettings CopyFor(PlacedGroup group, Member self, IEnumerable<Member>? members)
+    /// <summary>These settings for another group on another node. A simulation starts too many groups to parse those of each.</summary>
+    internal PaxosSettings CopyFor(string group, Member self, Configuration members, ProtocolSettings protocol,
+        IReadOnlyList<(string Name, Type Class)>? roles, PlacedGroup? placed = null)
     {
         var copy = (PaxosSettings)MemberwiseClone();
-        (copy.Placed, copy.Group, copy.NodeId, copy.Address) = (group, group.Name, self.Id, self.Address);
-        copy.UseMembers(members ?? [self]);
+        (copy.Placed, copy.Group, copy.NodeId, copy.Address) = (placed, group, self.Id, self.Address);
+        (copy._configuredMembers, copy.Protocol) = (members, protocol);
+        if (roles is not null) (copy.Roles, copy.Registry) = ([.. roles.Select(role => role.Name)], new RoleRegistry(roles));
         copy.ResetMembership();
         return copy;
     }
@@ -264,13 +266,13 @@ public sealed class PaxosSettings
         : Placed.AddressOf(member) is var address && address != Address ? address : null;
 
     /// <summary>The settings of the roles.</summary>
-    public ProtocolSettings Protocol { get; }
+    public ProtocolSettings Protocol { get; private set; }
 
     /// <summary>The roles that this node runs, by name.</summary>
-    public IReadOnlyList<string> Roles { get; }
+    public IReadOnlyList<string> Roles { get; private set; }
 
     /// <summary>The class of each role.</summary>
-    public RoleRegistry Registry { get; }
+    public RoleRegistry Registry { get; private set; }
 
     /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
     public bool Recovers { get; }

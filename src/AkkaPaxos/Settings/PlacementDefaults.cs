@@ -11,7 +11,7 @@ internal static class PlacementDefaults
 
     /// <summary>Declares the placement group.</summary>
     /// <param name="config">A whole configuration, with its defaults.</param>
-    /// <exception cref="SettingException">A setting is invalid.</exception>
+    /// <exception cref="Hocon.SettingException">A setting is invalid.</exception>
     public static Config WithPlacementGroup(Config config) => ConfigurationFactory.ParseString($$"""
         {{GroupSections.PathOf(ClusterMap.PlacementGroup)}} {
           state-machine = "{{typeof(PlacementStateMachine).FullName}}, AkkaPaxos"

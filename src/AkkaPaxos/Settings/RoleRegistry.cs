@@ -41,6 +41,8 @@ public sealed class RoleRegistry
 
     internal static IEnumerable<string> StandardNames => Standard.Select(role => role.Name);
 
+    internal RoleRegistry(IEnumerable<(string Name, Type Class)> roles) => _classes = new(roles.ToDictionary(), StringComparer.Ordinal);
+
     /// <summary>The class of each role, by its name.</summary>
     public IReadOnlyDictionary<string, Type> Classes => _classes;
 

@@ -45,6 +45,6 @@ internal sealed class MemberService : ISimulatedService
 
     private void ReportVersion(int version)
     {
-        for (var id = 1; id <= Size + ClusterWorld.Spares; id++) _versions.Set(new NodeId(id), version, ReleaseStage.Running);
+        for (var id = 1; id <= Size + MemberCluster.Spares; id++) _versions.Set(new NodeId(id), version, ReleaseStage.Running);
     }
 }

@@ -30,7 +30,9 @@ internal sealed class PlacedService : ISimulatedService
         int seed, MachineFactory previous, MachineFactory next, SimulationSettings faults, Func<MachineFactory, IStateMachine> create)
     {
         (_releases, _random) = ((previous, next), PlacedCluster.RandomFor(seed, "deployment"));
-        _cluster = new PlacedCluster(seed, Shape, faults) { NewEntities = machine => create(ReleaseOf(machine)), Versions = _versions };
+        // Only the faults of messages apply. A delayed message must not hold up its link, because these faults never end.
+        var settings = faults with { Reorder = true, ClockDrift = 0, HasFiles = false, Versions = _versions };
+        _cluster = new PlacedCluster(seed, Shape, settings) { NewEntities = machine => create(ReleaseOf(machine)) };
         foreach (var machine in _cluster.Machines) Start(machine);
         _cluster.RunFor(BootstrapGuard.ListenTime);
         Converge();

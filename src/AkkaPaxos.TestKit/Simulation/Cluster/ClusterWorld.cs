@@ -1,0 +1,311 @@
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Dispatch.SysMsg;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+/// <summary>
+/// Runs the processes, network and disks of a seeded cluster, and injects their faults. A derived class configures which groups run where,
+/// and who calls them.
+/// </summary>
+internal abstract partial class ClusterWorld : SimulatedWorld
+{
+    protected const string ClientNode = "clients";
+
+    private readonly bool _keepsSystems;
+
+    /// <param name="seed">All chance comes from it.</param>
+    /// <param name="settings">The faults and the cluster's other settings.</param>
+    /// <param name="keepsSystems">
+    /// Whether an actor system serves one life after the other. Then no role may leave anything in its system, or do anything when it is
+    /// stopped.
+    /// </param>
+    protected ClusterWorld(int seed, SimulationSettings settings, bool keepsSystems)
+        : base(new Random(SeededChance.Seed(seed, "schedule")), settings.Config)
+    {
+        (Seed, Settings, _keepsSystems) = (seed, settings, keepsSystems);
+        _disks = new Random(SeededChance.Seed(seed, "disks"));
+        if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
+        Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
+        Faults = new FaultSchedule(seed, Driver, () => Settings);
+    }
+
+    public int Seed { get; }
+
+    public SimulationSettings Settings { get; protected set; }
+
+    public FaultSchedule Faults { get; }
+
+    public EventTrail Events { get; }
+
+    public TimeSpan Now => Driver.Now;
+
+    /// <summary>Whether a majority must acknowledge a node's disk before its roles run, as in production.</summary>
+    public bool HasHandshakes { get; protected init; } = true;
+
+    public IEnumerable<SimulatedProcess> Processes => Members.Select(node => node.Process).OfType<SimulatedProcess>();
+
+    /// <summary>The nodes that can run groups.</summary>
+    protected List<SimulatedNode> Members { get; } = [];
+
+    /// <summary>The groups that run the simulation's own state machine.</summary>
+    protected List<string> GroupNames { get; } = [];
+
+    /// <summary>Collects the violations and counts of all groups.</summary>
+    protected abstract ClusterObserver Verdict { get; }
+
+    /// <summary>The observer of a node's replica of a group; null if it belongs to no log.</summary>
+    protected abstract ClusterObserver? ObserverOf(string node, string? group);
+
+    /// <summary>Whether a node that is down is meant to return.</summary>
+    protected abstract bool MayStart(string node);
+
+    public override SimulatedSystem SystemFor(Incarnation life) => SimulatedSystem.Ready(life, Config, _keepsSystems);
+
+    protected SimulatedNode AddMember(int id, Action<Incarnation> boot)
+    {
+        var drifts = Settings.ClockDrift > 0 && Faults.Has("clock-drift");
+        if (drifts) Faults.Count("clock-drift");
+        var drift = drifts ? (new SeededChance(Seed, "clock-drift", id).NextDouble() * 2 - 1) * Settings.ClockDrift : 0;
+        var node = new SimulatedNode(this, $"n{id}", boot) { TimerRate = 1 + drift, Disk = EmptyDisk($"n{id}") };
+        Add(node);
+        Members.Add(node);
+        return node;
+    }
+
+    public void RunTo(TimeSpan until)
+    {
+        do Driver.RunReady();
+        while (Verdict.Violations.Count == 0 && Driver.FireNext(until));
+        if (Verdict.Violations.Count == 0) Driver.MoveTo(until);
+    }
+
+    /// <summary>Ends all nodes. The counts stay.</summary>
+    public void End()
+    {
+        using var _ = Driver.Enter();
+        foreach (var node in Nodes.Values) node.Crash();
+    }
+
+    // ---- faults ----
+
+    public void ScheduleFaults()
+    {
+        Faults.Every("crash", s => s.Crashes ?? s.RolledBackDisks, CrashSomeone); // disks roll back to earlier crashes
+        Faults.Every("role-crash", s => s.RoleCrashes, CrashSomeRole);
+        Faults.Every("partition", s => s.Partitions, PartitionSomehow);
+        Faults.Every("slow-disk", s => s.SlowDisks, chance => Always(
+            () => _slowUntil[Someone(ref chance).Name] = Now + TimeSpan.FromSeconds(3 * chance.NextDouble())));
+        Faults.Every("failing-disk", s => s.FailingDisks, chance => Always(
+            () => _failingUntil[Someone(ref chance).Name] = Now + TimeSpan.FromSeconds(chance.NextDouble())));
+        Faults.Every("corrupt-record", s => s.CorruptRecords, CorruptSomeRecord);
+        Faults.Every("clock-jump", s => s.ClockJumps, chance => Always(
+            () => Someone(ref chance).ClockOffset = TimeSpan.FromSeconds(chance.Next(-3600, 3600))));
+        Faults.Every("lost-peer", s => s.LostPeers, chance => Always(() => ReportLost(Someone(ref chance), share: 0.6, ref chance)));
+        Faults.Every("clean-stop", s => s.CleanStops, StopSomeone);
+        HadStalls = Settings.Stalls is not null;
+        foreach (var kind in (string[])[HungDisk, BlockedReplica])
+            Faults.Every(kind, s => s.Stalls,
+                chance => Always(() => Stall(kind, SomeGroup(ref chance), Someone(ref chance), MaxStall * chance.NextDouble())));
+        if (Settings.StateMachine is null) ScheduleApplicationFaults();
+    }
+
+    public virtual void EndFaults()
+    {
+        Settings = Settings.WithoutFaults();
+        _slowUntil.Clear();
+        _failingUntil.Clear();
+        foreach (var node in _corrupt.Keys.ToList()) Repair(node);
+        Heal();
+        foreach (var node in Members)
+            if (EndApplicationFaults(node.Name)) Redeploy(node);
+        foreach (var node in Members.Where(n => n.Current is null && MayStart(n.Name))) Restart(node.Name);
+    }
+
+    protected string SomeGroup(ref SeededChance chance) => GroupNames[chance.Next(GroupNames.Count)];
+
+    protected static bool Always(Action fault)
+    {
+        fault();
+        return true;
+    }
+
+    protected virtual SimulatedNode Someone(ref SeededChance chance) => Members[chance.Next(Members.Count)];
+
+    public bool ElectsEarly => Settings.LostPeers is not null && Faults.Has("lost-peer");
+
+    // Each peer gets the hint at its own moment, if at all.
+    private void ReportLost(SimulatedNode lost, double share, ref SeededChance chance)
+    {
+        var address = AddressOf(lost);
+        foreach (var peer in Members.Where(n => n != lost))
+        {
+            var delay = (chance.Next(5) == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(10)) * chance.NextDouble();
+            if (chance.NextDouble() >= share) continue;
+            Faults.After(delay, () => peer.Process?.ReportLost(address));
+        }
+    }
+
+    protected virtual string AddressOf(SimulatedNode node) => $"akka://{node.Name}";
+
+    private bool CrashSomeone(SeededChance chance)
+    {
+        var node = Someone(ref chance);
+        if (node.Current is null) return false;
+        Crash(node, ref chance);
+        RestartLater(node, ref chance);
+        return true;
+    }
+
+    private bool CrashSomeRole(SeededChance chance)
+    {
+        var node = Someone(ref chance);
+        var roles = MultiPaxosNode.ProductRoles;
+        var role = SimulatedGroup.PrefixOf(GroupOn(node, ref chance)) + roles[chance.Next(roles.Count)];
+        if (node.Current is not { } life || !life.TrySend(life.Role(role).Path, new Terminate())) return false;
+        Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("stopped by the simulation")));
+        return true;
+    }
+
+    // Prefers a group that the node holds.
+    private string GroupOn(SimulatedNode node, ref SeededChance chance) =>
+        GroupNames.FindAll(group => node.Process?.FindHeld(group) is not null) is [_, ..] held
+            ? held[chance.Next(held.Count)] : GroupNames[0];
+
+    private bool StopSomeone(SeededChance chance)
+    {
+        if (Someone(ref chance).Process is not { AllGroups: [{ IsStopping: false }, ..] } process) return false;
+        Stop(process, () => RestartLater(process.Life.Node, ref chance));
+        return true;
+    }
+
+    /// <summary>Stops a node cleanly: it transfers leadership, saves a final snapshot, and ends.</summary>
+    public void Stop(SimulatedProcess process, Action stopped) => Run(async () =>
+    {
+        foreach (var group in process.AllGroups) group.IsStopping = true;
+        await Task.WhenAll(process.Groups.Select(group => group.HandOver())).ConfigureAwait(false);
+        await Task.WhenAll(process.Groups.Select(group => group.SaveFinalSnapshot(TimeSpan.FromSeconds(3), null))).ConfigureAwait(false);
+        Crash(process.Name);
+        stopped();
+    });
+
+    private void Run(Func<Task> operation) => operation().ContinueWith(task => Verdict.Violated("failure", $"{task.Exception}"), default,
+        TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+
+    protected void RestartLater(SimulatedNode node, ref SeededChance chance) => Faults.After(Settings.Downtime * chance.NextDouble(), () =>
+    {
+        if (node.Current is null && MayStart(node.Name)) Restart(node.Name);
+    });
+
+    public void Crash(string name)
+    {
+        var chance = new SeededChance(Seed, $"crash of {name}", Now.Ticks);
+        Crash(Node(name), ref chance);
+    }
+
+    protected virtual void Crash(SimulatedNode node, ref SeededChance chance)
+    {
+        Driver.Trace.Add("crash " + node.Name);
+        var isDiskLost = node.Process?.IsDiskLost == true;
+        node.Crash();
+        if (node.Disk.Log is { } log) Crash(node.Disk.JournalTail, log, ref chance);
+        else node.Synced(node.Disk.JournalTail.Crash(Kept(node.Disk.JournalTail, ref chance)));
+        node.Synced(node.Disk.SnapshotTail.Crash(Kept(node.Disk.SnapshotTail, ref chance)));
+        foreach (var files in node.Disk.StateFiles.Where(f => f.IsUnsynced))
+        {
+            if (chance.Next(2) == 0) files.Lose();
+            else files.Sync();
+        }
+        Events.Add(new NodeCrashed(Now, node.Name));
+        if (isDiskLost) MoveDiskAside(node);
+        if (!ElectsEarly || node.Name == ClientNode) return;
+        var hints = new SeededChance(Seed, $"hints about {node.Name}", node.Starts);
+        ReportLost(node, share: 0.9, ref hints);
+    }
+
+    public virtual void Restart(string name)
+    {
+        if (Node(name).Current is not null) throw new InvalidOperationException($"{name} is up: crash it first");
+        Driver.Trace.Add("restart " + name);
+        Node(name).Start();
+        Events.Add(new NodeStarted(Now, name, Node(name).Starts));
+    }
+
+    private void Redeploy(SimulatedNode node)
+    {
+        if (node.Current is null) return;
+        Crash(node.Name);
+        Restart(node.Name);
+    }
+
+    // ---- what nodes do ----
+
+    public override void OnTold(SimulatedNode node, ActorCell cell, Envelope envelope)
+    {
+        if (Driver.Running is not null) NoteFailedQueries(node.Name, envelope.Message, envelope.Sender?.Path);
+        // The trail saw messages between nodes when they left. Those between the roles of one node are seen only here.
+        if (Events.IsKept && Driver.Running is not null && node.Current is { } life)
+            Events.ToldWithin(Now, node.Name, life.Speaker(envelope.Sender?.Path), cell.Self.Path, envelope.Message);
+        ObserverOf(node.Name, SimulatedNode.GroupOf(cell.Self.Path))?.Told(node, cell.Self.Path, envelope, Driver.Running is not null);
+    }
+
+    public override void OnTimer(SimulatedNode node, VirtualTimer timer)
+    {
+        if (Events.IsKept && timer.Key == "Silence")
+            Events.Add(new TimerDue(Now, node.Name, SimulatedNode.RoleOf(timer.Receiver), timer.Key));
+    }
+
+    public void OnRoleFailed(SimulatedProcess process, string group, GroupEvent.Failed failed)
+    {
+        var (node, cause) = (process.Life.Node, new FailureClassifier(process.Stores).CauseOf(failed.Cause));
+        var role = SimulatedGroup.PrefixOf(group) + failed.Role.Name;
+        var isOfDisk = cause is SerializationException ? IsCorrupt(node.Name) : cause is IOException && HasJustFailed(node);
+        if (CheckApplicationFailure(node.Name, group, failed.Role, cause)) Events.Add(new RoleFailed(Now, node.Name, role, cause));
+        else if (!failed.InRecovery || !isOfDisk) OnFailed(node, role, cause);
+    }
+
+    /// <summary>Does what a host or an operator does if a group has stopped permanently.</summary>
+    public void OnGroupEnded(SimulatedProcess process, GroupRuntime group)
+    {
+        if (!process.IsAlive) return;
+        if (process.IsDiskLost) Redeploy(process.Life.Node);
+        else OnRefused(process, group.Settings.Group, group.Ended.Result);
+    }
+
+    protected virtual void OnRefused(SimulatedProcess process, string group, NodeFailedException why) =>
+        Verdict.Violated("handshake", $"{process.Name} cannot continue in group {group}: {why.Message}");
+
+    public override void OnFailed(SimulatedNode node, string role, Exception cause)
+    {
+        Events.Add(new RoleFailed(Now, node.Name, role, cause));
+        var why = cause is SerializationException ? cause.Message : $"{cause}";
+        Verdict.Violated(cause is InvariantViolationException known ? known.Invariant : "failure", $"{node.Name}/{role}: {why}");
+    }
+
+    public override void OnCorruptRead(SimulatedNode node, object? payload) => Verdict.Check("corruption", payload is null,
+        () => $"{node.Name} read {payload} from its disk without detecting a flipped bit");
+
+    public override void OnPublished(SimulatedNode node, object what)
+    {
+        switch (what)
+        {
+            case UnhandledMessage { Message: Decided or Recall or RecordExecuted }: break; // a custom acceptor need not know these
+            case UnhandledMessage { Message: PeerLost }: break; // nor a custom leader this
+            case UnhandledMessage m:
+                Verdict.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
+                break;
+            case DeadLetter { Message: Executed executed } m: // a replica's slotOut also counts while its leader is down
+                ObserverOf(node.Name, SimulatedNode.GroupOf(m.Recipient.Path))?.ExecutedAtLeast(node.Name, executed.SlotOut);
+                break;
+            // These report failures that are checked where they happen, and disks or nodes that must not vote.
+            case Error e when e.LogClass == typeof(GroupSupervisor) || e.LogClass == typeof(Introduction): break;
+            case Error e when !IsCorrupt(node.Name) && !HasFaultyApplication(node.Name) && !HasJustFailed(node):
+                Verdict.Violated("failure", $"{node.Name}: {e}");
+                break;
+        }
+    }
+}

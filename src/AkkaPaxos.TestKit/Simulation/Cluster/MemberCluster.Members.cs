@@ -1,0 +1,155 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+// This part has the faults that change the members or their disks.
+internal sealed partial class MemberCluster
+{
+    private const int Copies = 3; // the number of older copies that are kept of each disk
+
+    // The disks at earlier crashes, with what each group had recorded of the disk.
+    private readonly Dictionary<string, List<(SimulatedDisk Disk, Dictionary<SimulatedGroup, DiskMemory> Memory)>> _copies = [];
+
+    private void ScheduleMemberFaults()
+    {
+        Faults.Every("reconfiguration", s => s.Reconfigurations, chance => Always(() =>
+        {
+            var group = this[SomeGroup(ref chance)];
+            Tell(ClientNode, $"{group.Prefix}operator", Operator.Change.Instance);
+            var gone = Members.Where(n => group.Observer.IsGone(n.Name) && AllGroupsTolerateLoss(n.Name)).ToList();
+            if (gone.Count == 0) return;
+            Faults.Count("decommission");
+            LoseDisk(gone[chance.Next(gone.Count)], ref chance);
+        }));
+        Faults.Every("lost-disk", s => s.LostDisks, chance =>
+        {
+            var node = Someone(ref chance);
+            if (!MayDamage(node.Name)) return false;
+            LoseDisk(node, ref chance);
+            return true;
+        });
+        Faults.Every("rolled-back-disk", s => s.RolledBackDisks, RollBackSomeDisk);
+        if (Settings is { StateMachine: null, Clients: > 0 })
+            Faults.Every("reconnect", s => s.Reconnects, chance => Always(() =>
+            {
+                var group = this[SomeGroup(ref chance)];
+                Tell(ClientNode, $"{group.Prefix}c{1 + chance.Next(ClientSettings(group).Clients)}", Reconnect.Instance);
+            }));
+    }
+
+    // After each loss the node's new disk has another id.
+    public DiskId Disk(string node) => new(SeededChance.Key(Seed, $"disk {Nodes.GetValueOrDefault(node)?.DisksLost ?? 0} of {node}"));
+
+    // The node comes back with an empty disk. One that was removed from the members waits until it is added again.
+    private void LoseDisk(SimulatedNode node, ref SeededChance chance)
+    {
+        if (node.Current is not null) Crash(node, ref chance);
+        ReplaceDisk(node);
+        RestartAsMember(node, ref chance);
+    }
+
+    protected override void ReplaceDisk(SimulatedNode node)
+    {
+        base.ReplaceDisk(node);
+        _copies.Remove(node.Name);
+        foreach (var group in _groups) group.Observer.DiskLost(node.Name);
+    }
+
+    private void RestartAsMember(SimulatedNode node, ref SeededChance chance)
+    {
+        EndApplicationFaults(node.Name);
+        if (HasHandshakes)
+            foreach (var group in GroupsOf(node.Name).Where(g => !g.Observer.IsMember(node.Name))) Dismiss(group, node.Name);
+        if (MayStart(node.Name)) RestartLater(node, ref chance);
+    }
+
+    // The groups of a node share its disk, so each of them must be able to do without it.
+    private bool AllGroupsTolerateLoss(string node) => !IsOtherDamaged(node) && _groups.TrueForAll(g => g.Observer.ToleratesLoss(node));
+
+    protected override bool MayDamage(string node) => _groups.Exists(g => g.Observer.IsMember(node)) && AllGroupsTolerateLoss(node);
+
+    private IEnumerable<SimulatedGroup> GroupsOf(string node) => _groups.Where(g => g.Nodes.Any(id => $"n{id}" == node));
+
+    private IEnumerable<SimulatedGroup> GroupsRunBy(string node) => GroupsOf(node).Where(g => !g.Dismissed.Contains(node));
+
+    protected override bool MayStart(string node) => !GroupsOf(node).Any() || GroupsRunBy(node).Any();
+
+    // Once all faults have ended, nodes without introductions tell each other their configurations too. Otherwise nobody might ever lead:
+    // the only node that has executed a change may have lost the decisions and its vote, while the new voters do not know of the change.
+    private void IntroduceMembers() => Faults.After(Introduction.Interval, () =>
+    {
+        foreach (var known in _groups.Select(g => Processes.Select(p => p.FindHeld(g.Name)?.Settings.Membership).OfType<Membership>()))
+            foreach (var membership in known)
+                foreach (var other in known) membership.Learn(other.History);
+        IntroduceMembers();
+    });
+
+    protected override void OnRefused(SimulatedProcess process, string group, NodeFailedException why)
+    {
+        var (node, chance) = (process.Life.Node, new SeededChance(Seed, $"refusal of {process.Name}", process.Life.Number));
+        if (why.IsRemoved) Faults.Count("dismissed");
+        if (why.IsRemoved || _groups.Count > 1) Dismiss(this[group], node.Name);
+        if (why.IsRemoved && MayStart(node.Name)) return; // its other groups continue
+        // An operator starts the node again, and may have added it to the members meanwhile.
+        Crash(node, ref chance);
+        Faults.After(TimeSpan.FromSeconds(_groups.Count > 1 ? 0 : 1 + chance.NextDouble()), () =>
+        {
+            if (node.Current is null && MayStart(node.Name)) Restart(node.Name);
+        });
+    }
+
+    // The operator who adds the node to the group again also restarts it with that group. Until then no node finds the others through it,
+    // and it bootstraps no second cluster with other empty nodes.
+    private void Dismiss(SimulatedGroup group, string name)
+    {
+        if (group.Dismissed.Add(name)) StartOnceMember(group, name);
+    }
+
+    private void StartOnceMember(SimulatedGroup group, string name) => Faults.After(TimeSpan.FromSeconds(1), () =>
+    {
+        if (!group.Observer.IsMember(name))
+        {
+            StartOnceMember(group, name);
+            return;
+        }
+        var (node, chance) = (Node(name), new SeededChance(Seed, $"return of {name}", Now.Ticks));
+        if (node.Current is not null) Crash(node, ref chance);
+        // Otherwise this group would come to depend on a disk that another group needs replaced.
+        if (_groups.Exists(g => g != group && g.Observer.IsRolledBack(name))) MoveDiskAside(node);
+        group.Dismissed.Remove(name);
+        Restart(name);
+    });
+
+    // Keeps a copy of the disk for a rollback.
+    protected override void Crash(SimulatedNode node, ref SeededChance chance)
+    {
+        base.Crash(node, ref chance);
+        if (!HasHandshakes || node.Name == ClientNode || IsCorrupt(node.Name)) return;
+        if (!_copies.TryGetValue(node.Name, out var copies)) _copies.Add(node.Name, copies = []);
+        var copy = node.Disk.Copy();
+        if (node.Disk.Log is { } log)
+        {
+            copy.Log = LogOn(copy, node.Name);
+            copy.Log.CopyFrom(log);
+        }
+        copies.Add((copy, _groups.ToDictionary(g => g, g => g.Observer.MemoryOf(node.Name))));
+        if (copies.Count > Copies) copies.RemoveAt(0);
+    }
+
+    private bool RollBackSomeDisk(SeededChance chance)
+    {
+        var node = Someone(ref chance);
+        if (IsCorrupt(node.Name) || !MayDamage(node.Name) || !_copies.TryGetValue(node.Name, out var copies)) return false;
+        var groups = _groups.FindAll(g => g.Observer.IsMember(node.Name));
+        var older = copies.FindAll(c => groups.TrueForAll(g => c.Memory[g].Own is { } own && own != g.Observer.MemoryOf(node.Name).Own));
+        if (older.Count == 0) return false;
+        var (disk, memory) = older[chance.Next(older.Count)];
+        if (node.Current is not null) Crash(node, ref chance);
+        node.Disk = disk;
+        _copies.Remove(node.Name);
+        foreach (var group in _groups) group.Observer.RolledBack(node.Name, memory[group]);
+        RestartAsMember(node, ref chance);
+        return true;
+    }
+}

@@ -1,0 +1,245 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+using AkkaPaxos.TestKit.Linearizability;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+/// <summary>A <see cref="ClusterWorld"/> whose groups have member lists, with clients on a node of their own.</summary>
+internal sealed partial class MemberCluster : ClusterWorld
+{
+    /// <summary>The number of nodes that reconfigurations can add.</summary>
+    public const int Spares = 2;
+
+    private readonly int _size; // the number of nodes, with the spare ones that may become members
+    private readonly List<SimulatedGroup> _groups = [];
+    private readonly Dictionary<string, SimulatedGroup> _byName;
+    private readonly bool _wasCalm;
+    private readonly ProtocolSettings _protocol;
+    private string _firstDeadLetter = "";
+
+    public MemberCluster(int seed, int size, SimulationSettings settings, bool keepsSystems) : base(seed, settings, keepsSystems)
+    {
+        (HasHandshakes, _wasCalm) = (settings.HasHandshakes || settings.RolledBackDisks is not null, settings.IsCalm);
+        _size = settings.Reconfigurations is null ? size : size + Spares;
+        _protocol = settings.Protocol ?? MultiPaxosNode.Settings();
+        for (var number = 1; number <= settings.Groups; number++) _groups.Add(NewGroup(number, size));
+        _byName = _groups.ToDictionary(g => g.Name);
+        GroupNames.AddRange(_groups.Select(g => g.Name));
+    }
+
+    private SimulatedGroup NewGroup(int number, int size)
+    {
+        List<int> founders = [.. Enumerable.Range(number - 1, Settings.GroupSize ?? size).Select(i => 1 + i % size)];
+        var founding = MultiPaxosNode.Founding(founders.Order(), _protocol.Window, Settings.Quorums, id => Disk($"n{id}"));
+        return new SimulatedGroup(number, founding, _size > size ? [.. founders.Union(Enumerable.Range(1, _size))] : founders,
+            new ClusterObserver(() => Driver.Now, founding, Disk, HasHandshakes, Settings.Checker)
+            {
+                Exempt = Settings.Exempt,
+                Skips = Settings.Skips,
+                RunsChangedRelease = node => ApplicationOf(SimulatedGroup.NameOf(number), node).Running is ApplicationFaults.Changed,
+                Beside = number == 1 ? null : (SimulatedGroup.NameOf(number), Observer),
+            })
+        { Poison = PoisonOf(SimulatedGroup.NameOf(number)) };
+    }
+
+    public IReadOnlyList<SimulatedGroup> Groups => _groups;
+
+    /// <summary>The first group's observer, which has the violations and counts of all.</summary>
+    public ClusterObserver Observer => First.Observer;
+
+    private SimulatedGroup First => _groups[0];
+
+    protected override ClusterObserver Verdict => Observer;
+
+    public SimulatedGroup this[string group] => _byName[group];
+
+    protected override ClusterObserver ObserverOf(string node, string? group) => _byName.GetValueOrDefault(group ?? "", First).Observer;
+
+    private ClusterObserver ObserverOf(string persistenceId) => _groups.Count > 1 && persistenceId.Split('-') is [_, var group, ..]
+        ? _byName.GetValueOrDefault(group, First).Observer : Observer;
+
+    /// <summary>The clients' history where no order explains it; null otherwise.</summary>
+    public HistoryReport? Unexplained { get; private set; }
+
+    public long DeadLetters { get; private set; }
+
+    public TimeSpan TimeToDecide => Settings.TimeToDecide;
+
+    public void Start()
+    {
+        using var _ = Driver.Enter();
+        foreach (var id in Enumerable.Range(1, _size))
+            AddMember(id, life =>
+            {
+                if (GroupsRunBy(life.Node.Name).Select(group => SettingsOf(group, id)).ToList() is [_, ..] groups)
+                    new MemberNode(this, life, groups).Start();
+            }).Start();
+        var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
+        Add(clients);
+        clients.Start();
+        ScheduleFaults();
+        ScheduleMemberFaults();
+        Driver.RunReady(); // every role has to exist before anybody tells it something
+    }
+
+    private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
+    {
+        MayIdle = _groups.Count > 1,
+        LeaderPriority = Settings.GroupSize is null ? Settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
+            : node == group.Nodes[0] ? 2 : 1,
+    };
+
+    private PaxosSettings SettingsOf(SimulatedGroup group, int id)
+    {
+        var (self, initial) = (new Member(new NodeId(id), $"akka://n{id}"), group.Founding);
+        // A configuration file lists no disks. That of a spare node lists the node itself too, for which only majorities always have room.
+        if (HasHandshakes)
+            initial = new(initial.Members.Select(m => m with { Disk = default }).Union([self]), window: initial.Window,
+                quorums: initial.Find(self.Id) is null ? null : initial.Quorums);
+        var settings = SimulatedProcess.Template
+            .CopyFor(group.Name, self, initial, ProtocolOf(group, id), MultiPaxosNode.Classes(Settings.Roles));
+        foreach (var other in HasHandshakes ? [] : group.Nodes)
+        {
+            settings.Membership.Version.SetSupported(new NodeId(other),
+                Settings.OldRelease && !Settings.HasMasters ? ProtocolVersion.Initial : ClusterVersion.OfThisRelease);
+            settings.Membership.HasPriority(new NodeId(other), ProtocolOf(group, other).LeaderPriority);
+        }
+        return settings;
+    }
+
+    private IEnumerable<SimulatedRole> ClientRoles(SimulatedGroup group, NodeStart node)
+    {
+        var (prefix, clients, seed) = (group.Prefix, group.Clients, group.Seed(Seed));
+        var replicas = group.Nodes.Select(id => RoleContext.PathOf($"akka://n{id}", group.Name, "replica"))
+            .Select(((ExtendedActorSystem)node.System).Provider.ResolveActorRef).ToArray();
+        yield return new($"{prefix}user", Props.Create(typeof(UserClient), replicas, clients, SeededChance.Seed(seed, "client")));
+        yield return new($"{prefix}operator",
+            Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
+        yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
+        if (Settings.StateMachine is not null) yield break;
+        var settings = ClientSettings(group);
+        for (var i = 1; i <= settings.Clients; i++)
+            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, settings, group,
+                SeededChance.Seed(seed, "client", i)));
+    }
+
+    // Two groups are busy. Any others have one client with long pauses, so that faults also hit idle groups. The seed picks which of the
+    // first three groups that is.
+    private SimulationSettings ClientSettings(SimulatedGroup group) =>
+        _groups.Count > 2 && _groups.IndexOf(group) is var place && (place > 2 || place == (uint)Seed % 3)
+            ? Settings with { Clients = 1, Think = 4 * TickSource.IdleAfter } : Settings;
+
+    public void Give(SimulatedOperation operation, int group) => Tell(ClientNode, $"{_groups[group - 1].Prefix}user", operation);
+
+    public string? Leader() => Members.IntersectBy(First.Nodes.Select(id => $"n{id}"), n => n.Name)
+        .Select(n => (n.Name, Status: StatusOf(First, n)))
+        .Where(n => n.Status is { IsLed: true } && $"n{n.Status.Ballot.Leader}" == n.Name)
+        .OrderByDescending(n => n.Status!.Ballot).Select(n => n.Name).FirstOrDefault();
+
+    private static ReplicaStatus? StatusOf(SimulatedGroup group, SimulatedNode node) =>
+        node.Current?.Ask($"{group.Prefix}replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().FirstOrDefault();
+
+    // ---- the end ----
+
+    public override void EndFaults()
+    {
+        base.EndFaults();
+        if (!HasHandshakes) IntroduceMembers();
+        foreach (var group in _groups)
+        {
+            group.Clients.Stopped = true;
+            group.Clients.Open["probe"] = 1;
+            Tell(ClientNode, $"{group.Prefix}probe", Probe.Begin.Instance);
+        }
+    }
+
+    /// <summary>The groups whose built-in clients have completed fewer than that many operations, and may begin more.</summary>
+    public List<SimulatedGroup> GroupsWithFewerOperations(int count) => _groups.FindAll(g => g.Observer.CanDecide
+        && Settings is { StateMachine: null, Clients: > 0 } && g.Clients.Begun < Settings.Operations
+        && g.Clients.Written + g.Clients.Read < count && ClientSettings(g).Think < TickSource.IdleAfter);
+
+    /// <summary>A group that has not answered all clients, or whose replicas are not at one slot; null where there is none.</summary>
+    public SimulatedGroup? Unquiet() => _groups.Find(group => !IsQuiet(group));
+
+    private bool IsQuiet(SimulatedGroup group)
+    {
+        if (!group.Observer.CanDecide) return true;
+        if (group.Clients.Open.Values.Any(open => open > 0) || !group.Observer.IsWhole) return false;
+        if (Processes.Any(process => process.AllGroups[0].IsStopping)) return false;
+        var slots = SlotsOut(group);
+        // Without a total order, equal counts do not imply that the replicas have executed the same commands.
+        return slots.All(s => s == slots[0] && s > 0)
+            && (group.Observer.Executions.IsTotal || Statuses(group).DistinctBy(s => s?.Checksum).Count() == 1);
+    }
+
+    private IEnumerable<ReplicaStatus?> Statuses(SimulatedGroup group) =>
+        Members.Where(n => group.Observer.IsMember(n.Name)).Select(n => StatusOf(group, n));
+
+    private List<long> SlotsOut(SimulatedGroup group) => [.. Statuses(group).Select(s => s?.SlotOut ?? 0)];
+
+    /// <summary>The lowest slot that a replica waits for.</summary>
+    public long LowestOpen(SimulatedGroup group) => SlotsOut(group).Where(s => s > 0).DefaultIfEmpty(1).Min();
+
+    public string Describe(SimulatedGroup group) =>
+        $"{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+        + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}"
+        + (group.Observer.Executions.IsTotal ? "" : $"; checksums: {string.Join(", ", Statuses(group).Select(s => $"{s?.Checksum:x}"))}");
+
+    /// <summary>Stalls the leader of a cluster without other faults, and checks that another node takes over and serves.</summary>
+    public void CheckStalledLeader()
+    {
+        var kind = new SeededChance(Seed, "stall").Next(2) == 0 ? HungDisk : BlockedReplica;
+        if (!HadStalls || !Faults.Has(kind) || !Observer.CanDecide) return;
+        // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
+        for (var until = Now + TimeToDecide; Observer.AreQuorumsChanging && Now < until && Observer.Violations.Count == 0;)
+            RunTo(Now + _protocol.LeaderTimeout);
+        if (Leader() is not { } stalled) return;
+        var members = Observer.Members;
+        HashSet<NodeId> healthy = [.. members.Voters.Where(voter => $"n{voter}" != stalled)];
+        if (!members.Phase1.IsMetBy(healthy) || !members.Phase2.IsMetBy(healthy)
+            || healthy.All(voter => ProtocolOf(First, voter.Value).LeaderPriority == 0)) return;
+        // The probe needs the seconds, because it retries at random nodes.
+        var limit = HandOver.Limit + 6 * _protocol.LeaderTimeout + TimeSpan.FromSeconds(8);
+        var (deadline, isServed) = (Now + limit, false);
+        Stall(kind, First.Name, Node(stalled), 2 * limit);
+        Faults.Count(kind);
+        while (!isServed && Now < deadline && Observer.Violations.Count == 0)
+        {
+            var hasMoved = Leader() is { } leader && leader != stalled;
+            First.Clients.Open["probe"] = 1;
+            Tell(ClientNode, "probe", Probe.Begin.Instance);
+            do RunTo(Now + HandOver.Limit / 2);
+            while (First.Clients.Open["probe"] > 0 && Now < deadline && Observer.Violations.Count == 0);
+            isServed = hasMoved && First.Clients.Open["probe"] == 0;
+        }
+        if (Observer.Violations.Count == 0)
+            Observer.Check("L1", isServed,
+                () => $"{limit.TotalSeconds} s after a {kind} at leader {stalled}, no other node leads and serves: {Describe(First)}");
+    }
+
+    /// <summary>Makes the checks that need a whole run.</summary>
+    public void CheckWhole()
+    {
+        foreach (var group in _groups) group.Observer.NotifyConverged();
+        foreach (var group in _groups) Unexplained = ClientHistory.Check(group.Clients, group.Observer) ?? Unexplained;
+        if (_wasCalm)
+            Observer.Check("dead letters", DeadLetters == 0,
+                () => $"{DeadLetters} in a fault-free run; the first: {_firstDeadLetter}");
+    }
+
+    // ---- what nodes do ----
+
+    public override void OnSynced(SimulatedNode node, IReadOnlyList<IDiskOperation> operations)
+    {
+        foreach (var (persistenceId, payload) in RecordsOf(operations)) ObserverOf(persistenceId).Synced(node.Name, payload);
+    }
+
+    public override void OnPublished(SimulatedNode node, object what)
+    {
+        if (what is DeadLetter m && DeadLetters++ == 0) _firstDeadLetter = $"{m.Message} to {m.Recipient.Path.ToStringWithoutAddress()}";
+        base.OnPublished(node, what);
+    }
+}

@@ -1,0 +1,54 @@
+using Akka.Actor;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+/// <summary>Waits in virtual time. Its tasks continue on the simulation's thread between two turns, and never after a crash.</summary>
+internal sealed class VirtualWaiter(Incarnation life) : Waiter
+{
+    public override TimeSpan Now => life.Driver.Now;
+
+    public override Task Delay(TimeSpan time, CancellationToken cancellation)
+    {
+        var done = Begin<bool>(cancellation);
+        After(time, () => done.TrySetResult(true));
+        return done.Task;
+    }
+
+    public override CancellationTokenSource CancelAfter(TimeSpan time)
+    {
+        var source = new Deadline();
+        life.Driver.Schedule(life, time, null, null, null, source.Cancel, () => source.IsDisposed);
+        return source;
+    }
+
+    public override Task<T> Ask<T>(IActorRef actor, object question, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var done = Begin<T>(cancellation);
+        if (timeout > TimeSpan.Zero) After(timeout, () => done.TrySetException(new AskTimeoutException($"no answer to {question}")));
+        actor.Tell(question, life.NewAsker(answer => After(TimeSpan.Zero, () => done.TrySetResult((T)answer))));
+        return done.Task;
+    }
+
+    private TaskCompletionSource<T> Begin<T>(CancellationToken cancellation)
+    {
+        var done = new TaskCompletionSource<T>();
+        cancellation.Register(() => After(TimeSpan.Zero, () => done.TrySetCanceled(cancellation)));
+        return done;
+    }
+
+    // Under a test's own task scheduler, continuations would move to the thread pool.
+    private void After(TimeSpan time, Action complete) =>
+        life.Driver.Schedule(life, time, null, null, null, () => new Task(complete).RunSynchronously(TaskScheduler.Default), null);
+
+    private sealed class Deadline : CancellationTokenSource
+    {
+        public bool IsDisposed { get; private set; }
+
+        protected override void Dispose(bool disposing)
+        {
+            IsDisposed = true;
+            base.Dispose(disposing);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Tls;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Supplies the state machine factory of a host whose services are reachable only through the running actor system.</summary>
+/// <param name="prepare">Called before the node reads its settings. An exception prevents the node's start.</param>
+internal sealed class NodeHostSetup(Func<ActorSystem, StateMachineSetup> prepare) : Setup
+{
+    public StateMachineSetup Prepare(ActorSystem system) => prepare(system);
+}
+
+/// <summary>Starts the <see cref="PaxosNode"/> of an actor system, and holds its public API and its meters.</summary>
+internal sealed class NodeExtension : IExtension
+{
+    private sealed class Id : ExtensionIdProvider<NodeExtension>
+    {
+        public override NodeExtension CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+
+    private readonly Dictionary<GroupRuntime, Paxos> _apis;
+
+    private NodeExtension(ExtendedActorSystem system)
+    {
+        system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
+        var config = PlacedIdentity.WithIdentity(system.Settings.Config, system.Provider.DefaultAddress);
+        var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
+        var settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts!)));
+        Dictionary<PaxosSettings, IStateMachine> machines = [];
+        Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
+            Logging.GetLogger(system, typeof(Paxos)));
+        AllGroups = [.. Node.AllGroups.Select(group => new Paxos(group, this, machines[group.Settings] as IWithUpkeep))];
+        _apis = AllGroups.ToDictionary(group => group.Runtime);
+        Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
+            .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
+        system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
+        if (NodeTls.Of(system) is { } tls)
+            system.RegisterOnTermination(new CertificateMeter(settings.NodeId.Value, "peer", () => tls.Files.Current.Expiries).Dispose);
+        Node.Start();
+        if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
+    }
+
+    /// <summary>The first call starts the node.</summary>
+    public static NodeExtension Of(ActorSystem system) => system.WithExtension<NodeExtension, Id>();
+
+    public PaxosNode Node { get; }
+
+    /// <summary>Null if no group has <c>replicas</c>.</summary>
+    public PaxosPlacement? Placement { get; }
+
+    /// <inheritdoc cref="NodeRuntime.AllGroups"/>
+    public IReadOnlyList<Paxos> AllGroups { get; } = [];
+
+    /// <inheritdoc cref="NodeRuntime.Groups"/>
+    public IReadOnlyList<Paxos> Groups => [.. AllGroups.Where(group => group.Runtime.IsHeld)];
+
+    /// <summary>The entities of each name that stands for several groups.</summary>
+    public IReadOnlyDictionary<string, PaxosEntities> Entities { get; }
+
+    public Paxos DefaultGroup => _apis[Node.DefaultGroup];
+
+    public Paxos this[string group] => _apis[Node[group]];
+}

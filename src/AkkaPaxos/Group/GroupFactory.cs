@@ -1,0 +1,64 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Creates a group's lifecycle and the actors of its roles.</summary>
+internal class GroupFactory(GroupRuntime group)
+{
+    protected GroupRuntime Group => group;
+
+    protected PaxosSettings Settings => group.Settings;
+
+    public virtual GroupLifecycle NewLifecycle(GroupState state, ILoggingAdapter log) => new(group, state, log);
+
+    public Props PropsOf(GroupStep.Start start, GroupState state)
+    {
+        var role = start.Role;
+        role.Journal.Clock = group.Node.System.Scheduler;
+        var context = new RoleContext(Settings.NodeId, Settings.Group, Settings.Membership, group.Peers, Settings.Protocol,
+            Settings.NewStateMachine, Settings.Seed(role.Name))
+        {
+            Store = role.Journal,
+            Dropped = state.Dropped,
+            Master = group.MasterLease,
+            Subscriptions = group.Subscriptions,
+            Ticks = group.Ticks,
+            WritesAfter = start.WritesAfter,
+            Disk = state.Gate.Disk,
+            ElectsAtStart = start.IsFirst && state.Gate.ExpectsNoLeader,
+            Variant = Settings.Registry.Variant,
+            StateFolder = state.Folder.Path,
+            Health = state.Health,
+            LivePeers = group.Node.LivePeers,
+            Versions = state.Versions,
+            Skips = state.Skips,
+            IsNodeStopping = () => group.IsStopping,
+            ReusesChildren = true,
+            IsErasable = Settings.Placed is not null,
+        };
+        return role == state.Disk ? Disk(context, state)
+            : role == state.Handshake ? Handshake(context)
+            : role == state.Mover ? Props.Create(typeof(Mover), context, Settings.Placed)
+            : Role(role.Name, context);
+    }
+
+    protected virtual Props Disk(RoleContext context, GroupState state) => Props.Create(typeof(NodeDisk), context, state.Gate.Memory?.Own,
+        state.Stores.Durability.Level != DurabilityLevel.InMemory, (Func<ulong>)NodeDisk.Draw);
+
+    protected virtual Props Handshake(RoleContext context) => Handshake(context, new(Settings, group.Release, context.Versions!));
+
+    protected Props Handshake(RoleContext context, ReleaseCheck? releases) => Introduction.Props(Settings,
+        id => group.Peers.Find(id, Introduction.Name), group.Peers.Direct?.Port, group.Ticks, releases, context.Skips, group.Peers.Fence,
+        context.LivePeers);
+
+    protected virtual Props Role(string name, RoleContext context)
+    {
+        var role = Settings.Registry.Props(name, context);
+        return role.Type.IsAssignableTo(typeof(JournaledRole)) ? role.WithDispatcher(ProtocolSettings.Dispatcher)
+            : role.Type.IsAssignableTo(typeof(Replica)) ? role.WithDispatcher(ProtocolSettings.ReplicaDispatcher)
+            : role;
+    }
+}

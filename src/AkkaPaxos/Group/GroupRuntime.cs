@@ -1,0 +1,198 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>What a group's supervisor, roles and callers share on one node. It outlives roles, disks and moves. Thread-safe.</summary>
+internal sealed class GroupRuntime
+{
+    private volatile TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<NodeFailedException> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource<NodeFailedException> _replicaGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Func<Exception>? _localFailure;
+    private volatile bool _isStopping;
+    private volatile bool _isHeld = true;
+
+    public GroupRuntime(NodeRuntime node, PaxosSettings settings, PeerDirectory peers, Release release)
+    {
+        (Node, Settings, Peers, Release) = (node, settings, peers, release);
+        if (settings.Placed is not { } placed) return;
+        placed.Changed += WakeIfHeld;
+        Leave();
+    }
+
+    public NodeRuntime Node { get; }
+
+    public PaxosSettings Settings { get; }
+
+    public PeerDirectory Peers { get; }
+
+    /// <summary>The node's client session with the group, after <see cref="OpenSession"/>.</summary>
+    public PaxosSession Session { get; private set; } = null!;
+
+    /// <summary>This node's release of the state machine.</summary>
+    public Release Release { get; }
+
+    public MasterLease MasterLease { get; } = new();
+
+    public TickSource Ticks { get; } = new();
+
+    public Subscriptions Subscriptions { get; } = new();
+
+    /// <summary>The current actor of a local role; <see cref="ActorRefs.Nobody"/> if it does not run.</summary>
+    public IActorRef this[string role] => Peers.FindOwn(role);
+
+    public IActorRef Replica => this["replica"];
+
+    /// <inheritdoc cref="RoleContext.IsNodeStopping"/>
+    public bool IsStopping { get => _isStopping; set => _isStopping = value; }
+
+    /// <summary>Whether the group runs on this node. Otherwise the placement has put it elsewhere, and calls are routed.</summary>
+    public bool IsHeld => _isHeld;
+
+    /// <inheritdoc cref="Paxos.Failed"/>
+    public Task<NodeFailedException> Failed => _failed.Task;
+
+    /// <summary>Like <see cref="Failed"/>, but not for a stopped replica, which may resume. The task never changes.</summary>
+    public Task<NodeFailedException> Ended => _ended.Task;
+
+    /// <summary>Completes when the replica fails or moves away.</summary>
+    public Task<NodeFailedException> ReplicaGone => _replicaGone.Task;
+
+    /// <summary>Why this node is of no use until it is restarted; null if it works, or if a restart would not help.</summary>
+    public string? WhyRestartIsNeeded => Node.RestartNeeded.Task is { IsCompletedSuccessfully: true } needed ? needed.Result.Message
+        : Node.System.WhenTerminated.IsCompleted && !IsRemoved ? "the node's actor system has terminated" : null;
+
+    /// <summary>Whether the node has been removed from this group.</summary>
+    public bool IsRemoved => Failed is { IsCompletedSuccessfully: true, Result.IsRemoved: true };
+
+    /// <summary>The wall clock with which this node's leader stamps the log.</summary>
+    public DateTimeOffset Now => Settings.Membership.Clocks
+        .Correct(Node.System.Scheduler.Now, Node.System.Scheduler.MonotonicClock, Settings.Protocol.MaxClockSkew);
+
+    /// <summary>The node's log.</summary>
+    public ILoggingAdapter Logger => Node.Logger;
+
+    /// <summary>Opens <see cref="Session"/>. Call it once, before other threads use the group.</summary>
+    public void OpenSession(string name, Func<long>? draw = null)
+    {
+        var settings = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
+        if (Settings.Placed is { } placed)
+        {
+            var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);
+            Session = PaxosSession.Open(Node.System, route, settings, name, draw);
+            route.Changed += Session.Reroute;
+            Peers.ReplicaStarted += Session.Reroute;
+            Peers.ReplicaStopped += Session.Reroute;
+            Peers.PeerLost += route.OnPeerLost;
+        }
+        else
+        {
+            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw);
+            Peers.ReplicaStarted += Session.SendOverdue;
+        }
+        Session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));
+    }
+
+    /// <summary>The placement has put the group on this node.</summary>
+    public void Arrive()
+    {
+        _isHeld = true;
+        Resume();
+    }
+
+    /// <summary>The group runs on other nodes only.</summary>
+    public void Leave()
+    {
+        _isHeld = false;
+        var why = new NodeFailedException($"this node does not hold group {Settings.Group}; make this call on a node that does")
+        {
+            IsElsewhere = true,
+        };
+        _localFailure = () => new NodeFailedException(why.Message);
+        _replicaGone.TrySetResult(why);
+        Subscriptions.End();
+    }
+
+    private void WakeIfHeld()
+    {
+        if (IsHeld) Ticks.Wake();
+    }
+
+    /// <summary>Reports that the node can no longer participate in this group.</summary>
+    public void Fail(NodeFailedException why)
+    {
+        if (why.StartAgain) Node.RestartNeeded.TrySetResult(why);
+        FailCalls(why);
+        Ticks.Wake();
+        if (why.ReplicaFailure is null) _ended.TrySetResult(why);
+        _failed.TrySetResult(why);
+        _replicaGone.TrySetResult(why);
+    }
+
+    /// <summary>Takes back the failure of a replica that is about to restart.</summary>
+    public void Resume()
+    {
+        if (Ended.IsCompleted) return;
+        if (Failed.IsCompleted) _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _replicaGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        FailCalls(null);
+    }
+
+    /// <summary>Makes pending and later calls fail, because the replica has stopped; null once it runs again.</summary>
+    /// <remarks>The session of a placed group fails over to another replica, unless the whole node has failed.</remarks>
+    public void FailCalls(NodeFailedException? why)
+    {
+        _localFailure = why is null ? null
+            : () => new NodeFailedException(why.Message, why.StartAgain, why.IsRemoved) { ReplicaFailure = why.ReplicaFailure };
+        if (Settings.Placed is null || why?.ReplicaFailure is null) Session?.Failure = _localFailure;
+    }
+
+    /// <summary>Throws if the replica has stopped, so that no call waits for it.</summary>
+    public void ThrowIfStopped()
+    {
+        if (_localFailure is { } failure) throw failure();
+        if (Node.System.WhenTerminated.IsCompleted) throw new OperationCanceledException("the node's actor system has terminated");
+    }
+
+    /// <inheritdoc cref="Waiter.Ask{T}(IActorRef, object, CancellationToken)"/>
+    public Task<T?> Ask<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class =>
+        Node.Waiter.Ask<T>(actor, question, cancellation);
+
+    /// <summary>The supervisor, or one of its children.</summary>
+    public IActorRef Resolve(string child = "") =>
+        Node.System.Provider.ResolveActorRef($"{Node.System.Provider.RootPath}user/paxos/{Settings.Group}{child}");
+
+    public Task<RolesStatus?> AskRoles(CancellationToken cancellation) =>
+        Ask<RolesStatus>(IsHeld ? Resolve() : ActorRefs.Nobody, new GetRoles(), cancellation);
+
+    public Task<ReplicaStatus?> AskReplica(CancellationToken cancellation) =>
+        Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellation);
+
+    public Task<Seen?> AskSeen(CancellationToken cancellation) => Ask<Seen>(this[Introduction.Name], new GetSeen(), cancellation);
+
+    public Task<OthersProgress?> AskProgress(CancellationToken cancellation) =>
+        Ask<OthersProgress>(this["fetcher"], GetOthersProgress.Instance, cancellation);
+
+    /// <summary>
+    /// Whether this node's replica knows an active leader; null if it does not answer within a second. A leader that no quorum answers
+    /// steps down, so every node of a minority soon knows none.
+    /// </summary>
+    public async Task<bool?> HasLeader() =>
+        Replica is Nobody || _localFailure is not null ? false : (await AskReplica(default).ConfigureAwait(false))?.IsLed;
+
+    /// <summary>Makes a linearizable read that does not call the state machine.</summary>
+    /// <returns>Why it failed; null if it succeeded, so that this node has executed every write acknowledged before.</returns>
+    public async Task<string?> ProbeRead(CancellationToken cancellation)
+    {
+        var probe = new QueryRequest([new Query(1, Serializable: false, default) { IsProbe = true }]);
+        return (await Ask<QueryResponse>(Replica, probe, cancellation).ConfigureAwait(false))?.Results[0] switch
+        {
+            null => "a linearizable read was not answered within 1 s: this node is catching up, or no majority is reachable",
+            { Status: QueryStatus.Ok } => null,
+            var refused => $"a linearizable read was refused: {System.Text.Encoding.UTF8.GetString(refused.Result.Span)}",
+        };
+    }
+}

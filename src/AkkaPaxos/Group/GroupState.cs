@@ -1,0 +1,98 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Event;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.Node;
+
+internal enum GroupPhase
+{
+    /// <summary>The group runs, as far as its disk and its roles allow.</summary>
+    Running,
+
+    /// <summary>The node is replacing its disk, so the roles are stopping or have stopped.</summary>
+    Detached,
+
+    /// <summary>The placement has put the group on other nodes, so the roles are stopping or have stopped.</summary>
+    Released,
+
+    /// <summary>The node needs a new actor system, and transfers leadership first.</summary>
+    HandingOver,
+
+    /// <summary>The roles have stopped permanently in this actor system.</summary>
+    Stopped,
+}
+
+/// <summary>The state of a <see cref="GroupLifecycle"/>: its roles, and what it knows of its disk and of the other nodes.</summary>
+internal sealed class GroupState
+{
+    public const string DiskRole = "disk";
+
+    // The same fault may have hit the other nodes, and their reports of it take up to two checks to arrive.
+    public const int ChecksUntilConfirmed = 3;
+
+    private readonly GroupRuntime _group;
+    private readonly IGroupHost _host;
+
+    public GroupState(GroupRuntime group, IGroupHost host, ILoggingAdapter log)
+    {
+        (_group, _host, SlowCall) = (group, host, new SlowCallWatch(group.Settings.Group, log));
+        Roles = [.. group.Settings.Roles.Select(name => new NodeRole(name))];
+        Phase = group.Settings.Placed is null ? GroupPhase.Running : GroupPhase.Released;
+        UseDisk(group.Node.Stores);
+    }
+
+    public GroupPhase Phase { get; set; }
+    public NodeFailedException? WhyStopped { get; set; }
+    public List<NodeRole> Roles { get; }
+    public NodeRole Disk { get; } = new(DiskRole);
+    public NodeRole Handshake { get; } = new(Introduction.Name);
+    public NodeRole Mover { get; } = new(Placement.Mover.Name);
+    public SlowCallWatch SlowCall { get; }
+    public DroppedVotes Dropped { get; } = new();
+
+    // These belong to one disk.
+    public StoresSetup Stores { get; private set; }
+    public DiskGate Gate { get; private set; }
+    public ReplicaHealth Health { get; private set; }
+    public MemberVersions Versions { get; private set; }
+    public SkipAgreement Skips { get; private set; }
+
+    /// <summary>The consecutive checks, since a role last stopped, at which a majority of the other nodes was serving.</summary>
+    public int ServedChecks { get; set; }
+
+    /// <summary>Likewise, those at which at least one other node was serving.</summary>
+    public int FetchableChecks { get; set; }
+
+    /// <summary>Only for durations, which a step of the wall clock must not change.</summary>
+    public DateTimeOffset Now => DateTimeOffset.UnixEpoch + _group.Node.System.Scheduler.MonotonicClock;
+
+    public IEnumerable<NodeRole> RolesAndDisk => Roles.Prepend(Disk);
+
+    public IEnumerable<NodeRole> DiskUsers => RolesAndDisk.Append(Handshake).Append(Mover);
+
+    public NodeRole? Replica => this["replica"];
+
+    public NodeRole? this[string name] => Roles.Find(role => role.Name == name);
+
+    public StateFolder Folder => StateFolder.Of(Gate.Disk, Stores.Durability, _group.Settings.DataDirectory);
+
+    public StateMachineException? ApplyFailure =>
+        Replica is { IsRunning: false, IsOver: true, Cause: StateMachineException failure } ? failure : null;
+
+    public string? WhyDiskIsLost =>
+        RolesAndDisk.Where(r => r.AfterEnd == AfterEnd.NeedsEmptyDisk).Select(r => $"{r.Name}: {r.Problem}").FirstOrDefault();
+
+    /// <summary>Null unless the disk is useless to this node and every group can do without it.</summary>
+    public string? WhyDiskMayGo => !_group.Node.ServingPeers.InAllGroups ? null
+        : Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null);
+
+    [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Health), nameof(Versions), nameof(Skips))]
+    public void UseDisk(StoresSetup stores)
+    {
+        (Stores, Health, Versions, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), new(), 0, 0);
+        _group.Peers.Fence.Clear();
+        if (Replica is null) Skips.SetExecuted(1, []);
+        Gate = new DiskGate(_group.Settings, _group.Settings.Placed is null && stores.HasPredecessor && !_host.IsNewerThanDisk);
+    }
+}

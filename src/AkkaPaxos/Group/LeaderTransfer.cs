@@ -1,0 +1,79 @@
+using Akka.Actor;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Transfers a group's leadership, on request or before its roles stop.</summary>
+internal static class LeaderTransfer
+{
+    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MovePollInterval = TimeSpan.FromMilliseconds(20);
+    private const int PollsUntilResend = 25;
+
+    /// <inheritdoc cref="Paxos.MoveLeader"/>
+    public static async Task MoveLeader(this GroupRuntime group, NodeId node, CancellationToken cancellation = default)
+    {
+        if (group.Settings.Registry.Variant.IsSlotless) throw new ArgumentException("this protocol variant has no leader to move");
+        var members = group.Settings.Membership.Latest;
+        if (members.Find(node) is not { } member)
+            throw new ArgumentException($"node {node} is not a member; the members are {string.Join(", ", members.Ids)}");
+        if (!member.Votes)
+            throw new ArgumentException(
+                $"node {node} is a learner, and only a voter can lead; the voters are {string.Join(", ", members.Voters)}");
+        if (group.Settings.Membership.PriorityOf(node) == 0)
+            throw new ArgumentException($"node {node} never leads: its akkapaxos.leader.priority is 0");
+        for (var poll = 0; ; poll++)
+        {
+            group.ThrowIfStopped();
+            var replica = await group.AskReplica(cancellation).ConfigureAwait(false);
+            if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
+            if (poll % PollsUntilResend == 0 && replica is not null)
+                group.Peers.Leader(node).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
+            await group.Node.Waiter.Delay(MovePollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>If this node leads, transfers leadership to the reachable node that has executed most.</summary>
+    /// <returns>False if this node leads and has no successor.</returns>
+    public static async Task<bool> MakeWay(this GroupRuntime group, CancellationToken cancellation)
+    {
+        var self = group.Settings.NodeId;
+        if (await group.AskReplica(cancellation).ConfigureAwait(false) is not { IsLed: true } own || own.Ballot.Leader != self) return true;
+        var successor = await group.FindSuccessor(self, group.Settings.Membership.Latest, cancellation).ConfigureAwait(false);
+        if (successor != NodeId.None) await group.MoveLeader(successor, cancellation).ConfigureAwait(false);
+        return successor != NodeId.None;
+    }
+
+    /// <summary>
+    /// Transfers leadership before the roles stop, so that clients need not wait for an election. Gives up after a second.
+    /// </summary>
+    public static async Task HandOver(this GroupRuntime group)
+    {
+        if (group.Settings.Registry.WhySlotless is not null || !group.IsHeld) return;
+        using var timeout = group.Node.Waiter.CancelAfter(HandOverTimeout);
+        try
+        {
+            await group.MakeWay(timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or NodeFailedException or ArgumentException)
+        {
+            group.Node.System.Log.Warning("in group {0}, node {1} did not transfer leadership in time, so an election may follow",
+                group.Settings.Group, group.Settings.NodeId);
+        }
+    }
+
+    /// <summary>Of the reachable voters that may lead, now and in the next configuration, the most advanced one; or none.</summary>
+    public static async Task<NodeId> FindSuccessor(this GroupRuntime group, NodeId leader, Configuration next,
+        CancellationToken cancellation)
+    {
+        var (members, self) = (group.Settings.Membership, group.Settings.NodeId);
+        var seen = await group.AskSeen(cancellation).ConfigureAwait(false);
+        var others = await group.AskProgress(cancellation).ConfigureAwait(false);
+        return members.Latest.Voters.Intersect(seen?.Nodes ?? [self])
+            .Where(v => v != leader && next.HasVoter(v) && members.PriorityOf(v) > 0)
+            .OrderByDescending(v => v == self ? group.Ticks.SlotOut : others?.Peers.FirstOrDefault(p => p.From == v)?.SlotOut ?? 0)
+            .FirstOrDefault();
+    }
+}

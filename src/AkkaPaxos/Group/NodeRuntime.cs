@@ -1,0 +1,122 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>What the groups of one process share. A real node and a simulated one each supply the disk and the links.</summary>
+internal abstract class NodeRuntime
+{
+    private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Dictionary<string, GroupRuntime> _byName = [];
+
+    protected NodeRuntime(ExtendedActorSystem system, NodeSettings settings, Waiter waiter, ILoggingAdapter logger)
+    {
+        (System, Settings, Waiter, Logger) = (system, settings, waiter, logger);
+        ServingPeers = new ServingPeers(Settings.FixedGroups.Select(group => group.Group));
+        LivePeers = new LivePeers(WakeGroupsOf,
+            node => AllGroups.Any(group => group.IsHeld && group.Settings.Membership.Latest.Find(node) is not null));
+    }
+
+    public ExtendedActorSystem System { get; }
+
+    public NodeSettings Settings { get; }
+
+    public Waiter Waiter { get; }
+
+    public ILoggingAdapter Logger { get; }
+
+    /// <summary>The parent of all groups.</summary>
+    protected IActorRef Supervisor { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
+    public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>The other nodes that are running and reachable.</summary>
+    public LivePeers LivePeers { get; }
+
+    /// <summary>Whether the other nodes can do without this node's data.</summary>
+    public ServingPeers ServingPeers { get; }
+
+    /// <summary>Completes when any group has stopped in a way that a restart heals, even after its replica has.</summary>
+    public TaskCompletionSource<NodeFailedException> RestartNeeded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>See <see cref="Paxos.DiskLost"/>.</summary>
+    public TaskCompletionSource<string> DiskLost { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Why the node has not replaced its lost disk itself; null until it has found that it cannot.</summary>
+    public string? WhyRecoveryIsManual { get; set; }
+
+    /// <summary>Completes after <see cref="Stop"/>.</summary>
+    public Task<NodeFailedException> Stopped => _stopped.Task;
+
+    /// <summary>All configured groups. A placed one that is on other nodes only routes calls.</summary>
+    public IReadOnlyList<GroupRuntime> AllGroups
+    {
+        get;
+        protected set => (field, _byName) = (value, value.ToDictionary(group => group.Settings.Group));
+    } = [];
+
+    /// <summary>The groups that run on this node now.</summary>
+    public IReadOnlyList<GroupRuntime> Groups => [.. AllGroups.Where(group => group.IsHeld)];
+
+    /// <exception cref="ConfigurationException">There is no such group.</exception>
+    public GroupRuntime this[string group] => _byName.GetValueOrDefault(group)
+        ?? throw new SettingException("akkapaxos.groups", $"this node has no group \"{group}\": it has "
+            + string.Join(", ", AllGroups.Select(paxos => paxos.Settings.Group))
+            + (group == DefaultGroupName ? "; name one of them, or set akkapaxos.state-machine" : ""));
+
+    protected string DefaultGroupName => field ??= System.Settings.Config.GetString("akkapaxos.group");
+
+    /// <summary>What is known about the disk. Each disk has its own instance.</summary>
+    public abstract StoresSetup Stores { get; }
+
+    /// <summary>Why an operator must replace the disk; null if the node may do it.</summary>
+    public virtual string? WhyDiskIsUnmanaged => null;
+
+    /// <summary>Makes the next opening of the stores move their data aside.</summary>
+    /// <returns>Whether <see cref="ReopenStores"/> works. Otherwise the node needs a new actor system.</returns>
+    public abstract bool MarkDiskLost(string reason);
+
+    /// <summary>Closes the stores, which no role may be using, and opens them again.</summary>
+    public abstract Task ReopenStores(TimeSpan timeout);
+
+    /// <summary>Deletes the files that a group's state machine has kept on a disk.</summary>
+    public abstract void DeleteState(string group, DiskId disk);
+
+    /// <summary>The props of a group's <see cref="GroupSupervisor"/>.</summary>
+    public abstract Props SupervisorOf(GroupRuntime group);
+
+    protected void StartMonitor(int incarnation) => System.ActorOf(Props.Create(typeof(PeerMonitor),
+        new NodeHeartbeat(Settings.NodeId, incarnation), (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers)
+        .WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);
+
+    /// <summary>The node at an Akka address is probably down.</summary>
+    public virtual void ReportLost(string address)
+    {
+        foreach (var group in AllGroups) group.Peers.ReportLost(address);
+    }
+
+    /// <summary>Stops all groups for one reason.</summary>
+    public void Stop(NodeFailedException why)
+    {
+        if (_stopped.TrySetResult(why)) Supervisor.Tell(new StopGroup(why));
+    }
+
+    private void WakeGroupsOf(NodeId member)
+    {
+        foreach (var group in Groups)
+            if (group.Settings.Membership.Latest.Find(member) is not null) group.Ticks.Wake();
+    }
+
+    private IEnumerable<IActorRef> OtherMonitors()
+    {
+        HashSet<NodeId> found = [Settings.NodeId];
+        foreach (var group in Groups)
+            foreach (var member in group.Settings.Membership.Members)
+                if (found.Add(member.Id)) yield return group.Peers.Find(member.Id, PeerMonitor.Name);
+    }
+}

@@ -1,0 +1,34 @@
+using System.Diagnostics;
+using Akka.Actor;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>All waiting of the node's asynchronous operations, so that the simulator can run them in virtual time.</summary>
+internal class Waiter
+{
+    public static Waiter RealTime { get; } = new();
+
+    /// <summary>A monotonic clock.</summary>
+    public virtual TimeSpan Now => Stopwatch.GetElapsedTime(0);
+
+    public virtual Task Delay(TimeSpan time, CancellationToken cancellation) => Task.Delay(time, cancellation);
+
+    public virtual CancellationTokenSource CancelAfter(TimeSpan time) => new(time);
+
+    /// <exception cref="AskTimeoutException">The actor did not answer in time.</exception>
+    public virtual Task<T> Ask<T>(IActorRef actor, object question, TimeSpan timeout, CancellationToken cancellation) =>
+        actor.Ask<T>(question, timeout, cancellation);
+
+    /// <summary>Asks an actor of this node; null if there is none, or it does not answer within a second.</summary>
+    public async Task<T?> Ask<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class
+    {
+        try
+        {
+            return actor is Nobody ? null : await Ask<T>(actor, question, TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+}
