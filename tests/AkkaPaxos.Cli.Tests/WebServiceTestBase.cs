@@ -116,7 +116,8 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     {
         string?[] problems = [];
         return Eventually.Holds(async () => (problems = await Task.WhenAll(nodes.SelectMany(node => Paxos.GetAll(SystemOf(node)))
-                .Select(async group => (await group.Status()).NotReady ?? await group.ProbeRead(default)))).All(problem => problem is null),
+                .Select(async group => (await group.Status()).NotReady ?? await group.Runtime.ProbeRead(default))))
+                .All(problem => problem is null),
             () => string.Join("; ", problems));
     }
 

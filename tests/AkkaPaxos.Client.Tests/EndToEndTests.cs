@@ -50,7 +50,7 @@ public sealed class EndToEndTests
             }, patience.Token);
             Assert.Equal([large, large, large], answer.Kvs.Select(kv => kv.Value.ToStringUtf8()));
             // By which way: nodes count what goes by direct links.
-            Assert.Equal(links == "direct" && own == "direct", Paxos.Get(node).Traffic is { Messages: > 10 });
+            Assert.Equal(links == "direct" && own == "direct", Paxos.Get(node).Node.Direct?.Traffic is { Messages: > 10 });
         }
         finally
         {

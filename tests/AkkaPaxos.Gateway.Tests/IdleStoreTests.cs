@@ -32,7 +32,7 @@ public sealed class IdleStoreTests : IDisposable
 
     private async Task UntilQuiescent()
     {
-        while (!Node.Ticks.IsQuiescent) await Task.Delay(50, _deadline.Token);
+        while (!Node.Runtime.Ticks.IsQuiescent) await Task.Delay(50, _deadline.Token);
     }
 
     private async Task Submit(Operation operation) => await Node.Submit(KvOperations.Encode(operation), _deadline.Token);

@@ -89,6 +89,25 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
         Assert.All(cluster.Running, node => Assert.Equal(before.Cluster, node.Map?.Cluster));
     }
 
+    [Fact]
+    public void A_returning_group_waits_while_the_disk_is_replaced()
+    {
+        using var cluster = StartCluster();
+        var node = cluster.Running.First(node => node.Held.Contains("entities-1"));
+        var (group, state) = (node["entities-1"], node.States["entities-1"]);
+        Tell(new Node.ReleaseGroup("entities-1", null), new Node.DetachDisk(), new Node.HoldGroup("entities-1", null));
+        Assert.DoesNotContain(state.DiskUsers, role => role.IsRunning);
+
+        Tell(new Node.AttachDisk(node.Stores));
+        Assert.True(state.Disk.IsRunning);
+
+        void Tell(params object[] messages)
+        {
+            foreach (var message in messages) group.Resolve().Tell(message, Akka.Actor.ActorRefs.Nobody);
+            cluster.Driver.RunReady();
+        }
+    }
+
     private static PlacedCluster StartCluster()
     {
         var cluster = new PlacedCluster(1, new ClusterShape(Nodes: 6, Groups: 4, Protocol: ""), new SimulationSettings());

@@ -1,6 +1,7 @@
 using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
+using System.Text.RegularExpressions;
 using AkkaPaxos.Node;
 using ArchUnitNET.Domain;
 using ArchUnitNET.Loader;
@@ -13,9 +14,16 @@ namespace AkkaPaxos.Tests;
 /// </summary>
 public class DependencyTests
 {
+    private static readonly string[] Protocol = ["MultiPaxos", "MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Hocon"];
+    private static readonly string[] Network = ["Transport/Links", "Transport/Tls", "Threads"];
+    private static readonly string[] BelowGroup =
+    [
+        "Placement/Storage", "Peers", "Disks", "Settings", "Placement", "Loading", "Session", "Journal", "Storage", .. Network, .. Protocol,
+    ];
+
     /// <summary>
     /// Each folder with those that its types may use beside their own. All of these stand above it, so that the arrows run in no circle. A
-    /// folder within another one counts with the outer one.
+    /// folder within another one counts with the outer one, unless it is listed.
     /// </summary>
     private static readonly OrderedDictionary<string, string[]> Arrows = new()
     {
@@ -28,17 +36,20 @@ public class DependencyTests
         ["Transport/Tls"] = ["Hocon"],
         ["Transport/Wire"] = ["Consensus", "Storage"],
         ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Hocon"],
-        ["Roles"] = ["Transport/Wire", "StateMachine", "Consensus", "Hocon"],
-        ["Synod"] = ["Roles", "Transport/Wire", "Consensus", "Hocon"],
-        ["MultiPaxos"] = ["Roles", "Transport/Wire", "StateMachine", "Consensus"],
-        ["Client"] = ["Roles", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Hocon"],
-        ["Placement"] = ["Client", "MultiPaxos", "Roles", "Transport/Wire", "StateMachine", "Consensus", "Hocon"],
-        ["Node"] =
-        [
-            "Placement", "Client", "MultiPaxos", "Roles", "Transport/Links", "Transport/Tls", "Transport/Wire", "StateMachine", "Consensus",
-            "Journal", "Storage", "Threads", "Hocon",
-        ],
-        ["Typed"] = ["Node", "Client", "MultiPaxos", "Roles", "StateMachine", "Consensus", "Hocon"],
+        ["MultiPaxos/Shared"] = ["Transport/Wire", "StateMachine", "Consensus", "Hocon"],
+        ["Synod"] = ["MultiPaxos/Shared", "Transport/Wire", "Consensus", "Hocon"],
+        ["MultiPaxos"] = ["MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus"],
+        ["Session"] = ["MultiPaxos/Shared", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Hocon"],
+        ["Loading"] = [.. Protocol],
+        ["Placement"] = ["Session", .. Protocol],
+        ["Settings"] = ["Placement", "Loading", .. Network, .. Protocol],
+        ["Disks"] = ["Settings", "Placement", "Journal", "Storage", .. Protocol],
+        ["Peers"] = ["Disks", "Settings", "Placement", "Session", .. Network, .. Protocol],
+        ["Placement/Storage"] = ["Disks", "Settings", "Placement", "Storage", .. Network, .. Protocol],
+        ["Group"] = [.. BelowGroup],
+        ["Node"] = ["Group", .. BelowGroup],
+        ["Operations"] = ["Node", "Group", .. BelowGroup],
+        ["Api"] = ["Operations", "Node", "Group", .. BelowGroup],
     };
 
     // Of the portable PDB: the source files of a type without methods.
@@ -73,7 +84,29 @@ public class DependencyTests
         where use.Folder is "Consensus" or "StateMachine" && use.Target.FullName.StartsWith("Akka.", StringComparison.Ordinal)
         select $"{use.Type.FullName} uses {use.Target.FullName}");
 
-    private static string? FolderOf(IType type) => Folders.GetValueOrDefault(type.FullName.Split('+', '/')[0]);
+    [Fact]
+    public void No_subfolders_form_a_cycle()
+    {
+        var edges = Uses.Select(use => (From: PathOf(use.Type), To: PathOf(use.Target), Why: $"{use.Type.Name} uses {use.Target.Name}"))
+            .Where(edge => edge.To is not null && edge.To != edge.From).DistinctBy(edge => (edge.From, edge.To)).ToList();
+        Assert.Contains(edges, edge => edge is { From: "Disks/Identity", To: "Settings" });
+        while (edges.FindAll(e => edges.Exists(next => next.From == e.To) && edges.Exists(last => last.To == e.From)) is var inner
+            && inner.Count < edges.Count) edges = inner;
+        Assert.True(edges.Count == 0, string.Join('\n', edges));
+    }
+
+    [Fact]
+    public void No_file_of_the_roles_or_the_node_has_more_than_400_lines() => Assert.Empty(
+        from layer in Arrows.Keys.SkipWhile(layer => layer != "MultiPaxos")
+        from file in Directory.EnumerateFiles(Repository.PathOf("src", "AkkaPaxos", layer), "*.cs", SearchOption.AllDirectories)
+        where File.ReadLines(file).Count() > 400
+        select Path.GetFileName(file));
+
+    private static string? PathOf(IType type) => Folders.GetValueOrDefault(type.FullName.Split('+', '/')[0]);
+
+    private static string? FolderOf(IType type) =>
+        PathOf(type) is { } path
+            ? Arrows.Keys.Where(layer => $"{path}/".StartsWith($"{layer}/")).MaxBy(layer => layer.Length) ?? path : null;
 
     private static Dictionary<string, string> ReadFolders(string assembly)
     {
@@ -86,17 +119,19 @@ public class DependencyTests
             var type = types.GetTypeDefinition(handle);
             var space = types.GetString(type.Namespace);
             if (type.IsNested || !$"{space}.".StartsWith("AkkaPaxos.", StringComparison.Ordinal)) continue;
-            // The compiler notes the file of each method, and that of a type without any.
-            var file = type.GetMethods().Select(method => sources.GetMethodDebugInformation(method.ToDebugInformationHandle()).Document)
+            // The compiler notes the file of each method, and that of a type without any. An async method is in a nested type.
+            var file = type.GetMethods().Concat(type.GetNestedTypes().SelectMany(inner => types.GetTypeDefinition(inner).GetMethods()))
+                .Select(method => sources.GetMethodDebugInformation(method.ToDebugInformationHandle()).Document)
                 .Concat(sources.GetCustomDebugInformation(handle).Select(sources.GetCustomDebugInformation)
                     .Where(note => sources.GetGuid(note.Kind) == TypeDefinitionDocuments)
                     .Select(note => MetadataTokens.DocumentHandle(sources.GetBlobReader(note.Value).ReadCompressedInteger())))
                 .First(document => !document.IsNil);
-            var path = "/" + sources.GetString(sources.GetDocument(file).Name).Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
+            var path = sources.GetString(sources.GetDocument(file).Name).Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
+            path = Regex.Replace(path, @"^obj/.*?net\d+\.\d+/|/[^/]*$", ""); // generated code counts with its .proto file
             // What reads old data belongs to the folder whose data that is, which its namespace names.
-            path = path.Replace("/Upgrades/", $"/{space.Split('.').ElementAtOrDefault(1)}/");
-            folders.Add($"{space}.{types.GetString(type.Name)}",
-                Arrows.Keys.Where(folder => path.Contains($"/{folder}/")).MinBy(folder => path.IndexOf($"/{folder}/")) ?? path);
+            var name = types.GetString(type.Name);
+            if (path == "Upgrades") path = space != "AkkaPaxos.Node" ? space.Split('.')[1] : "Disks/Identity";
+            folders.Add($"{space}.{name}", path);
         }
         return folders;
     }

@@ -388,12 +388,12 @@ public sealed class IntroductionTests : RoleTestBase
     public void Who_takes_part_is_written_down_as_soon_as_the_node_knows_it()
     {
         var gate = new DiskGate(_settings, hasPredecessor: false);
-        gate.Pass(Founded, null, ActorRefs.Nobody, TestActor);
-        gate.Watch(TestActor);
+        gate.Pass(Founded);
         var since = Since(MemberOf(1, 1), MemberOf(2, 2));
         _settings.Membership.Learn(since);
-        gate.Pass(Next<MembersLearned>(), disk: TestActor, ActorRefs.Nobody, TestActor);
-        Assert.Same(since.Latest, Next<RecordMembers>().Configurations.Latest);
+        var step = Assert.IsType<GroupStep.ToRole>(Assert.Single(gate.Pass(new MembersLearned())));
+        Assert.Equal("disk", step.Role);
+        Assert.Same(since.Latest, Assert.IsType<RecordMembers>(step.Message).Configurations.Latest);
     }
 
     /// <summary>It votes up to the slot from which it is a member no more, and starts again before that.</summary>

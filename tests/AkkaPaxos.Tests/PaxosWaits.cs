@@ -28,7 +28,7 @@ internal static class PaxosWaits
     /// </summary>
     public static async Task RunChecks(this ActorSystem node)
     {
-        for (var check = 0; check <= GroupSupervisor.ChecksUntilConfirmed; check++)
+        for (var check = 0; check <= GroupState.ChecksUntilConfirmed; check++)
             foreach (var group in Paxos.GetAll(node))
             {
                 var supervisor = await node.ActorSelection($"/user/paxos/{group.Settings.Group}").ResolveOne(InTime);

@@ -12,7 +12,8 @@ public sealed class QuiescentNodeTests : GroupsTestBase
         for (var deadline = Soon; !await condition();) await Task.Delay(50, deadline);
     }
 
-    private static Task Quiesce(IEnumerable<Paxos> nodes) => Until(() => Task.FromResult(nodes.All(node => node.Ticks.IsQuiescent)));
+    private static Task Quiesce(IEnumerable<Paxos> nodes) =>
+        Until(() => Task.FromResult(nodes.All(node => node.Runtime.Ticks.IsQuiescent)));
 
     [Theory]
     [InlineData("direct")]

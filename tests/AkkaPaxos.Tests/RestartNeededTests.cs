@@ -11,13 +11,13 @@ public sealed class RestartNeededTests : FaultTestBase
         var paxos = await Start<Tally>($"akkapaxos.groups.other.state-machine = {NameOf<ExhaustedInApply>()}");
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => Submit(paxos, "five"));
         await paxos.Failed.WaitAsync(Soon);
-        Assert.Null(paxos.WhyRestartIsNeeded);
+        Assert.Null(paxos.Runtime.WhyRestartIsNeeded);
 
         var other = Paxos.Get(SystemOf(1), "other");
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => Submit(other, "5"));
         var failure = await other.Failed.WaitAsync(Soon);
         Assert.Equal((true, true, null), (failure.StartAgain, failure.NeedsNewProcess, failure.ReplicaFailure));
-        Assert.Contains("the replica of group other ran out of memory", paxos.WhyRestartIsNeeded);
+        Assert.Contains("the replica of group other ran out of memory", paxos.Runtime.WhyRestartIsNeeded);
     }
 
     [Trait("Circle", "outer")]
@@ -27,7 +27,7 @@ public sealed class RestartNeededTests : FaultTestBase
         var paxos = await Start<ExhaustedInSnapshot>();
         await Submit(paxos, "5");
         await Assert.ThrowsAsync<NodeFailedException>(() => paxos.SaveSnapshotAsync(Soon));
-        Assert.Contains("the snapshotter of group default ran out of memory", paxos.WhyRestartIsNeeded);
+        Assert.Contains("the snapshotter of group default ran out of memory", paxos.Runtime.WhyRestartIsNeeded);
         Assert.Equal("5", await Query(await Start<Tally>()));
     }
 
@@ -47,7 +47,7 @@ public sealed class RestartNeededTests : FaultTestBase
     {
         var paxos = await Start<Tally>();
         await Stop(1);
-        Assert.NotNull(paxos.WhyRestartIsNeeded);
+        Assert.NotNull(paxos.Runtime.WhyRestartIsNeeded);
     }
 
     public sealed class ExhaustedInApply : Tally

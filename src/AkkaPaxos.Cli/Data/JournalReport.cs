@@ -79,8 +79,7 @@ internal static class JournalReport
         {
             return system.Serialization.Deserialize(entry.Payload, entry.SerializerId, entry.Manifest);
         }
-        catch (Exception e)
-            when (e.GetBaseException().Message is var why && why.EndsWith(Wire.RoleJson.LoadAdvice, StringComparison.Ordinal))
+        catch (Exception e) when (e.GetBaseException() is { Message: var why } cause && cause.Data[Wire.RoleJson.LacksAssembly] is true)
         {
             throw new CliException($"entry {entry.SequenceNr} of {entry.PersistenceId} needs a class that is not loaded: {why}", 2);
         }

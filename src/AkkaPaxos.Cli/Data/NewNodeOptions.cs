@@ -83,7 +83,7 @@ internal sealed class NewNodeOptions
                 RevisionIncrement = parsed.GetValue(_revision),
                 EpochIncrement = parsed.GetValue(_epoch),
                 WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",
-                OpenStores = (config, node) => Stores.Open(config, node.Shared, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),
+                OpenStores = (config, node) => Stores.Open(config, node, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),
             };
             var (config, isAlone) = _node.Read(parsed, (config, isAlone) =>
             {

@@ -209,11 +209,12 @@ internal static class NodeCommand
                 gateway.ServeIn(system, settings.Group);
                 log.Info("listening at {0} for peers", settings.Address);
                 if (gateway.MetricsAddress is { } metrics) log.Info("listening at {0} for probes and metrics", metrics);
-                using var heap = new IdleHeap(() => paxos.Groups.All(group => group.Ticks.IsQuiescent));
+                using var heap = new IdleHeap(() => paxos.Groups.All(group => group.Runtime.Ticks.IsQuiescent));
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 var serving = Serve(paxos, gateway, etcd, log, ended.Token);
                 // If only the replica has stopped, the acceptor keeps voting.
-                List<Task> ends = [serving, paxos.RestartNeeded, paxos.Ended, system.WhenTerminated, WhenCancelled(cancel)];
+                var (restartNeeded, groupEnded) = (paxos.Node.RestartNeeded.Task, paxos.Runtime.Ended);
+                List<Task> ends = [serving, restartNeeded, groupEnded, system.WhenTerminated, WhenCancelled(cancel)];
                 var first = await Task.WhenAny(ends);
                 if (first == serving)
                 {
@@ -223,7 +224,7 @@ internal static class NodeCommand
                 }
                 await ended.CancelAsync();
                 await serving;
-                if (first == paxos.Ended || first == paxos.RestartNeeded)
+                if (first == groupEnded || first == restartNeeded)
                 {
                     var failed = await (Task<NodeFailedException>)first;
                     if (failed.IsRemoved) return Next.Exit;

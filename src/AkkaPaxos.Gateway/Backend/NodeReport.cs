@@ -140,7 +140,7 @@ public sealed record NodeReport(
         WithWarning(placement.Warning) with { HasPlacement = true, NotReady = NotReady ?? placement.NotReady };
 
     /// <summary>This report with one more warning; unchanged if that is null.</summary>
-    internal NodeReport WithWarning(string? warning) => this with { Warning = NodeStatus.JoinWarnings(Warning, warning) };
+    internal NodeReport WithWarning(string? warning) => this with { Warning = GroupProblems.Join(Warning, warning) };
 
     private static string? Text(DiskId disk) => disk == DiskId.None ? null : $"{disk}";
 }

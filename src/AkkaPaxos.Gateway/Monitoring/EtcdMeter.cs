@@ -36,7 +36,7 @@ internal sealed class EtcdMeter : IDisposable
         _handling = _meter.CreateHistogram<double>("grpc.server.handling", "s", "duration of unary calls");
         _syncs = _meter.CreateHistogram<double>("etcd.disk.wal.fsync.duration", "s", "duration of journal syncs");
         _group = backend.Groups is [var first, ..] ? first : null;
-        if (_group is not null) _group.JournalCommits.Timed += RecordSync;
+        if (_group is not null) Journal.JournalCommits.Of(_group.Node.System).Timed += RecordSync;
 
         var probes = new PeerProbes(_meter, backend);
         var status = new CachedReading<NodeReport>(async cancel =>
@@ -81,7 +81,7 @@ internal sealed class EtcdMeter : IDisposable
 
     public void Dispose()
     {
-        if (_group is not null) _group.JournalCommits.Timed -= RecordSync;
+        if (_group is not null) Journal.JournalCommits.Of(_group.Node.System).Timed -= RecordSync;
         _meter.Dispose();
     }
 

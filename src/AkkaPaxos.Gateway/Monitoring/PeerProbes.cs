@@ -28,7 +28,7 @@ internal sealed class PeerProbes(Meter meter, IKvBackend backend)
         foreach (var member in backend.Members.Members.Where(member => member.Id.Value != backend.Node))
         {
             _sinceLast = Stopwatch.StartNew();
-            _ = Probe(group.Provider, member.Address, new("To", $"{member.Id.Value:x}"));
+            _ = Probe(group.Node.System.Provider, member.Address, new("To", $"{member.Id.Value:x}"));
         }
     }
 

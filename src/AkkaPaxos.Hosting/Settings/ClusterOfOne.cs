@@ -71,13 +71,13 @@ internal static class ClusterOfOne
         try
         {
             // Until the node has read its disk, the members are the configured ones.
-            while (!LacksSettings() && await group.ProbeRead(stopping).ConfigureAwait(false) is not null)
+            while (!LacksSettings() && await group.Runtime.ProbeRead(stopping).ConfigureAwait(false) is not null)
             {
                 if (group.Failed.IsCompleted) return;
                 await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
             }
             if (LacksSettings())
-                group.Fail(new NodeFailedException("AkkaPaxos:NodeId and AkkaPaxos:Members are not set, but its data belongs to a cluster "
+                group.Runtime.Fail(new("AkkaPaxos:NodeId and AkkaPaxos:Members are not set, but its data belongs to a cluster "
                     + $"of the nodes {string.Join(", ", settings.Membership.Latest.Ids)}; set them"));
             if (isAlone || settings.Membership.Latest.Find(settings.NodeId) is not { } self || HasHost(self.Address)) return;
             await group.Reconfigure([new(MemberChangeKind.Update, self.Id, settings.Address)], cancellation: stopping)

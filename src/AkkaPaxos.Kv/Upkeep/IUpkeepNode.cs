@@ -53,11 +53,11 @@ public sealed class PaxosUpkeepNode(Paxos paxos) : IUpkeepNode
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
         paxos.Query(query, serializable, cancel);
 
-    TickSource? IUpkeepNode.Ticks => paxos.Ticks;
+    TickSource? IUpkeepNode.Ticks => paxos.Runtime.Ticks;
 
     // A node without a replica has no store.
     void IUpkeepNode.Warn(string message)
     {
-        if (paxos.Settings.Roles.Contains("replica")) paxos.Logger.Warning("node {0}: {1}", paxos.Settings.NodeId, message);
+        if (paxos.Settings.Roles.Contains("replica")) paxos.Runtime.Logger.Warning("node {0}: {1}", paxos.Settings.NodeId, message);
     }
 }

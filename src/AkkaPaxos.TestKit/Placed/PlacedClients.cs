@@ -63,7 +63,8 @@ internal sealed class PlacedClients(PlacementObserver observer)
             if (answer is null)
             {
                 history.Info($"call {number}");
-                var isExpected = kind == CallKind.Read ? node.Cluster.Faults.Counts.ContainsKey("threw-in-query")
+                var isExpected = kind == CallKind.Read
+                    ? node.Cluster.Faults.Counts.Keys.Any(fault => fault is "threw-in-query" or "failed-query")
                     : node.Cluster.PoisonOf(group).Contains(HistoryOf(group).Entries[call]);
                 if (!isExpected) observer.Violated("failure", $"a call of {node.Machine} to group {group} failed");
             }

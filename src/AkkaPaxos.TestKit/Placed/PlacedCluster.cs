@@ -127,7 +127,8 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
     {
         foreach (var node in Running.ToList())
             foreach (var group in node.Held.ToList())
-                Note($"{node.Machine} has {group} " + (node.Life.Ask($"{group}.replica", GetReplicaStatus.Instance) is [ReplicaStatus replica]
+                Note($"{node.Machine} has {group} " + (node.Life.Ask($"{group}.replica", GetReplicaStatus.Instance)
+                    is [ReplicaStatus replica]
                     ? $"at slot {replica.SlotOut}, ballot {replica.Ballot}{(replica.IsLed ? "" : ", no leader")}" : "without a replica"));
     }
 

@@ -140,7 +140,7 @@ public sealed class TypedFaultTests : ReleaseTestBase
         await Run(1);
         var encoder = new Driver<Open>(Create());
         Command[] batch = [.. ((int[])[1, 1, 2, 3]).Select((number, i) => new Command(1, 100 + i, 1, encoder.Encode(new Ring(number))))];
-        paxos.Peers.Replica(new NodeId(1)).Tell(new MultiPaxos.Request(batch), Akka.Actor.ActorRefs.Nobody);
+        paxos.Runtime.Peers.Replica(new NodeId(1)).Tell(new MultiPaxos.Request(batch), Akka.Actor.ActorRefs.Nobody);
         await paxos.SkipOperationAsync((await paxos.Until(status => status.FailedSlot is not null)).FailedSlot!.Value, Soon);
         Assert.Equal([3], rung);
     }

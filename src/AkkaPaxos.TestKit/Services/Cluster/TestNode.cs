@@ -102,8 +102,8 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
 
     /// <summary>Null if the node votes and has executed every acknowledged command.</summary>
     internal async Task<string?> WhyNotServingAsync(CancellationToken cancellationToken) =>
-        ((await Group.Status(cancellationToken).ConfigureAwait(false)).NotReady
-            ?? await Group.ProbeRead(cancellationToken).ConfigureAwait(false)) is { } why ? $"node {Id} does not serve: {why}" : null;
+        (await Readiness.ExamineAsync(Group.Runtime, cancellationToken).ConfigureAwait(false)).NotReady is { } why
+            ? $"node {Id} does not serve: {why}" : null;
 
     private ObservedMachine Observe(ReplicatedStateMachine machine)
     {

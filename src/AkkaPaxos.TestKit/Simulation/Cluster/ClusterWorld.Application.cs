@@ -91,10 +91,19 @@ internal abstract partial class ClusterWorld
                     catch (Exception e) when (e is PaxosException or OperationCanceledException)
                     {
                         Faults.Count("failed-skip");
+                        FollowAdvice(e.Message);
                     }
                     asked.Remove(process);
                 });
     });
+
+    // A member with damaged files or a new disk cannot report what it has executed.
+    private void FollowAdvice(string refusal)
+    {
+        if (Processes.FirstOrDefault(p => refusal.Contains($"stop it and name it as absent (--absent {p.Id})")) is not { } silent) return;
+        Crash(silent.Name);
+        RestartAfter(silent.Life.Node, TimeSpan.FromSeconds(15));
+    }
 
     // Gives one node or all of them a faulty release. After a while each is restarted with the correct one.
     private bool Deploy(string group, Func<string, ApplicationFaults.Release?> releaseOf, SeededChance chance)

@@ -196,7 +196,9 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     private void Run(Func<Task> operation) => operation().ContinueWith(task => Verdict.Violated("failure", $"{task.Exception}"), default,
         TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 
-    protected void RestartLater(SimulatedNode node, ref SeededChance chance) => Faults.After(Settings.Downtime * chance.NextDouble(), () =>
+    protected void RestartLater(SimulatedNode node, ref SeededChance chance) => RestartAfter(node, Settings.Downtime * chance.NextDouble());
+
+    protected void RestartAfter(SimulatedNode node, TimeSpan downtime) => Faults.After(downtime, () =>
     {
         if (node.Current is null && MayStart(node.Name)) Restart(node.Name);
     });

@@ -93,10 +93,7 @@ internal sealed partial class MemberCluster
         if (why.IsRemoved && MayStart(node.Name)) return; // its other groups continue
         // An operator starts the node again, and may have added it to the members meanwhile.
         Crash(node, ref chance);
-        Faults.After(TimeSpan.FromSeconds(_groups.Count > 1 ? 0 : 1 + chance.NextDouble()), () =>
-        {
-            if (node.Current is null && MayStart(node.Name)) Restart(node.Name);
-        });
+        RestartAfter(node, TimeSpan.FromSeconds(_groups.Count > 1 ? 0 : 1 + chance.NextDouble()));
     }
 
     // The operator who adds the node to the group again also restarts it with that group. Until then no node finds the others through it,

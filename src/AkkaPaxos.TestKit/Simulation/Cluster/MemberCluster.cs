@@ -166,7 +166,9 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     private bool IsQuiet(SimulatedGroup group)
     {
-        if (!group.Observer.CanDecide) return true;
+        // A node keeps an outdated disk for as long as any of its groups lacks a majority without it.
+        if (!group.Observer.CanDecide
+            || (_groups.Exists(g => !g.Observer.CanDecide) && Members.Exists(n => group.Observer.IsRolledBack(n.Name)))) return true;
         if (group.Clients.Open.Values.Any(open => open > 0) || !group.Observer.IsWhole) return false;
         if (Processes.Any(process => process.AllGroups[0].IsStopping)) return false;
         var slots = SlotsOut(group);

@@ -20,8 +20,8 @@ namespace AkkaPaxos.Wire;
 /// </summary>
 internal partial class RoleJson : NewtonSoftJsonSerializer
 {
-    /// <summary>Ends the message of an exception for JSON that is intact, but names an assembly that is not loaded.</summary>
-    public const string LoadAdvice = "Load it with --load FILE.dll or akkapaxos.load.";
+    /// <summary>A key of <see cref="Exception.Data"/>: true if the JSON is intact, but names an assembly that is not loaded.</summary>
+    public const string LacksAssembly = "AkkaPaxos.LacksAssembly";
 
     /// <summary>The constructor that Akka calls.</summary>
     public RoleJson(ExtendedActorSystem system, Config config) : base(system, config)
@@ -78,8 +78,9 @@ internal partial class RoleJson : NewtonSoftJsonSerializer
     {
         var why = cause.GetBaseException().Message.ReplaceLineEndings(" ").Trim();
         // Json.NET has no exception type for a missing assembly.
-        var advice = why.StartsWith("Could not load", StringComparison.Ordinal) ? $" {LoadAdvice}" : "";
-        return new($"{what} as JSON, the default for messages without their own serializer: {why}{advice}");
+        var message = $"{what} as JSON, the default for messages without their own serializer: {why}";
+        if (!why.StartsWith("Could not load", StringComparison.Ordinal)) return new(message);
+        return new($"{message} Load it with --load FILE.dll or akkapaxos.load.") { Data = { [LacksAssembly] = true } };
     }
 
     // The list is replaced, because other threads may be reading it.
