@@ -48,8 +48,10 @@ public sealed class SimulatedClusterTests
             "S2", "U1", "U2", "linearizability", "history"];
         Assert.All(invariants, i => Assert.True(campaign.Checks.GetValueOrDefault(i) > 0, $"{i} was never checked"));
         // A torn write needs a crash in the middle of a large one, and a storage error needs files: FaultTests has both.
+        // Damaged files and poison operations occur only in runs that focus on repairs: NodeRepairTests has those.
+        string[] elsewhere = ["clock-drift", "focus", "torn-write", "storage-error", "damaged-files", "poison"];
         Assert.All(
-            SimulationCase.FaultKinds.Except(["clock-drift", "focus", "torn-write", "storage-error"]).Append("failed-write"),
+            SimulationCase.FaultKinds.Except(elsewhere).Append("failed-write"),
             f => Assert.True(campaign.Faults.GetValueOrDefault(f) > 0, $"{f} never happened"));
     }
 
