@@ -1,4 +1,5 @@
 using System.Collections;
+using System.ComponentModel;
 using System.Text;
 using Akka.Configuration;
 using AkkaPaxos.Hocon;
@@ -20,6 +21,7 @@ public sealed class HoconFileException : Exception
 /// and no includes, substitutions or comments.
 /// </summary>
 /// <remarks>Akka.NET trims every string, and treats "null" as no value, even in quotes.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconFile
 {
     private const string Ours = "akkapaxos";

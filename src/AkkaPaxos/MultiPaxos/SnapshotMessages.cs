@@ -57,6 +57,7 @@ public sealed record Progress(
 /// <summary>The checksum of a replica's state before a slot is executed, which is equal on all replicas (R3).</summary>
 /// <param name="Slot">The slot; 0: none.</param>
 /// <param name="Checksum">The state's checksum.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StateChecksum(long Slot, ulong Checksum)
 {
     /// <summary>The digest at that slot.</summary>
@@ -135,10 +136,12 @@ internal sealed record TransferEnded : INodeMessage;
 /// <summary>Snapshotter to the local fetcher: this much of a peer's snapshot is on disk.</summary>
 /// <param name="Slot">The snapshot's.</param>
 /// <param name="Bytes">The bytes saved; the full size only once the snapshot is complete and the replica is notified.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotKept(long Slot, long Bytes) : INodeMessage;
 
 /// <summary>Replica to the local fetcher: the fetched decisions are executed, as far as possible.</summary>
 /// <param name="SlotOut">The lowest slot that is not executed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CaughtUp(long SlotOut) : INodeMessage;
 
 /// <summary>Replica to the acceptor beside it: these slots are decided.</summary>
@@ -191,6 +194,7 @@ internal sealed record Recalled(long FromSlot, IReadOnlyList<Decision> Entries) 
 }
 
 /// <summary>Replica to the local snapshotter: requests the saved state. The reply is <see cref="RestoreFrom"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetState : INodeMessage
 {
     /// <summary>The one there is.</summary>
@@ -203,9 +207,11 @@ public sealed record RestoreFrom(SnapshotOffer? Snapshot) : INodeMessage;
 
 /// <summary>Snapshotter to the local replica: the requested chunk cannot be read.</summary>
 /// <param name="Cause">Why.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotUnread(Exception Cause) : INodeMessage;
 
 /// <summary>Snapshotter to the local replica: a snapshot is due. The reply is <see cref="CapturedState"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CaptureState : INodeMessage
 {
     /// <summary>For this node: an application with files of its own keeps its part there.</summary>
@@ -224,6 +230,7 @@ public sealed record CaptureState : INodeMessage
 /// <summary>
 /// To a replica on the same node: give me your state, to be kept elsewhere. It answers with a <see cref="CapturedState"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetSnapshot : INodeMessage
 {
     /// <summary>The one there is.</summary>
@@ -238,6 +245,7 @@ internal sealed record NotCaptured : INodeMessage;
 /// <param name="Encode">
 /// Encodes the state in parts (<see cref="StateMachine.ReplicatedState.Snapshot"/>). Call it once, on any thread.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory<byte>>> Encode) : INodeMessage
 {
     /// <summary>
@@ -254,6 +262,7 @@ public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory
 /// from it.
 /// </summary>
 /// <param name="SlotOut">Every slot below is in the snapshot.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotSaved(long SlotOut) : INodeMessage;
 
 /// <summary>Snapshotter to the local acceptor: the snapshots of a quorum cover every lower slot, so those pvalues can be dropped.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Reflection.Metadata;
 using Akka.Actor;
@@ -11,6 +12,7 @@ namespace AkkaPaxos.Node;
 /// Maps each role to its class, as configured in <c>akkapaxos.role</c>, so that an experiment can add or replace roles. A role's class is
 /// an actor with a public constructor that takes a <see cref="RoleContext"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleRegistry
 {
     private static readonly (string Name, Type Class)[] Standard =

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace AkkaPaxos.StateMachine;
@@ -6,6 +7,7 @@ namespace AkkaPaxos.StateMachine;
 /// A state machine whose snapshot is a single byte array, as in release b0876f8. An <see cref="IStateMachine"/> implements one of the two
 /// <c>Snapshot</c> methods.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStateInOnePart
 {
     /// <summary>Captures the current state for later encoding: <see cref="IStateMachine.Snapshot"/> for a small state.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Consensus;
@@ -9,6 +10,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// failing it, so the supervisor would not learn why.
 /// </summary>
 /// <param name="Cause">Why.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryFailed(Exception Cause) : INodeMessage;
 
 /// <summary>
@@ -16,6 +18,7 @@ public sealed record RecoveryFailed(Exception Cause) : INodeMessage;
 /// intact, and the role can restart at once; see <see cref="RoleContext.WritesAfter"/>.
 /// </summary>
 /// <param name="Cause">Why.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteFailed(Exception Cause) : INodeMessage;
 
 /// <summary>

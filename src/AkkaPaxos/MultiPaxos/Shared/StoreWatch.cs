@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
 /// The health of a role's journal and snapshot store. The role records its pending calls here, and the node checks their age, because a
 /// call that hangs raises no error.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoreWatch
 {
     private const string Reading = "the store being read for recovery";

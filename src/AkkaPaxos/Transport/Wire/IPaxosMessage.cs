@@ -1,12 +1,15 @@
+using System.ComponentModel;
 using System.Runtime.Serialization;
 using Akka.Actor;
 
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>Marks a message that can be sent between nodes. reference.conf binds it to <see cref="Wire.PaxosSerializer"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPaxosMessage;
 
 /// <summary>Marks a role's journal event or snapshot. <see cref="Wire.PaxosSerializer"/> writes it with a checksum.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPaxosRecord;
 
 /// <summary>
