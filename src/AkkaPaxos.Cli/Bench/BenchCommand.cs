@@ -44,12 +44,8 @@ internal static class BenchCommand
     public static Command Create(Terminal terminal)
     {
         var endpointOptions = new EndpointOptions();
-        var contacts = new Option<string?>("--contact-points")
-        {
-            Description =
-                "Comma-separated Akka addresses; operations are sent to the first. Default: the addresses of the nodes in --endpoints.",
-            HelpName = "akka.tcp://akkapaxos@host:port,...",
-        };
+        var contacts = CliOption.Text("--contact-points", "akka.tcp://akkapaxos@host:port,...",
+            "Comma-separated Akka addresses; operations are sent to the first. Default: the addresses of the nodes in --endpoints.");
         var targetLeader = new Option<bool>("--target-leader")
         {
             Description = "Send operations to the leader instead of the first of --endpoints."
@@ -133,7 +129,7 @@ internal static class BenchCommand
     }
 
     private static Option<int> Number(string name, string description, string unit, int value, int min, int max) =>
-        Parsers.InRange(new Option<int>(name) { Description = description, HelpName = unit, DefaultValueFactory = _ => value }, min, max);
+        Parsers.InRange(CliOption.Of<int>(name, unit, description, defaultValue: value), min, max);
 
     private static async Task<(string[] Nodes, BenchDurability Durability, string Links)> Discover(
         EndpointOptions options, ParseResult parsed, bool leaderFirst, CancellationToken cancel)

@@ -16,23 +16,11 @@ internal static partial class CertificatesCommand
             Description = "The output directory, created if missing. Each certificate is written as NAME.crt and NAME.key.",
             HelpName = "FOLDER"
         };
-        var nodes = new Option<string[]>("--node")
-        {
-            Description = "Create a node certificate for these host names and IP addresses. May be repeated. "
-                + $"Default without --client: node={ThisMachine}, and a client certificate for root.",
-            HelpName = "NAME=host,...",
-        };
-        var users = new Option<string[]>("--client")
-        {
-            Description = "Create a certificate that identifies this user to nodes. May be repeated.",
-            HelpName = "USER"
-        };
-        var days = new Option<int>("--days")
-        {
-            Description = "How many days the certificates are valid.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 365
-        };
+        var nodes = CliOption.Of<string[]>("--node", "NAME=host,...",
+            "Create a node certificate for these host names and IP addresses. May be repeated. "
+            + $"Default without --client: node={ThisMachine}, and a client certificate for root.");
+        var users = CliOption.Of<string[]>("--client", "USER", "Create a certificate that identifies this user to nodes. May be repeated.");
+        var days = CliOption.Of<int>("--days", "N", "How many days the certificates are valid.", defaultValue: 365);
         days.Validators.Add(r =>
         {
             if (r.Tokens is [var given] && !(int.TryParse(given.Value, out var n) && n is >= 1 and <= 3650))

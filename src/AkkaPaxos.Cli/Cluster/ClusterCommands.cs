@@ -11,12 +11,8 @@ internal static class ClusterCommands
 {
     private const int Keys = 1000;
 
-    private static readonly Option<TimeSpan?> TimeoutOption = new("--timeout")
-    {
-        Description = "How long to wait for a leader, and for the nodes to agree. Default: 60s.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    private static readonly Option<TimeSpan?> TimeoutOption = CliOption.Duration("--timeout",
+        "How long to wait for a leader, and for the nodes to agree. Default: 60s.");
 
     private static readonly Option<string> DirectoryOption = new("--directory")
     {
@@ -36,11 +32,8 @@ internal static class ClusterCommands
         Description = "Use TLS between nodes and for clients, with generated certificates."
     };
 
-    private static readonly Option<string[]> SetOption = new("--set")
-    {
-        Description = "Override a setting on every node, such as akkapaxos.window=128. May be repeated.",
-        HelpName = "key=value"
-    };
+    private static readonly Option<string[]> SetOption = CliOption.Of<string[]>("--set", "key=value",
+        "Override a setting on every node, such as akkapaxos.window=128. May be repeated.");
 
     private static readonly LoadOption Load = new();
 

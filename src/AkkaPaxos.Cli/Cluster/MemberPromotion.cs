@@ -18,12 +18,8 @@ internal sealed class MemberPromotion(Terminal terminal, Endpoints endpoints, ui
     private string _reason = "";
 
     /// <summary>The option for how long to wait for the node.</summary>
-    public static Option<TimeSpan?> Timeout() => new("--timeout")
-    {
-        Description = "How long to wait for the node to catch up. Default: 10m.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    public static Option<TimeSpan?> Timeout() => CliOption.Duration("--timeout",
+        "How long to wait for the node to catch up. Default: 10m.");
 
     /// <summary>Whether a membership change that failed may succeed later.</summary>
     public static bool IsTemporary(CliException e) => e.Code == RefusalCode.None

@@ -35,16 +35,10 @@ internal static class PlacementCommands
         };
     }
 
-    private static Command Posting(Terminal terminal, Func<ParseResult, string> route, Command command)
-    {
-        var options = new EndpointOptions();
-        options.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+    private static Command Posting(Terminal terminal, Func<ParseResult, string> route, Command command) =>
+        new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = options.Open(parsed);
             var changed = await endpoints.ForSlowRequest(endpoints.All).WriteJson<PlacementChanged>($"/placement/{route(parsed)}", cancel);
             terminal.Text.WriteLine(Program.OneLine(changed.Message));
         });
-        return command;
-    }
 }

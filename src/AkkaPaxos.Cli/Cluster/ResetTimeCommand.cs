@@ -7,17 +7,14 @@ internal static class ResetTimeCommand
 {
     public static Command Create(Terminal terminal)
     {
-        var options = new EndpointOptions();
         var command = new Command("reset-time", """
             Sets a log time that is in the future back to the clocks.
             Correct all clocks first. It applies to every running group of each endpoint.
             Timers that were given a delay at the wrong time start again. Times that the
             application has stored remain.
             """);
-        options.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = options.Open(parsed);
             List<string> failures = [];
             foreach (var endpoint in endpoints.All)
             {
@@ -36,6 +33,5 @@ internal static class ResetTimeCommand
             }
             if (failures.Count > 0) throw new CliException(string.Join("; ", failures));
         });
-        return command;
     }
 }

@@ -9,18 +9,14 @@ internal static class SkipCommand
 {
     public static Command Create(Terminal terminal)
     {
-        var options = new EndpointOptions(withGroup: true);
         var slot = new Argument<long>("slot")
         {
             Description = "The slot in which the state machine threw, as `akkapaxos status` reports it.",
             HelpName = "SLOT",
         };
-        var absent = new Option<uint[]>("--absent")
-        {
-            Description = "Skip although this member is unreachable; repeat the option for several. Use it only if the member cannot have "
-                + "executed the operation, or the writes that it acknowledged since are lost.",
-            HelpName = "NODE",
-        };
+        var absent = CliOption.Of<uint[]>("--absent", "NODE",
+            "Skip although this member is unreachable; repeat the option for several. Use it only if the member cannot have "
+            + "executed the operation, or the writes that it acknowledged since are lost.");
         var command = new Command("skip", """
             Skips an operation that has stopped a state machine.
 
@@ -28,17 +24,14 @@ internal static class SkipCommand
             The log records the skip. Prefer to deploy a state machine that handles the
             operation. --group is needed only if several groups stopped in that slot.
             """) { slot, absent };
-        options.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions(withGroup: true).Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = options.Open(parsed);
             var number = parsed.GetRequiredValue(slot);
             var (group, stopped) = await FindStopped(endpoints, number, cancel);
             var path = $"/skip?slot={number}{string.Concat((parsed.GetValue(absent) ?? []).Select(node => $"&absent={node}"))}";
             await endpoints.In(group).ForSlowRequest(stopped).Write<Empty>(path, new Empty(), cancel);
             terminal.Text.WriteLine($"the operation in slot {number} of group {group} was skipped");
         });
-        return command;
     }
 
     /// <summary>The group that has stopped in a slot, and the endpoints at which it has. Only these know the operation.</summary>

@@ -18,8 +18,8 @@ internal static partial class JournalDump
 
     public static Command Create(Terminal terminal)
     {
-        var group = new Option<string?>("--group") { Description = "The group, if the node has several.", HelpName = "NAME" };
-        var from = new Option<long>("--from") { Description = "The first slot. Default: the oldest retained slot.", HelpName = "SLOT" };
+        var group = CliOption.Text("--group", "NAME", "The group, if the node has several.");
+        var from = CliOption.Of<long>("--from", "SLOT", "The first slot. Default: the oldest retained slot.");
         var kv = new Option<bool>("--kv") { Description = "Print operations as key-value requests instead of base64." };
         var command = JournalReport.Create("dump", """
             Prints the log in a node's journal, one JSON line per slot.

@@ -10,47 +10,28 @@ internal sealed class NewNodeOptions
 
     private readonly NodeOptions _node = new();
 
-    private readonly Option<string[]> _groups = new("--group")
-    {
-        Description = "Only this group; the others start empty. May be repeated. Default: all groups.",
-        HelpName = "NAME",
-    };
+    private readonly Option<string[]> _groups = CliOption.Of<string[]>("--group", "NAME",
+        "Only this group; the others start empty. May be repeated. Default: all groups.");
 
-    private readonly Option<string> _backup = new("--backup")
-    {
-        Description = "An earlier backup, for the groups that the source lacks.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string> _backup = CliOption.Of<string>("--backup", "FILE",
+        "An earlier backup, for the groups that the source lacks.");
 
-    private readonly Option<string[]> _rolledBack = new("--roll-back")
-    {
-        Description = "Take this group from --backup even if the source has it. May be repeated.",
-        HelpName = "NAME",
-    };
+    private readonly Option<string[]> _rolledBack = CliOption.Of<string[]>("--roll-back", "NAME",
+        "Take this group from --backup even if the source has it. May be repeated.");
 
-    private readonly Option<long> _revision = new("--bump-revision")
-    {
-        Description =
-            "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
-            + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
-            + "the old cluster remains.",
-        HelpName = "N",
-        DefaultValueFactory = _ => Defaults.RevisionIncrement,
-    };
+    private readonly Option<long> _revision = CliOption.Of<long>("--bump-revision", "N",
+        "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
+        + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
+        + "the old cluster remains.", defaultValue: Defaults.RevisionIncrement);
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {
         Description = "Accepted for compatibility with etcd. History is always compacted when the revision is raised.",
     };
 
-    private readonly Option<long> _epoch = new("--bump-epoch")
-    {
-        Description =
-            "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
-            + "node, and a larger one if a cluster has already been started from this state.",
-        HelpName = "N",
-        DefaultValueFactory = _ => Defaults.EpochIncrement,
-    };
+    private readonly Option<long> _epoch = CliOption.Of<long>("--bump-epoch", "N",
+        "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
+        + "node, and a larger one if a cluster has already been started from this state.", defaultValue: Defaults.EpochIncrement);
 
     /// <summary>Gives a command these options, and makes it call the library.</summary>
     /// <param name="command">The command.</param>

@@ -8,19 +8,13 @@ namespace AkkaPaxos.Cli;
 /// <summary>The options that name the node whose data a command works on. They are read as <c>akkapaxos node</c> reads them.</summary>
 internal sealed class NodeOptions
 {
-    private readonly Option<string?> _file = new("--config")
-    {
-        Description = "The node's configuration file. AKKAPAXOS__* environment variables override it, or can be used instead.",
-        HelpName = "FILE"
-    };
+    private readonly Option<string?> _file = CliOption.Text("--config", "FILE",
+        "The node's configuration file. AKKAPAXOS__* environment variables override it, or can be used instead.");
 
-    private readonly Option<string[]> _set = new("--set") { Description = "Override a setting. May be repeated.", HelpName = "key=value" };
+    private readonly Option<string[]> _set = CliOption.Of<string[]>("--set", "key=value", "Override a setting. May be repeated.");
 
-    private readonly Option<string?> _folder = new("--data-directory")
-    {
-        Description = "The node's data directory. Default: its akkapaxos.data-directory setting.",
-        HelpName = "FOLDER"
-    };
+    private readonly Option<string?> _folder = CliOption.Text("--data-directory", "FOLDER",
+        "The node's data directory. Default: its akkapaxos.data-directory setting.");
 
     private readonly LoadOption _load = new();
 

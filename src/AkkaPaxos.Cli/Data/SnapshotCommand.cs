@@ -33,7 +33,6 @@ internal static class SnapshotCommand
     private static Command Save(Terminal terminal)
     {
         var file = File("The file to write. An existing file is replaced once the new one is complete.");
-        var endpointOptions = new EndpointOptions(withGroup: true);
         var command = new Command("save", """
             Saves the state of a running cluster to a file.
 
@@ -48,15 +47,12 @@ internal static class SnapshotCommand
         {
             file,
         };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions(withGroup: true).Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             var (path, route) = (parsed.GetRequiredValue(file), "");
             try
             {
                 await Download(path, async () => route = await RouteOf(endpoints, cancel));
-                return 0;
             }
             // Only now, because any endpoint may have had all groups.
             catch (CliException e) when (route == "/backup" && e.Message.Contains("cannot back up group", StringComparison.Ordinal))
@@ -79,7 +75,6 @@ internal static class SnapshotCommand
                 return backup;
             }
         });
-        return command;
     }
 
     // A lone key-value store is saved in the format that earlier releases serve and restore. If no endpoint says what it is, only /backup

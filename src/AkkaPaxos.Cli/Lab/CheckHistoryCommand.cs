@@ -27,17 +27,8 @@ internal static class CheckHistoryCommand
             HelpName = "MODEL",
             Required = true,
         };
-        var time = new Option<double>("--time")
-        {
-            Description = "The timeout, in seconds.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => 60,
-        };
-        var html = new Option<string?>("--html")
-        {
-            Description = "Also write the result as an HTML page, with a chart of any violation.",
-            HelpName = "FILE",
-        };
+        var time = CliOption.Of<double>("--time", "SECONDS", "The timeout, in seconds.", defaultValue: 60);
+        var html = CliOption.Text("--html", "FILE", "Also write the result as an HTML page, with a chart of any violation.");
         var command = new Command("check-history", """
             Checks whether a client history is linearizable.
 

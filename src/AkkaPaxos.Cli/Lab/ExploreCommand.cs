@@ -17,24 +17,18 @@ internal static class ExploreCommand
             Description = "A single-decree Paxos or Multi-Paxos scenario file. The search starts after its last command.",
             HelpName = "FILE"
         };
-        var drops = Number("--drops", "How many messages may be lost. Multi-Paxos has no limit.", 1);
-        var crashes = new Option<int?>("--crashes")
-        {
-            Description = "How many times a node may crash. Default: 1, and 0 in Multi-Paxos.",
-            HelpName = "N"
-        };
-        var retries = Number("--retries", "How many times each proposer or leader may retry after a rejection or a crash.", 0);
-        var time = Number("--time", "The timeout, in seconds.", 60);
+        var drops = CliOption.Of<int>("--drops", "N", "How many messages may be lost. Multi-Paxos has no limit.", defaultValue: 1);
+        var crashes = CliOption.Of<int?>("--crashes", "N", "How many times a node may crash. Default: 1, and 0 in Multi-Paxos.");
+        var retries = CliOption.Of<int>("--retries", "N",
+            "How many times each proposer or leader may retry after a rejection or a crash.", defaultValue: 0);
+        var time = CliOption.Of<int>("--time", "N", "The timeout, in seconds.", defaultValue: 60);
         var widen = new Option<bool>("--widen")
         {
             Description = "Add requests and elections, and widen the budgets step by step. The default if the file has no request."
         };
-        var depth = new Option<int?>("--depth")
-        {
-            Description = "Search all schedules of Multi-Paxos with up to N faults, reorderings and extra requests, and check reads too. "
-                + "Default for added roles, custom replicas and custom invariants: 1.",
-            HelpName = "N"
-        };
+        var depth = CliOption.Of<int?>("--depth", "N",
+            "Search all schedules of Multi-Paxos with up to N faults, reorderings and extra requests, and check reads too. "
+            + "Default for added roles, custom replicas and custom invariants: 1.");
         var load = new LoadOption();
         var command = new Command("explore", """
             Model-checks Paxos with reordering, losses and crashes.
@@ -111,9 +105,6 @@ internal static class ExploreCommand
 
     private static bool ChoosesBounds(ScenarioDraft draft) =>
         !draft.Lines.Any(line => line.Statement is Propose or ChangeMembers or Ask) || Explorer.WhyUnsupported(draft.Protocol) is not null;
-
-    private static Option<int> Number(string name, string description, int value) =>
-        new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => value };
 
     private static int Checked(Option option, int value, int most) =>
         value >= 0 && value <= most ? value : throw new CliException($"{option.Name}: {value} is not between 0 and {most}", 2);

@@ -18,7 +18,7 @@ internal static class GradeCommand
             Arity = ArgumentArity.ZeroOrOne
         };
         var load = new LoadOption { Required = true, Description = "The assembly with the student's acceptor." };
-        var name = new Option<string?>("--class") { Description = "The class to grade, if there are several.", HelpName = "NAME" };
+        var name = CliOption.Text("--class", "NAME", "The class to grade, if there are several.");
         var command = new Command("grade", """
             Grades a student's acceptor for safety and progress.
 

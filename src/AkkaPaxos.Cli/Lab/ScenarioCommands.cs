@@ -56,19 +56,5 @@ internal static class ScenarioCommands
 
     private static Argument<string> FileArgument() => new("file") { Description = "A scenario file.", HelpName = "FILE" };
 
-    private static ScenarioRun Of(string path)
-    {
-        try
-        {
-            return ScenarioRun.Of(LoadOption.ReadScenario(path));
-        }
-        catch (ScenarioException e)
-        {
-            throw new CliException(e.Message, 2);
-        }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException)
-        {
-            throw new CliException($"{path}: {e.Message}", 2);
-        }
-    }
+    private static ScenarioRun Of(string path) => ExploreCommand.Reading(path, () => ScenarioRun.Of(LoadOption.ReadScenario(path)));
 }

@@ -90,12 +90,7 @@ internal static class SimulateCommand
                 HelpName = "QUORUMS",
                 CustomParser = Parsers.Quorums,
             },
-            new("--time")
-            {
-                Description = "The virtual time at which the faults end, such as 15s, 500ms or 1h. Default: 15s.",
-                HelpName = "T",
-                CustomParser = Parsers.Duration,
-            },
+            CliOption.Duration("--time", "The virtual time at which the faults end, such as 15s, 500ms or 1h. Default: 15s."),
             new("--without")
             {
                 Description = "Faults to disable, separated by commas: a kind (drop) or a numbered fault (crash.2).",
@@ -103,18 +98,8 @@ internal static class SimulateCommand
             },
             new("--clients") { Description = "The number of clients. Default: depends on the profile.", HelpName = "N" },
             new("--operations") { Description = "The maximum total number of client operations.", HelpName = "N" },
-            new("--message-faults-from")
-            {
-                Description = "Drop, duplicate, delay and reorder messages only after this virtual time.",
-                HelpName = "T",
-                CustomParser = Parsers.Duration,
-            },
-            new("--message-faults-until")
-            {
-                Description = "Drop, duplicate, delay and reorder messages only until this virtual time.",
-                HelpName = "T",
-                CustomParser = Parsers.Duration
-            },
+            CliOption.Duration("--message-faults-from", "Drop, duplicate, delay and reorder messages only after this virtual time."),
+            CliOption.Duration("--message-faults-until", "Drop, duplicate, delay and reorder messages only until this virtual time."),
             new("--mutant")
             {
                 Description = "Run a mutant: roles that break one rule. --mutants lists the names.",

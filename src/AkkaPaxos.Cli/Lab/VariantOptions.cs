@@ -13,23 +13,14 @@ internal sealed class VariantOptions
 {
     private readonly RoleOption _roles = new();
 
-    private readonly Option<string?> _checker = new("--checker")
-    {
-        Description = "A ProtocolChecker with the invariants of your roles, such as My.Checker,MyAssembly.",
-        HelpName = "CLASS",
-    };
+    private readonly Option<string?> _checker = CliOption.Text("--checker", "CLASS",
+        "A ProtocolChecker with the invariants of your roles, such as My.Checker,MyAssembly.");
 
-    private readonly Option<string[]> _exempt = new("--exempt")
-    {
-        Description = "Invariants that do not apply to your roles and are not checked, separated by commas.",
-        HelpName = "NAMES",
-    };
+    private readonly Option<string[]> _exempt = CliOption.Of<string[]>("--exempt", "NAMES",
+        "Invariants that do not apply to your roles and are not checked, separated by commas.");
 
-    private readonly Option<string[]> _set = new("--set")
-    {
-        Description = "A protocol setting such as akkapaxos.window=8, or one that your roles read. May be repeated.",
-        HelpName = "KEY=VALUE",
-    };
+    private readonly Option<string[]> _set = CliOption.Of<string[]>("--set", "KEY=VALUE",
+        "A protocol setting such as akkapaxos.window=8, or one that your roles read. May be repeated.");
 
     public IEnumerable<Option> All => [_roles, _checker, _exempt, _set];
 

@@ -34,16 +34,9 @@ internal static class NodeCommand
 
     public static Command Create(Terminal terminal)
     {
-        var file = new Option<string?>("--config")
-        {
-            Description = "The node's HOCON configuration file; docs/configuration.md lists every key. Default: a single-node cluster.",
-            HelpName = "FILE",
-        };
-        var set = new Option<string[]>("--set")
-        {
-            Description = "Override a setting, such as akkapaxos.window=128. May be repeated.",
-            HelpName = "key=value",
-        };
+        var file = CliOption.Text("--config", "FILE",
+            "The node's HOCON configuration file; docs/configuration.md lists every key. Default: a single-node cluster.");
+        var set = CliOption.Of<string[]>("--set", "key=value", "Override a setting, such as akkapaxos.window=128. May be repeated.");
         var (load, roles) = (new LoadOption(), new RoleOption());
         var command = new Command("node", """
             Runs one node of a cluster until Ctrl-C or SIGTERM.

@@ -7,19 +7,13 @@ namespace AkkaPaxos.Cli;
 /// </summary>
 internal sealed class CredentialOptions
 {
-    private readonly Option<string?> _token = new("--token-file")
-    {
-        Description = "Send the bearer token in this file: one that a web service's authorization policy accepts, or its admin.token. "
-            + "Default: the token in the environment variable AKKAPAXOS_TOKEN.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string?> _token = CliOption.Text("--token-file", "FILE",
+        "Send the bearer token in this file: one that a web service's authorization policy accepts, or its admin.token. "
+        + "Default: the token in the environment variable AKKAPAXOS_TOKEN.");
 
-    private readonly Option<string?> _headers = new("--header-file")
-    {
-        Description = "Send the HTTP headers in this file, one \"Name: value\" per line. Default: those in the environment variable "
-            + "AKKAPAXOS_HEADER.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string?> _headers = CliOption.Text("--header-file", "FILE",
+        "Send the HTTP headers in this file, one \"Name: value\" per line. Default: those in the environment variable "
+        + "AKKAPAXOS_HEADER.");
 
     public void AddTo(Command command)
     {

@@ -7,11 +7,7 @@ namespace AkkaPaxos.Cli;
 /// <param name="withGroup">Whether the command has <c>--group</c>.</param>
 internal sealed class EndpointOptions(bool withGroup = false)
 {
-    private readonly Option<string?> _group = new("--group")
-    {
-        Description = "The group that the command applies to.",
-        HelpName = "NAME",
-    };
+    private readonly Option<string?> _group = CliOption.Text("--group", "NAME", "The group that the command applies to.");
 
     private readonly Option<string> _endpoints = new("--endpoints")
     {
@@ -26,20 +22,12 @@ internal sealed class EndpointOptions(bool withGroup = false)
     private static string? EndpointsVariable =>
         Environment.GetEnvironmentVariable("AKKAPAXOS_ENDPOINTS") is { Length: > 0 } set ? set : null;
 
-    private readonly Option<TimeSpan?> _timeout = new("--command-timeout")
-    {
-        Description = "How long to wait for a response. Default: 10s; 3s when all endpoints are queried at once; 30s for the first writes "
-            + "of bench; 60s for skip, drain, init and placement; 60s of inactivity for a snapshot download.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    private readonly Option<TimeSpan?> _timeout = CliOption.Duration("--command-timeout",
+        "How long to wait for a response. Default: 10s; 3s when all endpoints are queried at once; 30s for the first writes "
+        + "of bench; 60s for skip, drain, init and placement; 60s of inactivity for a snapshot download.");
 
-    private readonly Option<TimeSpan?> _dialTimeout = new("--dial-timeout")
-    {
-        Description = "How long to wait for a connection. Default: 2s.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    private readonly Option<TimeSpan?> _dialTimeout = CliOption.Duration("--dial-timeout",
+        "How long to wait for a connection. Default: 2s.");
 
     private readonly Option<string?> _user = new("--user")
     {
@@ -76,6 +64,18 @@ internal sealed class EndpointOptions(bool withGroup = false)
         _credentials.AddTo(command);
         command.Add(_timeout);
         command.Add(_dialTimeout);
+    }
+
+    /// <summary>Adds these options to a command, and gives it an action that uses the endpoints. Returns the command.</summary>
+    public Command Bind(Command command, Func<Endpoints, ParseResult, CancellationToken, Task> action)
+    {
+        AddTo(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoints = Open(parsed);
+            await action(endpoints, parsed, cancel);
+        });
+        return command;
     }
 
     /// <summary>The value of <c>--command-timeout</c>; null where the command line has none.</summary>

@@ -257,15 +257,15 @@ internal sealed class Endpoints : IDisposable
     private string NoSuchGroup(string node, IEnumerable<string> groups) =>
         $"{node} has no group \"{Group}\": it has {string.Join(", ", groups.Where(group => group.Length > 0).DefaultIfEmpty("none"))}";
 
+    private static HttpRequestMessage JsonPost(string endpoint, string path, string body) =>
+        new(HttpMethod.Post, $"{Url(endpoint)}{path}") { Content = new StringContent(body, Encoding.UTF8, "application/json") };
+
     private async Task<Attempt<T>> Post<T>(string endpoint, string path, string body, Func<string, T> parse, bool isRead,
         CancellationToken patience, CancellationToken cancel, string? group = null) where T : class
     {
         try
         {
-            using var post = new HttpRequestMessage(HttpMethod.Post, $"{Url(endpoint)}{path}")
-            {
-                Content = new StringContent(body, Encoding.UTF8, "application/json")
-            };
+            using var post = JsonPost(endpoint, path, body);
             if (group is not null) post.Headers.Add("akkapaxos-group", group);
             using var response = await _http.SendAsync(post, patience);
             var text = await response.Content.ReadAsStringAsync(patience);
@@ -314,10 +314,7 @@ internal sealed class Endpoints : IDisposable
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         patience.CancelAfter(_timeoutOfAll); // until it begins
-        using var post = new HttpRequestMessage(HttpMethod.Post, $"{Url(endpoint)}{path}")
-        {
-            Content = new StringContent(KvJson.Format(request), Encoding.UTF8, "application/json")
-        };
+        using var post = JsonPost(endpoint, path, KvJson.Format(request));
         using var response = await OrNull(() => _http.SendAsync(post, HttpCompletionOption.ResponseHeadersRead, patience.Token));
         if (response is null) yield break;
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(cancel));

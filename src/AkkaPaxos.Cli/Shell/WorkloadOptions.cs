@@ -7,16 +7,17 @@ namespace AkkaPaxos.Cli;
 /// <summary>The options that describe a <see cref="Workload"/>.</summary>
 internal sealed class WorkloadOptions
 {
-    public Option<string?> Reads { get; } = Text("--reads", "SHARE", "The share of reads, such as 25%. Default: 0%.");
+    public Option<string?> Reads { get; } = CliOption.Text("--reads", "SHARE", "The share of reads, such as 25%. Default: 0%.");
 
-    public Option<string?> Keys { get; } = Text("--keys", "N", "The number of distinct keys. Default: 10000.");
+    public Option<string?> Keys { get; } = CliOption.Text("--keys", "N", "The number of distinct keys. Default: 10000.");
 
-    public Option<string?> Zipf { get; } = Text("--zipf", "S", "The Zipf exponent of key popularity, such as 0.99. Default: 0 (uniform).");
+    public Option<string?> Zipf { get; } = CliOption.Text("--zipf", "S",
+        "The Zipf exponent of key popularity, such as 0.99. Default: 0 (uniform).");
 
-    public Option<string?> Conflicts { get; } = Text("--conflicts", "SHARE",
+    public Option<string?> Conflicts { get; } = CliOption.Text("--conflicts", "SHARE",
         "The share of operations on one hot key. Without --locality, the others use keys that no other client uses.");
 
-    public Option<string?> Locality { get; } = Text("--locality", "SHARE",
+    public Option<string?> Locality { get; } = CliOption.Text("--locality", "SHARE",
         "The share of operations on keys whose home is the client's region.");
 
     public IReadOnlyList<Option> All => [Reads, Keys, Zipf, Conflicts, Locality];
@@ -70,7 +71,4 @@ internal sealed class WorkloadOptions
             ? (double)(number / whole)
             : throw new CliException($"{option}: \"{text}\" is not a share from 0% to 100%, such as 25% or 0.25", 2);
     }
-
-    private static Option<string?> Text(string name, string value, string description) =>
-        new(name) { HelpName = value, Description = description };
 }

@@ -79,17 +79,15 @@ internal static class AccessCommands
 
     private static Command Get(Terminal terminal)
     {
-        var (endpointOptions, user, detail) = (new EndpointOptions(), Name("USER", "user"), new Option<bool>("--detail")
+        var (user, detail) = (Name("USER", "user"), new Option<bool>("--detail")
         {
             Description = "Also show which keys each role may read and write."
         });
         var form = new AnswerForm();
         var command = new Command("get", "Shows a user's roles.") { user, detail };
         form.AddTo(command);
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             var name = parsed.GetRequiredValue(user);
             var answer = await endpoints.Read<AuthUserGetResponse>("/v3/auth/user/get", new AuthUserGetRequest { Name = name }, cancel);
             if (form.Json(parsed, answer) is { } json) terminal.Text.WriteLine(json);
@@ -107,9 +105,7 @@ internal static class AccessCommands
                     terminal.Text.WriteLine($"\n{Text(role, rights)}");
                 }
             }
-            return 0;
         });
-        return command;
     }
 
     private static string Text(string role, AuthRoleGetResponse answer) =>

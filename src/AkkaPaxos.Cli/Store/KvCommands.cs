@@ -109,12 +109,9 @@ internal static class KvCommands
     internal sealed class GetArguments
     {
         private readonly KeysArguments _keys = new("Get");
-        private readonly Option<long> _limit = new("--limit") { Description = "Read at most this many keys. 0: no limit.", HelpName = "N" };
-        private readonly Option<long> _rev = new("--rev")
-        {
-            Description = "Read the keys as they were at this revision, which must not be compacted.",
-            HelpName = "REVISION"
-        };
+        private readonly Option<long> _limit = CliOption.Of<long>("--limit", "N", "Read at most this many keys. 0: no limit.");
+        private readonly Option<long> _rev = CliOption.Of<long>("--rev", "REVISION",
+            "Read the keys as they were at this revision, which must not be compacted.");
         private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Print keys without values." };
         private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
         private readonly Option<bool> _serializable = new("--serializable")

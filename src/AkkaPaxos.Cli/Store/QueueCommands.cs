@@ -16,12 +16,8 @@ internal static class QueueCommands
 
     public static Command Watch(Terminal terminal)
     {
-        var (endpointOptions, keys) = (new EndpointOptions(), new KvCommands.KeysArguments("Watch"));
-        var revision = new Option<long>("--rev")
-        {
-            Description = "Start watching at this revision, which must not be compacted.",
-            HelpName = "REVISION"
-        };
+        var keys = new KvCommands.KeysArguments("Watch");
+        var revision = CliOption.Of<long>("--rev", "REVISION", "Start watching at this revision, which must not be compacted.");
         var prevKv = new Option<bool>("--prev-kv") { Description = "Also print the previous key and value." };
         var command = new Command("watch", """
             Prints each change to a key or a range of keys until Ctrl-C.
@@ -29,10 +25,8 @@ internal static class QueueCommands
             Each change is printed as three lines: PUT or DELETE, the key and its value.
             """) { revision, prevKv, AnswerForm.Hex };
         keys.AddTo(command);
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             terminal.WritesHex = parsed.GetValue(AnswerForm.Hex);
             var (key, end) = keys.Read(parsed);
             var request = new WatchCreateRequest
@@ -49,9 +43,7 @@ internal static class QueueCommands
                     throw new CliException(
                         $"the required revision has been compacted: the oldest revision that can be watched is {response.CompactRevision}");
             }
-            return 0;
         });
-        return command;
     }
 
     public static Command Lock(Terminal terminal)
@@ -61,12 +53,7 @@ internal static class QueueCommands
         {
             Description = "Run this command while the lock is held, and exit with its code. Put -- before a command with options."
         };
-        var ttl = new Option<long>("--ttl")
-        {
-            Description = "Release the lock after this many seconds if akkapaxos dies.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => 10
-        };
+        var ttl = CliOption.Of<long>("--ttl", "SECONDS", "Release the lock after this many seconds if akkapaxos dies.", defaultValue: 10);
         var command = new Command("lock", """
             Holds a lock until Ctrl-C, or while another command runs.
 

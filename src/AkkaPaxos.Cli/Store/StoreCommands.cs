@@ -69,7 +69,7 @@ internal static class StoreCommands
 
     private static Command KeepAlive(Terminal terminal)
     {
-        var (endpointOptions, id, once) = (new EndpointOptions(), Id(), new Option<bool>("--once")
+        var (id, once) = (Id(), new Option<bool>("--once")
         {
             Description = "Renew the lease once and exit."
         });
@@ -78,19 +78,15 @@ internal static class StoreCommands
 
             The lease is renewed whenever a third of its time to live has passed.
             """) { id, once };
-        endpointOptions.AddTo(command);
-        command.SetAction(async (parsed, cancel) =>
+        return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             await Renew(endpoints, parsed.GetValue(id), async renewed =>
             {
                 terminal.Text.WriteLine($"lease {renewed.ID:x16} keepalived with TTL({renewed.TTL})");
                 await terminal.Text.FlushAsync(cancel);
                 return !parsed.GetValue(once);
             }, cancel);
-            return 0;
         });
-        return command;
     }
 
     /// <summary>Renews a lease each time when a third of its time to live has passed.</summary>
@@ -152,12 +148,9 @@ internal static class StoreCommands
 
     public static Command Alarm(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions();
         var disarm = new Command("disarm", "Disarms all alarms.");
-        endpointOptions.AddTo(disarm);
-        disarm.SetAction(async (parsed, cancel) =>
+        new EndpointOptions().Bind(disarm, async (endpoints, parsed, cancel) =>
         {
-            using var endpoints = endpointOptions.Open(parsed);
             foreach (var alarm in (await endpoints.Read<AlarmResponse>(Alarms, new AlarmRequest(), cancel)).Alarms)
                 Print(await endpoints.Write<AlarmResponse>(Alarms, new AlarmRequest
                 {
@@ -165,7 +158,6 @@ internal static class StoreCommands
                     Alarm = alarm.Alarm,
                     MemberID = alarm.MemberID
                 }, cancel));
-            return 0;
         });
         return new Command("alarm", """
             Lists and disarms alarms.

@@ -60,18 +60,11 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
             ? new NodeId(id) : throw Refusal.Invalid("akkapaxos: each absent=NODE of /skip requires one node ID"))];
         await node.RequireRoot(call, context.RequestAborted);
         var group = new SelectedGroup(node, call).Named ?? throw Refusal.Invalid("akkapaxos: /skip requires the header akkapaxos-group");
-        try
+        await node.Within(async cancel =>
         {
-            await node.Within(async cancel =>
-            {
-                await group.SkipOperationAsync(slot, absent, cancel);
-                return true;
-            }, "the operation may still be skipped", context.RequestAborted, SkipTimeout);
-        }
-        catch (SkipRefusedException e)
-        {
-            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
-        }
+            await group.SkipOperationAsync(slot, absent, cancel);
+            return true;
+        }, "the operation may still be skipped", context.RequestAborted, SkipTimeout);
         await answers.Answer(context, StatusCodes.Status200OK, "{}");
     }
 

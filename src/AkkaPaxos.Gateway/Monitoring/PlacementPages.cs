@@ -64,10 +64,6 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
         {
             await answers.Answer(context, new PlacementChanged(await change(context.RequestAborted)), GatewayJson.Default.PlacementChanged);
         }
-        catch (PlacementRefusedException e)
-        {
-            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
-        }
         catch (OutcomeUnknownException e)
         {
             throw Refusal.Of(StatusCode.DeadlineExceeded, $"akkapaxos: {e.Message}");
@@ -79,13 +75,6 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
         if (context.Request.Query["node"] is not [{ Length: > 0 } name])
             throw Refusal.Invalid("akkapaxos: name one node with ?node=ID or ?node=HOST:PORT");
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
-        try
-        {
-            await answers.Answer(context, await change(name, context.RequestAborted), GatewayJson.Default.DrainRecorded);
-        }
-        catch (DrainRefusedException e)
-        {
-            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}");
-        }
+        await answers.Answer(context, await change(name, context.RequestAborted), GatewayJson.Default.DrainRecorded);
     }
 }

@@ -42,7 +42,8 @@ internal sealed class AkkaServices : ReceiveActor
         }
     }
 
-    private sealed class Methods : ServiceBinderBase
+    // Streams have no methods here: a client watches the store, and renews leases, through its own session.
+    private sealed class Methods : UnaryBinder
     {
         public Dictionary<string, Func<ByteString, ServerCallContext, Task<IMessage>>> ByName { get; } = [];
 
@@ -61,16 +62,5 @@ internal sealed class AkkaServices : ReceiveActor
                 }
                 return (IMessage)await handler!(request, call);
             });
-
-        // Streams have no methods here: a client watches the store, and renews leases, through its own session.
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            ServerStreamingServerMethod<TRequest, TResponse>? handler)
-        {
-        }
-
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            DuplexStreamingServerMethod<TRequest, TResponse>? handler)
-        {
-        }
     }
 }

@@ -75,7 +75,7 @@ internal sealed class UnaryCalls
         && (!headers.ContainsKey(AcceptedCompression) || headers.GetCommaSeparatedValues(AcceptedCompression).Contains(Gzip));
 
     /// <summary>Is given the services' methods, as gRPC's server is.</summary>
-    private sealed class Binder(UnaryCalls calls) : ServiceBinderBase
+    private sealed class Binder(UnaryCalls calls) : UnaryBinder
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             UnaryServerMethod<TRequest, TResponse>? handler)
@@ -83,17 +83,6 @@ internal sealed class UnaryCalls
             var parser = ((IMessage)Activator.CreateInstance<TRequest>()).Descriptor.Parser;
             calls._methods.Add(method.FullName, new Handler(method.FullName, parser,
                 (request, context) => handler!((TRequest)request, context), done => (IMessage)((Task<TResponse>)done).Result));
-        }
-
-        // Streams are the library's.
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            ServerStreamingServerMethod<TRequest, TResponse>? handler)
-        {
-        }
-
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            DuplexStreamingServerMethod<TRequest, TResponse>? handler)
-        {
         }
     }
 

@@ -99,7 +99,7 @@ internal static class ImportCommand
         private readonly Option<string?> _certificate = File("--from-cert", "The client certificate for etcd (PEM).");
         private readonly Option<string?> _key = File("--from-key", "The private key of that certificate (PEM).");
 
-        private static Option<string?> File(string name, string description) => new(name) { Description = description, HelpName = "FILE" };
+        private static Option<string?> File(string name, string description) => CliOption.Text(name, "FILE", description);
 
         public void AddTo(Command command)
         {

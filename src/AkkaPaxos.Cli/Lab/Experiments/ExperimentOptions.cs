@@ -32,14 +32,14 @@ internal sealed class ExperimentOptions
 
     public Option<bool> Duel { get; } = Flag("--duel", "Compare strategies for dueling leaders.");
 
-    public Option<string?> New { get; } = Text("--new", "NAME", "Create a project from the template akkapaxos-experiment.");
+    public Option<string?> New { get; } = CliOption.Text("--new", "NAME", "Create a project from the template akkapaxos-experiment.");
 
-    public Option<string?> Role { get; } = Text("--role", "ROLE", "With --new: replica (default), leader, acceptor or new.");
+    public Option<string?> Role { get; } = CliOption.Text("--role", "ROLE", "With --new: replica (default), leader, acceptor or new.");
 
     public LoadOption Load { get; } = new();
 
     public Option<string?> Scenario { get; } =
-        Text("--scenario", "NAME", "With --draw and --play: which scenario. Default: all are drawn, and the first is played.");
+        CliOption.Text("--scenario", "NAME", "With --draw and --play: which scenario. Default: all are drawn, and the first is played.");
 
     public Option<int?> Port { get; } = Number("--port", $"With --play: the port. Default: {PlayCommand.DefaultPort}.", 0, 65535);
 
@@ -50,7 +50,7 @@ internal sealed class ExperimentOptions
 
     public Option<int?> Runs { get; } = Number("--runs", "How many seeds. Default: 100 with --check, 1000 with --duel.", 1, 1_000_000);
 
-    public Option<string?> Against { get; } = Text("--against", "NAME", "The baseline of a comparison. Default: plain.");
+    public Option<string?> Against { get; } = CliOption.Text("--against", "NAME", "The baseline of a comparison. Default: plain.");
 
     public Option<int[]?> Clients { get; } = new("--clients")
     {
@@ -77,7 +77,7 @@ internal sealed class ExperimentOptions
     public Option<bool> Virtual { get; } = Flag("--virtual", "Compare in virtual time instead of on real nodes.");
 
     public Option<string?> Plot { get; } =
-        Text("--plot", "FILE.svg", "The plot of a comparison or of --duel. Default: .run/experiment/NAME.svg.");
+        CliOption.Text("--plot", "FILE.svg", "The plot of a comparison or of --duel. Default: .run/experiment/NAME.svg.");
 
     /// <summary>The options that <c>--cluster</c> passes on to <c>akkapaxos cluster</c>.</summary>
     public Option[] OfCluster { get; } =
@@ -119,11 +119,8 @@ internal sealed class ExperimentOptions
 
     private static Option<bool> Flag(string name, string description) => new(name) { Description = description };
 
-    private static Option<string?> Text(string name, string value, string description) =>
-        new(name) { Description = description, HelpName = value };
-
     private static Option<int?> Number(string name, string description, int min, int max) =>
-        Parsers.InRange(new Option<int?>(name) { Description = description, HelpName = "N" }, min, max);
+        Parsers.InRange(CliOption.Of<int?>(name, "N", description), min, max);
 
     private static int[] ParseClients(ArgumentResult given)
     {

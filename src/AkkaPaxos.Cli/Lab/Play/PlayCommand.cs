@@ -27,25 +27,17 @@ internal static class PlayCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         var synod = new Option<bool>("--synod") { Description = "Start with single-decree Paxos." };
-        var multi = new Option<int?>("--multi") { Description = "Start with Multi-Paxos on N nodes.", HelpName = "N" };
+        var multi = CliOption.Of<int?>("--multi", "N", "Start with Multi-Paxos on N nodes.");
         var live = new Option<bool>("--live")
         {
             Description = $"Show the last {LiveSlots} slots of the nodes at --endpoints. The nodes must have "
                 + "akkapaxos.trace-slots set. Reload the page for newer slots.",
         };
         var endpointOptions = new EndpointOptions();
-        var port = new Option<int>("--port")
-        {
-            Description = "The port to listen on. Only this machine can connect.",
-            HelpName = "PORT",
-            DefaultValueFactory = _ => DefaultPort,
-        };
+        var port = CliOption.Of<int>("--port", "PORT", "The port to listen on. Only this machine can connect.", defaultValue: DefaultPort);
         var open = new Option<bool>("--open") { Description = "Open the page in a browser." };
-        var lessons = new Option<string[]>("--lessons")
-        {
-            Description = "Add the lessons in a file, or in the .lesson files of a directory. May be repeated.",
-            HelpName = "DIR|FILE",
-        };
+        var lessons = CliOption.Of<string[]>("--lessons", "DIR|FILE",
+            "Add the lessons in a file, or in the .lesson files of a directory. May be repeated.");
         var check = new Option<bool>("--check")
         {
             Description = "Play the lessons' sample answers, grade the loaded exercises, and exit.",

@@ -8,23 +8,14 @@ namespace AkkaPaxos.Cli;
 /// <summary>The options for the network and the workload of a simulated run, which <c>simulate</c> and <c>sweep</c> share.</summary>
 internal sealed class StudyOptions
 {
-    private readonly Option<string?> _topology = new("--topology")
-    {
-        Description = "Place nodes and clients in regions: three-regions, five-regions or a topology file. Default: one local network.",
-        HelpName = "NAME|FILE",
-    };
+    private readonly Option<string?> _topology = CliOption.Text("--topology", "NAME|FILE",
+        "Place nodes and clients in regions: three-regions, five-regions or a topology file. Default: one local network.");
 
-    private readonly Option<string?> _jitter = new("--jitter")
-    {
-        Description = "How much message delays vary, such as 10%. Default: as in the topology.",
-        HelpName = "SHARE",
-    };
+    private readonly Option<string?> _jitter = CliOption.Text("--jitter", "SHARE",
+        "How much message delays vary, such as 10%. Default: as in the topology.");
 
-    private readonly Option<string?> _drop = new("--drop")
-    {
-        Description = "The share of messages that are lost, such as 1%. Default: depends on the profile.",
-        HelpName = "SHARE",
-    };
+    private readonly Option<string?> _drop = CliOption.Text("--drop", "SHARE",
+        "The share of messages that are lost, such as 1%. Default: depends on the profile.");
 
     private readonly WorkloadOptions _workload = new();
 

@@ -12,12 +12,8 @@ internal static class SweepCommand
     public static Command Create(Terminal terminal)
     {
         var (options, load) = (new SweepOptions(), new LoadOption());
-        var output = new Option<string?>("--out")
-        {
-            Description = $"Write {CsvFile} and the plots commit.svg, write.svg and read.svg to this directory.",
-            HelpName = "DIR",
-        };
-        var threads = new Option<int?>("--threads") { Description = "The number of parallel runs. Default: one per core.", HelpName = "N" };
+        var output = CliOption.Text("--out", "DIR", $"Write {CsvFile} and the plots commit.svg, write.svg and read.svg to this directory.");
+        var threads = CliOption.Of<int?>("--threads", "N", "The number of parallel runs. Default: one per core.");
         var command = new Command("sweep", """
             Compares the latencies of variants as a parameter varies.
 

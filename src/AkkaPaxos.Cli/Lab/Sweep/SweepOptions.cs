@@ -19,7 +19,7 @@ internal sealed record SweepPlan(string Parameter, IReadOnlyList<SweepPoint> Poi
 /// <summary>The options of <c>akkapaxos sweep</c> that determine its runs.</summary>
 internal sealed partial class SweepOptions
 {
-    private readonly Option<string?> _variants = Text("--variants", "NAMES",
+    private readonly Option<string?> _variants = CliOption.Text("--variants", "NAMES",
         "The variants, separated by commas: plain, shipped experiments, or paths of .conf files. Default: plain.");
 
     private readonly Option<string> _vary = new("--vary")
@@ -30,34 +30,24 @@ internal sealed partial class SweepOptions
         Required = true,
     };
 
-    private readonly Option<string?> _profile = Text("--profile", "PROFILE",
+    private readonly Option<string?> _profile = CliOption.Text("--profile", "PROFILE",
         "Which faults to inject. moderate: occasional ones; calm: none; swarm, liveness or all: as for simulate. Default: moderate.");
 
-    private readonly Option<string?> _without = Text("--without", "FAULTS", "Kinds of fault to disable, separated by commas.");
-    private readonly Option<string?> _clients = Text("--clients", "N", "The number of clients. Default: as in the topology.");
-    private readonly Option<string?> _nodes = Text("--nodes", "N", "The number of nodes. Default: as in the topology, or the variant's.");
-    private readonly Option<string?> _runs = Text("--runs", "N", "How many seeds to run for each variant and value. Default: 3.");
-    private readonly Option<int?> _seed = new("--seed") { Description = "The first seed. Default: 1.", HelpName = "S" };
+    private readonly Option<string?> _without = CliOption.Text("--without", "FAULTS", "Kinds of fault to disable, separated by commas.");
+    private readonly Option<string?> _clients = CliOption.Text("--clients", "N", "The number of clients. Default: as in the topology.");
+    private readonly Option<string?> _nodes = CliOption.Text("--nodes", "N",
+        "The number of nodes. Default: as in the topology, or the variant's.");
+    private readonly Option<string?> _runs = CliOption.Text("--runs", "N", "How many seeds to run for each variant and value. Default: 3.");
+    private readonly Option<int?> _seed = CliOption.Of<int?>("--seed", "S", "The first seed. Default: 1.");
 
-    private readonly Option<string[]> _set = new("--set")
-    {
-        Description = "A setting for all variants, such as akkapaxos.batch.commands=1. May be repeated.",
-        HelpName = "KEY=VALUE",
-    };
+    private readonly Option<string[]> _set = CliOption.Of<string[]>("--set", "KEY=VALUE",
+        "A setting for all variants, such as akkapaxos.batch.commands=1. May be repeated.");
 
-    private readonly Option<TimeSpan?> _time = new("--time")
-    {
-        Description = "The virtual time of each run, including the warm-up. Default: 30s.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    private readonly Option<TimeSpan?> _time = CliOption.Duration("--time",
+        "The virtual time of each run, including the warm-up. Default: 30s.");
 
-    private readonly Option<TimeSpan?> _warmUp = new("--warm-up")
-    {
-        Description = "Operations that start before this virtual time are checked but not measured. Default: 10s.",
-        HelpName = "T",
-        CustomParser = Parsers.Duration,
-    };
+    private readonly Option<TimeSpan?> _warmUp = CliOption.Duration("--warm-up",
+        "Operations that start before this virtual time are checked but not measured. Default: 10s.");
 
     private readonly StudyOptions _study = new();
 
@@ -148,9 +138,6 @@ internal sealed partial class SweepOptions
     private static int? Number(Option option, string? text, int max) => text is null ? null
         : int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= 1 && number <= max ? number
         : throw Invalid($"{option.Name}: {text} is not a whole number from 1 to {max}");
-
-    private static Option<string?> Text(string name, string value, string description) =>
-        new(name) { HelpName = value, Description = description };
 
     private static CliException Invalid(string message) => new(message, 2);
 

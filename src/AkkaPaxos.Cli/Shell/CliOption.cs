@@ -1,0 +1,18 @@
+using System.CommandLine;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary>Creates options that take a value. The help shows that value as a placeholder, such as <c>FILE</c>.</summary>
+internal static class CliOption
+{
+    public static Option<T> Of<T>(string name, string placeholder, string description) =>
+        new(name) { Description = description, HelpName = placeholder };
+
+    public static Option<T> Of<T>(string name, string placeholder, string description, T defaultValue) =>
+        new(name) { Description = description, HelpName = placeholder, DefaultValueFactory = _ => defaultValue };
+
+    public static Option<string?> Text(string name, string placeholder, string description) => Of<string?>(name, placeholder, description);
+
+    public static Option<TimeSpan?> Duration(string name, string description) =>
+        new(name) { Description = description, HelpName = "T", CustomParser = Parsers.Duration };
+}
