@@ -19,8 +19,7 @@ namespace AkkaPaxos.TestKit.Experiments;
 /// </summary>
 public sealed partial class Experiment
 {
-    private static readonly string[] StandardRoles =
-        ["acceptor", "leader", "snapshotter", "replica", "fetcher", "admission", "proposer", "learner", "client"];
+    private static readonly string[] StandardRoles = [.. RoleRegistry.StandardNames, "proposer", "learner", "client"];
 
     private static readonly string[] Keys =
         ["paper", "claim", "about", "folder", "nodes", "quorums", "invariants", "faults", "checker", "mutants", "explore"];
