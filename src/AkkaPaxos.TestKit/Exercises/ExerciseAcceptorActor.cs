@@ -73,7 +73,6 @@ internal sealed class ExerciseAcceptorActor : UntypedPersistentActor
         _voted = new Proposal(ballot, ((Accept)request).Value);
         var accepted = new Accepted(_context.Self, ballot, _voted.Value);
         _link.Tell(SynodRole.Proposer, ballot.Leader, accepted);
-        if (_context.Settings.DistinguishedLearner == NodeId.None) _link.TellAll(SynodRole.Learner, accepted);
-        else _link.Tell(SynodRole.Learner, _context.Settings.DistinguishedLearner, accepted);
+        _link.TellLearners(accepted);
     }
 }

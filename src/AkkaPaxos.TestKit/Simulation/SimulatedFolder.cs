@@ -20,10 +20,11 @@ internal sealed class SimulatedFolder : ILogFolder
         public byte[] OnDisk { get; } = new byte[size];
         public HashSet<int> Dirty { get; } = []; // the sectors that are not synced
 
-        public void Write(int sector)
+        public void Flush(Func<bool> reachesDisk)
         {
-            var (at, size) = (sector * Sector, Math.Min(Sector, Seen.Length - sector * Sector));
-            Seen.AsSpan(at, size).CopyTo(OnDisk.AsSpan(at));
+            foreach (var at in Dirty.Order().Select(sector => sector * Sector))
+                if (reachesDisk()) Seen.AsSpan(at, Math.Min(Sector, Seen.Length - at)).CopyTo(OnDisk.AsSpan(at));
+            Dirty.Clear();
         }
     }
 
@@ -69,9 +70,7 @@ internal sealed class SimulatedFolder : ILogFolder
         foreach (var (name, content) in _namesOnDisk) _names.Add(name, content);
         foreach (var content in _names.Values)
         {
-            foreach (var sector in content.Dirty.Order())
-                if (Chance()) content.Write(sector);
-            content.Dirty.Clear();
+            content.Flush(Chance);
             content.OnDisk.CopyTo(content.Seen, 0);
         }
         _opened++;
@@ -231,13 +230,10 @@ internal sealed class SimulatedFolder : ILogFolder
             catch (IOException)
             {
                 // Linux does the same: it takes the pages of a failed sync for written, and they read as if they were on disk.
-                foreach (var sector in content.Dirty.Order())
-                    if (folder.Chance()) content.Write(sector);
-                content.Dirty.Clear();
+                content.Flush(folder.Chance);
                 throw;
             }
-            foreach (var sector in content.Dirty) content.Write(sector);
-            content.Dirty.Clear();
+            content.Flush(() => true);
         }
 
         public void Dispose()

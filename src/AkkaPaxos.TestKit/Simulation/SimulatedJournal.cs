@@ -51,33 +51,24 @@ internal sealed class SimulatedJournal : WriteJournalBase
         }
         _queue.Add(operations, failure =>
         {
-            if (failure is not null)
-            {
-                Failed(message, failure);
-                return;
-            }
-            var actor = message.PersistentActor;
-            actor.Tell(WriteMessagesSuccessful.Instance, ActorRefs.NoSender);
-            foreach (var envelope in message.Messages)
-            {
-                if (envelope is AtomicWrite write)
-                    foreach (var e in (IEnumerable<IPersistentRepresentation>)write.Payload)
-                        actor.Tell(new WriteMessageSuccess(e, message.ActorInstanceId), e.Sender);
-                else
-                    actor.Tell(new LoopMessageSuccess(envelope.Payload, message.ActorInstanceId), envelope.Sender);
-            }
+            if (failure is not null) Failed(message, failure);
+            else Reply(message, WriteMessagesSuccessful.Instance, e => new WriteMessageSuccess(e, message.ActorInstanceId));
         });
     }
 
-    private static void Failed(WriteMessages message, Exception cause)
+    private static void Failed(WriteMessages message, Exception cause) =>
+        Reply(message, new WriteMessagesFailed(cause, message.Messages.Count(e => e is AtomicWrite)),
+            e => new WriteMessageFailure(e, cause, message.ActorInstanceId));
+
+    private static void Reply(WriteMessages message, object batchResult, Func<IPersistentRepresentation, object> eventResult)
     {
         var actor = message.PersistentActor;
-        actor.Tell(new WriteMessagesFailed(cause, message.Messages.Count(e => e is AtomicWrite)), ActorRefs.NoSender);
+        actor.Tell(batchResult, ActorRefs.NoSender);
         foreach (var envelope in message.Messages)
         {
             if (envelope is AtomicWrite write)
                 foreach (var e in (IEnumerable<IPersistentRepresentation>)write.Payload)
-                    actor.Tell(new WriteMessageFailure(e, cause, message.ActorInstanceId), e.Sender);
+                    actor.Tell(eventResult(e), e.Sender);
             else
                 actor.Tell(new LoopMessageSuccess(envelope.Payload, message.ActorInstanceId), envelope.Sender);
         }

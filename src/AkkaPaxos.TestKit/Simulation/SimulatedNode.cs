@@ -256,8 +256,6 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name, Action<In
 
     public void Failed(string role, Exception cause) => World.OnFailed(this, role, cause);
 
-    public void RecoveryFailed(string role, Exception cause) => World.OnRecoveryFailed(this, role, cause);
-
     public void Synced(IReadOnlyList<IDiskOperation> operations) => World.OnSynced(this, operations);
 }
 
@@ -296,7 +294,7 @@ internal sealed class RoleParent(Incarnation incarnation, SimulatedRole[] roles)
             case RecoveryFailed m:
                 // The role stops. Like any other it is started again, unless it found an invariant violated.
                 if (Innermost(m.Cause) is InvariantViolationException) _over.Add(Sender.Path.Name);
-                incarnation.Node.RecoveryFailed(Sender.Path.Name, Innermost(m.Cause));
+                incarnation.Node.Failed(Sender.Path.Name, Innermost(m.Cause));
                 break;
             case WriteFailed:
                 break; // the role stops, and is started again like any other

@@ -100,14 +100,14 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
         return () =>
         {
             Inject(StoreCall.Encode);
-            return sequences.Select(sequence => Part(w =>
+            return sequences.Select(sequence => Bytes(w =>
                 {
                     w.Write("");
                     w.Write(sequence.Value.Length);
                     w.Write(sequence.Value.Checksum);
                     if (sequence.Key != ExecutionObserver.Log) w.Write(sequence.Key);
                 }))
-                .Concat(values.Entries.Select(entry => Part(w =>
+                .Concat(values.Entries.Select(entry => Bytes(w =>
                 {
                     w.Write(entry.Key);
                     w.Write(entry.Value);
@@ -138,8 +138,6 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
         Set(sequence, state);
         _executions.Restored(node, sequence, state);
     }
-
-    private static ReadOnlyMemory<byte> Part(Action<BinaryWriter> write) => Bytes(write);
 
     /// <summary>Reads an answer of <see cref="Apply(ReadOnlyMemory{byte})"/>.</summary>
     public static (long Position, KvResult Result) ReadAnswer(ReadOnlyMemory<byte> answer)
@@ -203,7 +201,7 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
         }
     }
 
-    private static byte[] Bytes(Action<BinaryWriter> write)
+    private static ReadOnlyMemory<byte> Bytes(Action<BinaryWriter> write)
     {
         var stream = new MemoryStream();
         using var writer = new BinaryWriter(stream);

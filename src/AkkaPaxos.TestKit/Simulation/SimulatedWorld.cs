@@ -118,9 +118,6 @@ internal abstract class SimulatedWorld
     {
     }
 
-    /// <summary>A role could not read what it has on disk.</summary>
-    public virtual void OnRecoveryFailed(SimulatedNode node, string role, Exception cause) => OnFailed(node, role, cause);
-
     /// <summary>A node read a record whose bits are not those that were written.</summary>
     /// <param name="node">The node.</param>
     /// <param name="payload">The object that it read from the record; null where it noticed the damage.</param>

@@ -81,8 +81,7 @@ public abstract class OnePhaseAcceptor : UntypedPersistentActor
     private void TellAccepted(Proposal proposal)
     {
         _link.Tell(SynodRole.Proposer, proposal.Ballot.Leader, Accepted(proposal));
-        if (_context.Settings.DistinguishedLearner == NodeId.None) _link.TellAll(SynodRole.Learner, Accepted(proposal));
-        else _link.Tell(SynodRole.Learner, _context.Settings.DistinguishedLearner, Accepted(proposal));
+        _link.TellLearners(Accepted(proposal));
     }
 
     /// <inheritdoc/>

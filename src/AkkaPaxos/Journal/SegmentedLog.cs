@@ -58,9 +58,6 @@ internal sealed class SegmentedLog : IDisposable
     /// <summary>Whether a write failed, and no new segment says yet that it does not count.</summary>
     public bool IsUncertain { get; private set; }
 
-    /// <summary>Whether a spare file waits to become the next segment.</summary>
-    public bool HasSpare => _spare is not null;
-
     /// <summary>Whether there are commits that the last segment's mark does not cover.</summary>
     public bool IsUnmarked => !_mustRoll && _marked != Last.End;
 

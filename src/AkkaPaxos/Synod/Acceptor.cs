@@ -147,8 +147,7 @@ public class Acceptor : UntypedPersistentActor
     {
         var accepted = new Accepted(_context.Self, proposal.Ballot, proposal.Value);
         _link.Tell(SynodRole.Proposer, proposal.Ballot.Leader, accepted);
-        if (_context.Settings.DistinguishedLearner == NodeId.None) _link.TellAll(SynodRole.Learner, accepted);
-        else _link.Tell(SynodRole.Learner, _context.Settings.DistinguishedLearner, accepted);
+        _link.TellLearners(accepted);
     }
 
     private void OnInquire(Inquire inquire)

@@ -95,6 +95,13 @@ public sealed class SynodLink(IActorContext actor, SynodContext context, SynodRo
         foreach (var to in context.Peers.In(toRole)) Tell(toRole, to, message);
     }
 
+    /// <summary>Sends a vote to the distinguished learner, or to all learners if there is none.</summary>
+    internal void TellLearners(Accepted accepted)
+    {
+        if (context.Settings.DistinguishedLearner == NodeId.None) TellAll(SynodRole.Learner, accepted);
+        else Tell(SynodRole.Learner, context.Settings.DistinguishedLearner, accepted);
+    }
+
     /// <summary>The role as <see cref="MessageSent.FromRole"/> names it: in lower case.</summary>
     public static string Name(SynodRole role) => role switch
     {

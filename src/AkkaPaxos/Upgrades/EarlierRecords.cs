@@ -82,8 +82,7 @@ internal sealed class EarlierRecords : UntypedActor
         public Reader(string id, string role)
         {
             (PersistenceId, _role) = (id, role);
-            var plugins = PersistencePlugins.Of(Context.System);
-            (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
+            (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
         }
 
         public override string PersistenceId { get; }

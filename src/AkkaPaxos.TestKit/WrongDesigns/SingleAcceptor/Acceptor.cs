@@ -53,8 +53,7 @@ public sealed class Acceptor : UntypedActor
         _chosen ??= new Proposal(accept.Ballot, accept.Value);
         object answer = _chosen.Ballot == accept.Ballot ? Accepted(_chosen) : new Nack(_context.Self, accept.Ballot, _chosen.Ballot);
         _link.Tell(SynodRole.Proposer, accept.Ballot.Leader, answer);
-        if (_context.Settings.DistinguishedLearner == NodeId.None) _link.TellAll(SynodRole.Learner, Accepted(_chosen));
-        else _link.Tell(SynodRole.Learner, _context.Settings.DistinguishedLearner, Accepted(_chosen));
+        _link.TellLearners(Accepted(_chosen));
     }
 
     private Accepted Accepted(Proposal proposal) => new(_context.Self, proposal.Ballot, proposal.Value);

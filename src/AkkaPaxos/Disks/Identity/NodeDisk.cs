@@ -57,8 +57,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
         (_context, _underWay, _hasMarks, _draw) = (context, underWay, hasMarks, draw);
         _store = new RoleJournal(Context, context);
         PersistenceId = context.PersistenceId("disk");
-        var plugins = PersistencePlugins.Of(Context.System);
-        (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
+        (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
 
     public override string PersistenceId { get; }

@@ -20,8 +20,7 @@ public abstract class JournaledRole : UntypedPersistentActor
         Journal = new RoleJournal(Context, context);
         PersistenceId = context.PersistenceId(role);
         // Recovery starts a snapshot store even if it loads nothing, and Akka's default one creates a directory.
-        var plugins = PersistencePlugins.Of(Context.System);
-        (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
+        (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
 
     /// <inheritdoc/>

@@ -28,6 +28,8 @@ internal sealed class PersistencePlugins : IExtension
     public static IActorRef SnapshotStoreOf(ActorSystem system) =>
         Persistence.Instance.Apply(system).SnapshotStoreFor(Of(system).Snapshots);
 
+    public void Deconstruct(out string journal, out string snapshots) => (journal, snapshots) = (Journal, Snapshots);
+
     /// <summary>Sets the plugins, before any role starts.</summary>
     public void Are(string journal, string snapshots) => (Journal, Snapshots) = (journal, snapshots);
 }

@@ -64,8 +64,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         _schedule = new SnapshotSchedule(context, _stored);
         _server = new SnapshotServer(Context, context, _stored, _schedule, () => Log);
         _coverage = new SnapshotCoverage(context);
-        var plugins = PersistencePlugins.Of(Context.System);
-        (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
+        (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
 
     /// <inheritdoc/>

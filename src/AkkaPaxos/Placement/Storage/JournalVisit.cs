@@ -27,8 +27,7 @@ internal sealed class JournalVisit : UntypedPersistentActor
     {
         (_group, _purpose, PersistenceId) = (group, purpose, RoleContext.PersistenceId(group, node, role));
         Recovery = new(SnapshotSelectionCriteria.None, long.MaxValue, purpose == Purpose.Empty ? 0 : long.MaxValue);
-        var plugins = PersistencePlugins.Of(Context.System);
-        (JournalPluginId, SnapshotPluginId) = (plugins.Journal, plugins.Snapshots);
+        (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
 
     public override string PersistenceId { get; }
