@@ -1,6 +1,7 @@
+using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.TestKit.Simulation;
 
-namespace AkkaPaxos.TestKit.Placed;
+namespace AkkaPaxos.Benchmarks;
 
 /// <summary>The writes that a saturated <see cref="PlacedCluster"/> acknowledges in virtual time.</summary>
 /// <param name="PerSecond">The writes per second.</param>
@@ -35,12 +36,12 @@ internal sealed record PlacementThroughput(double PerSecond, double MessagesPerW
         var (writes, messages) = ((double)(clients.Answered - answered), cluster.Messages - sent);
         return new(writes / time.TotalSeconds, messages / writes, 2 * messages * settings.MessageCost / (shape.Nodes * time));
 
-        void WriteInTurn(PlacedNode node, IEnumerator<string> rest)
+        void WriteInTurn(TestKit.Placed.PlacedNode node, IEnumerator<string> rest)
         {
             if (rest.MoveNext()) clients.Write(node, rest.Current, random.Next(), () => WriteInTurn(node, rest));
         }
 
-        void WriteForever(PlacedNode node) =>
+        void WriteForever(TestKit.Placed.PlacedNode node) =>
             clients.Write(node, groups[random.Next(groups.Count)], random.Next(), () => WriteForever(node));
 
         void Await(Func<string?> missing)
