@@ -71,7 +71,7 @@ internal sealed class TlsTransport : Transport
             {
                 return;
             }
-            catch (SocketException e)
+            catch (Exception e) when (e is SocketException or OutOfMemoryException)
             {
                 _complaints.Say("cannot accept a connection on the peer port", e.Message);
                 // The process has no file descriptor left, and may get one back.
