@@ -88,8 +88,14 @@ public sealed record Reconfigured(string Refusal, Configuration? Configuration) 
     /// <summary>The prefix of a refusal by a protocol variant that can never make the change.</summary>
     public const string Unsupported = "not supported: ";
 
+    private readonly (string Text, RefusalCode Code)? _explicit; // void in a copy with another text
+
     /// <summary>What the caller should do about <see cref="Refusal"/>.</summary>
-    internal RefusalCode Code { get; init; } = CodeOf(Refusal);
+    internal RefusalCode Code
+    {
+        get => _explicit is var (text, code) && text == Refusal ? code : CodeOf(Refusal);
+        init => _explicit = value == CodeOf(Refusal) ? null : (Refusal, value);
+    }
 
     /// <summary>The code of a refusal that has only a text: one by release 6e401e89 or earlier, or by a custom role or backend.</summary>
     internal static RefusalCode CodeOf(string? text) => text switch

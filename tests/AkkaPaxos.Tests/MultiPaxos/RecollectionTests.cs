@@ -134,6 +134,16 @@ public sealed class RecollectionTests : ReplicaTestBase
         Assert.Null(Sync(replica).Doubt);
     }
 
+    [Fact]
+    public void It_restarts_rather_than_keep_unverified_decisions_without_limit()
+    {
+        Settings = Settings with { SnapshotBytes = 100 };
+        var replica = StartWhileAcceptorIsDown(new ReplicaHealth { ExpectsAcceptor = true, AcceptorKeepsDigests = true });
+        Decide(replica, 2, C(1, new string('x', 500)));
+        Sync(replica);
+        EventFilter.Exception<TimeoutException>(contains: "acceptor is down").ExpectOne(() => Pass(Settings.ResendInterval));
+    }
+
     // The replica has given up the local replay, and has slot 1 from a peer.
     private IActorRef StartWhileAcceptorIsDown(ReplicaHealth health)
     {

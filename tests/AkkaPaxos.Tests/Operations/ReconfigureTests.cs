@@ -109,6 +109,13 @@ public sealed class ReconfigureTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_copy_of_a_refusal_with_another_text_gets_the_code_of_that_text()
+    {
+        var refusal = new Reconfigured("first", null) { Code = RefusalCode.Temporary };
+        Assert.Equal(RefusalCode.NoLeader, (refusal with { Refusal = Reconfigured.Unled }).Code);
+    }
+
+    [Fact]
     public async Task A_refusal_is_thrown_also_where_it_is_so_already()
     {
         Learn(Next(Add(4)));

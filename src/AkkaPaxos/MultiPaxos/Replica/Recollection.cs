@@ -21,6 +21,8 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     // An acceptor answers once it has read its journal. If that takes longer than this, the decisions come from peers.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
+    private const int MaxUnverifiedIntervals = 4; // of snapshot.bytes
+
     private readonly DecidedRuns _untold = new();
     private long _executedBelow;
     private long _askedFrom;
@@ -75,6 +77,9 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
         if (!IsUnderWay && !log.AwaitsDigests) return;
         IsUnderWay &= ++_silentTicks * context.Settings.ResendInterval < Patience;
         if (_silentTicks > 1 || !IsUnderWay) Ask(slotOut); // the acceptor may have been started again
+        // An unverified state is never saved, so its decisions would fill the memory. A restart releases them.
+        if (log.AwaitsDigests && Acceptor.IsNobody() && log.Uncaptured / MaxUnverifiedIntervals > context.Settings.SnapshotBytes)
+            throw new TimeoutException("the replica cannot verify its state while this node's acceptor is down: see the acceptor's error");
     }
 
     /// <summary>Has the acceptor journal everything that was executed, and then answer <paramref name="waiting"/>.</summary>
