@@ -64,7 +64,8 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
             case ReleaseGroup: Release(); break;
             default: return null;
         }
-        state.Health.ExpectsAcceptor = state["acceptor"] is { IsOver: false };
+        // A corrupt journal has digests too. Without them the replica would serve whatever a changed release makes of the log (U1).
+        state.Health.ExpectsAcceptor = state["acceptor"] is { IsOver: false } or { AfterEnd: AfterEnd.NeedsEmptyDisk };
         return _steps;
     }
 

@@ -39,7 +39,7 @@ internal sealed class ReplicaHealth
     /// <summary>Whether the local acceptor journals digests, so that the replica waits for them. A custom acceptor may not.</summary>
     public bool AcceptorKeepsDigests { get => _acceptorKeepsDigests; set => _acceptorKeepsDigests = value; }
 
-    /// <summary>Whether the node has an acceptor that has not stopped permanently. If it is down, it will start or restart.</summary>
+    /// <summary>Whether the local acceptor runs or will run again, if need be after its disk is repaired or replaced.</summary>
     public bool ExpectsAcceptor { get => _expectsAcceptor; set => _expectsAcceptor = value; }
 
     /// <summary>
