@@ -133,6 +133,16 @@ public sealed class FaultTests
     }
 
     [Fact]
+    public void No_record_is_corrupted_twice_because_that_could_restore_it()
+    {
+        var cluster = SimulatedCluster.Start(1, 1, SimulationSettings.Calm);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var disk = cluster.World.Nodes["n1"].Disk;
+        var flips = Enumerable.Range(0, 2000).TakeWhile(_ => disk.Corrupt(new SeededChance(1, "flip")) is not null).Count();
+        Assert.InRange(flips, 1, 1999);
+    }
+
+    [Fact]
     public void What_a_role_throws_when_it_reads_its_disk_is_a_failure_also_where_disks_are_corrupt()
     {
         var cluster = SimulatedCluster.Start(8, 3, new SimulationSettings

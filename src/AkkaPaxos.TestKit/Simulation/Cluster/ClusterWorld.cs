@@ -237,7 +237,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         Events.Add(new NodeStarted(Now, name, Node(name).Starts));
     }
 
-    private void Redeploy(SimulatedNode node)
+    protected void Redeploy(SimulatedNode node)
     {
         if (node.Current is null) return;
         Crash(node.Name);

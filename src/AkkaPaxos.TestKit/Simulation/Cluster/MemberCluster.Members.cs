@@ -85,6 +85,18 @@ internal sealed partial class MemberCluster
         IntroduceMembers();
     });
 
+    // A node keeps a stale disk until all its groups are served, which a group that has removed it never reports. Its status tells the
+    // operator to restart it without that group.
+    private void DropFormerGroups() => Faults.After(TimeSpan.FromSeconds(20), () =>
+    {
+        foreach (var node in Members.Where(n => _groups.Exists(g => g.Observer.IsMember(n.Name) && g.Observer.IsRolledBack(n.Name))))
+        {
+            var former = GroupsRunBy(node.Name).Where(group => !group.Observer.IsMember(node.Name)).ToList();
+            former.ForEach(group => Dismiss(group, node.Name));
+            if (former.Count > 0) Redeploy(node);
+        }
+    });
+
     protected override void OnRefused(SimulatedProcess process, string group, NodeFailedException why)
     {
         var (node, chance) = (process.Life.Node, new SeededChance(Seed, $"refusal of {process.Name}", process.Life.Number));

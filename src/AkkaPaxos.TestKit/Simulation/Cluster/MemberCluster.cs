@@ -147,7 +147,8 @@ internal sealed partial class MemberCluster : ClusterWorld
     public override void EndFaults()
     {
         base.EndFaults();
-        if (!HasHandshakes) IntroduceMembers();
+        if (HasHandshakes) DropFormerGroups();
+        else IntroduceMembers();
         foreach (var group in _groups)
         {
             group.Clients.Stopped = true;
