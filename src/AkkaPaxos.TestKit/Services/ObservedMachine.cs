@@ -30,6 +30,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public void OnTimeReset(AppliedAt at) => Inner.OnTimeReset(at);
 
+    public void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at) => Inner.OnSkipped(operation, at);
+
     public string? WhyUnreadable() => Inner.WhyUnreadable();
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, default);

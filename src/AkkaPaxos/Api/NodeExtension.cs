@@ -14,6 +14,13 @@ internal sealed class NodeHostSetup(Func<ActorSystem, StateMachineSetup> prepare
     public StateMachineSetup Prepare(ActorSystem system) => prepare(system);
 }
 
+/// <summary>The background work of a group that calls other groups of its node.</summary>
+internal interface IConnectsGroups
+{
+    /// <summary>Called once, when all groups exist and before the node starts. An exception prevents that start.</summary>
+    void Connect(NodeExtension node);
+}
+
 /// <summary>Starts the <see cref="PaxosNode"/> of an actor system, and holds its public API and its meters.</summary>
 internal sealed class NodeExtension : IExtension
 {
@@ -37,6 +44,7 @@ internal sealed class NodeExtension : IExtension
         _apis = AllGroups.ToDictionary(group => group.Runtime);
         Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
+        foreach (var group in AllGroups) (group.Upkeep as IConnectsGroups)?.Connect(this);
         system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
         if (NodeTls.Of(system) is { } tls)
             system.RegisterOnTermination(new CertificateMeter(settings.NodeId.Value, "peer", () => tls.Files.Current.Expiries).Dispose);

@@ -82,13 +82,19 @@ public sealed class PaxosEntities
     public async ValueTask<Paxos> GroupOf(string id, CancellationToken cancellation = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
+        var count = await CountAsync(cancellation).ConfigureAwait(false);
+        return _groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)count)];
+    }
+
+    /// <summary>The number of groups according to the logs.</summary>
+    internal async ValueTask<int> CountAsync(CancellationToken cancellation)
+    {
         if (Volatile.Read(ref _count) == 0)
         {
             var count = await AskForCount(cancellation).ConfigureAwait(false);
             if (Interlocked.Exchange(ref _count, count) == 0 && count != _groups.Count) _log.Warning("{0}", Differs(count));
         }
-        if (_count > _groups.Count) throw new EntitiesSpreadOtherwiseException(Differs(_count));
-        return _groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)_count)];
+        return _count <= _groups.Count ? _count : throw new EntitiesSpreadOtherwiseException(Differs(_count));
     }
 
     // Each group that was used knows what the first one has settled. So all are asked, and none has to be there.

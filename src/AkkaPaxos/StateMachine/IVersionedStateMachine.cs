@@ -39,6 +39,11 @@ internal interface IHasContract : IVersionedStateMachine
     /// <summary>Names the commands among some executed operations, and the collections that they write.</summary>
     IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => [];
 
+    /// <summary>An operator has skipped an operation. If it is a message, it counts as failed, so that it is not delivered again.</summary>
+    void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at)
+    {
+    }
+
     /// <summary>Adapts the state to a log time that was set back (<see cref="TimeReset"/>).</summary>
     void OnTimeReset(AppliedAt at)
     {

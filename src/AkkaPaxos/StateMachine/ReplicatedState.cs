@@ -152,7 +152,10 @@ public class ReplicatedState
         if (command.Client == Skip.Client && Skips.Execute(command)) SnapshotDueAt = SlotOut + 1;
         if (command.Client is Skip.Client or GroupVersion.Client) return default;
         if (skips.Count > 0 && new Skip(SlotOut, command.Id) is var skip && skips.Contains(skip) && _sessions.TrySkip(command))
+        {
             Skips.AddProvisional(skip, command);
+            (_application as IHasContract)?.OnSkipped(command.Operation, _at);
+        }
         _executing = command;
         if (Skips.StopAt.Count > 0 && !_sessions.TryAnswer(command, out _)) Skips.ThrowIfStopped(SlotOut, command);
         var answer = ExecuteOnce(command);

@@ -83,6 +83,21 @@ public abstract class ReplicatedStateMachine
     protected void Query<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler) where TQuery : IQuery<TResult> =>
         Contract.Add(Handler.OfQuery(handler, Contract.Codec));
 
+    /// <summary>Declares that handlers send a command to a class. The node starts only if it runs that class, with a handler.</summary>
+    /// <typeparam name="TReceiver">The receiver's class, which may be this one.</typeparam>
+    /// <typeparam name="TCommand">The receiver's command.</typeparam>
+    /// <param name="since">The version of this class that added the message.</param>
+    /// <param name="until">The version of this class that removed it.</param>
+    /// <param name="receiverVersion">The version in which another class last changed the command. Messages wait until it has that.</param>
+    protected void Sends<TReceiver, TCommand>(int since = 1, int? until = null, int receiverVersion = 1)
+        where TReceiver : ReplicatedStateMachine where TCommand : ICommand =>
+        Contract.Outbox.AddMessage<TCommand>(typeof(TReceiver), typeof(TReceiver).IsAssignableTo(typeof(ReplicatedEntity)),
+            new VersionRange(since, until ?? long.MaxValue), receiverVersion);
+
+    /// <summary>Declares that handlers emit an effect. The node starts only if the effect has a handler.</summary>
+    /// <typeparam name="TEffect">The effect. Version it like a command, with <c>[Since]</c> and <c>[Until]</c>.</typeparam>
+    protected void Emits<TEffect>() where TEffect : notnull => Contract.Outbox.AddEffect<TEffect>();
+
     /// <summary>
     /// Registers a step that converts the state to a version. It runs once, when every member supports that version; in a
     /// <see cref="ReplicatedEntity"/>, once for each entity that has state. If it throws, the group stays at its old version.
@@ -93,7 +108,8 @@ public abstract class ReplicatedStateMachine
 
     /// <summary>
     /// Registers the conversion of pending timers to a version, which runs before that version's <see cref="OnUpgrade"/> step. If a version
-    /// replaces a property of a pending timer's command, the upgrade fails without one.
+    /// replaces a property of a pending timer's command, the upgrade fails without one. It also converts the onFailure commands of
+    /// pending messages.
     /// </summary>
     /// <param name="version">The version, from 2.</param>
     /// <param name="convert">Receives a timer's command, with its removed properties, and returns the one to execute instead.</param>
@@ -118,6 +134,8 @@ public abstract class ReplicatedStateMachine
 
     void IHasContract.OnTimeReset(AppliedAt at) => Executor.Timers.RestartDelays(at);
 
+    void IHasContract.OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at) => Executor.Skip(operation, at);
+
     void IVersionedStateMachine.Upgrade(int fromVersion, AppliedAt at) => Executor.Upgrade(fromVersion, at);
 
     ReadOnlyMemory<byte> IStateMachine.Apply(ReadOnlyMemory<byte> operation) => Executor.Apply(operation, default);
@@ -129,7 +147,8 @@ public abstract class ReplicatedStateMachine
     ReadOnlyMemory<byte> IStateMachine.Query(ReadOnlyMemory<byte> query, AppliedAt at) => Executor.Query(query, at);
 
     Func<bool, ReadOnlyMemory<byte>?>? IStateMachine.HeldQuery(ReadOnlyMemory<byte> query) =>
-        query.IsEmpty ? Executor.Timers.WatchNextDue() : null;
+        query.IsEmpty ? Executor.Timers.WatchNextDue()
+        : query.Span.SequenceEqual(Outbox.WorkQuery.Span) ? Executor.Outbox.WatchWork() : null;
 
     Func<IEnumerable<ReadOnlyMemory<byte>>> IStateMachine.Snapshot() => Store.Snapshot();
 
@@ -137,7 +156,8 @@ public abstract class ReplicatedStateMachine
 
     void IScrubbable.ScrubStep() => Store.ScrubStep();
 
-    IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) => new TimerService(paxos, failed);
+    IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
+        new GroupServices(paxos, Contract, failed);
 }
 
 /// <summary>

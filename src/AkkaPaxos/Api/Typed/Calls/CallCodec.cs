@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -17,6 +18,7 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
         var encodedAt = contract.Codec.IsJson || contract.Version == 1 ? 0 : Math.Min(groupVersion, contract.Version);
         var call = CallOf(contract.HandlerOf(command), command, encodedAt > 0 ? encodedAt : contract.Version);
         call.EncodedAt = encodedAt;
+        if (contract.Outbox.IsUsed && Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } trace }) call.TraceParent = trace;
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyLength, "options.IdempotencyKey.Length");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);

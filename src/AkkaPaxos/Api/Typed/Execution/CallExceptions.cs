@@ -10,12 +10,13 @@ public sealed class DeadlineExceededException(string message, bool isOutcomeUnkn
 }
 
 /// <summary>
-/// A call was not executed: the group's version or release does not have it, or its idempotency key belongs to another command.
+/// A call had no effect: the group's version or release does not have it, its idempotency key belongs to another command, or a backlog of
+/// messages or effects is full.
 /// </summary>
 /// <param name="message">The reason.</param>
 public sealed class CommandRefusedException(string message) : PaxosException(message)
 {
-    /// <summary>Whether a node with another release could make the call now.</summary>
+    /// <summary>Whether a node with another release could make the call now, or this one later.</summary>
     internal bool IsTemporary { get; init; }
 }
 

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
@@ -24,6 +25,11 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     public int Version => version;
 
     public ValueCodec Codec { get; } = new(serializer);
+
+    /// <summary>The name by which messages address the class.</summary>
+    public string Name { get; } = WireNameAttribute.Of(machine);
+
+    public OutboxContract Outbox => field ??= new(this);
 
     public IEnumerable<Format> Formats => _formats.Values;
 
@@ -100,6 +106,17 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     public Handler HandlerOf(object message) => _byType.GetValueOrDefault(message.GetType())
         ?? throw new ArgumentException($"{machine} has no handler for {message.GetType()}; register one in its constructor");
 
+    /// <summary>Encodes a command that this group executes later.</summary>
+    /// <exception cref="ArgumentException">The command has no handler.</exception>
+    /// <exception cref="InvalidOperationException">The group's version does not have it.</exception>
+    public Proto.Call Deferred(ICommand command, string entity, int groups, CodecRules rules)
+    {
+        var handler = HandlerOf(command);
+        if (WhyUnavailable(handler.Name, handler.Versions, rules.Version) is { } why) throw new InvalidOperationException(why);
+        var content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, rules));
+        return new Proto.Call { Entity = entity, Groups = groups, Name = handler.Name, Content = content, Verify = rules.Verifies };
+    }
+
     /// <summary>Why a command cannot be used at a version; null if it can.</summary>
     public static string? WhyUnavailable(string command, VersionRange versions, int at) => versions.Contains(at) ? null
         : at < versions.Since
@@ -112,10 +129,10 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     private static IEnumerable<string> Lines(Format format, int at) =>
         format.Versions.Contains(at) ? format.Describe(at).Prepend(format.Subject) : [];
 
-    private Format AddMessage(string subject, VersionRange versions, Type type) =>
+    public Format AddMessage(string subject, VersionRange versions, Type type) =>
         AddFormat(new(subject, versions, at => Codec.Describe(type, at), at => Codec.Details(type, at)));
 
-    private Format AddFormat(Format format)
+    public Format AddFormat(Format format)
     {
         ThrowIfInUse();
         if (!Lines(format, version).SequenceEqual(Lines(format, int.MaxValue)))

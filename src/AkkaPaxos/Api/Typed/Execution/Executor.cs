@@ -27,6 +27,7 @@ internal sealed class Executor
         Transaction = new Transaction(store);
         _formats = new StoredFormats(contract, store, Transaction);
         Timers = new Timers(contract, store, Transaction, _formats);
+        Outbox = new Outbox(contract, store, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(Transaction);
         UnsavedChanges = new UnsavedChanges(contract);
     }
@@ -34,6 +35,8 @@ internal sealed class Executor
     public Transaction Transaction { get; }
 
     public Timers Timers { get; }
+
+    public Outbox Outbox { get; }
 
     public UnsavedChanges UnsavedChanges { get; }
 
@@ -58,13 +61,17 @@ internal sealed class Executor
     }
 
     /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
-    public string? WhyUnreadable() => _formats.WhyUnreadable(Timers.Pending().Select(timer => timer.Name));
+    public string? WhyUnreadable() => Outbox.Messages.WhyUnreadable() ?? _formats.WhyUnreadable(
+        Timers.Pending().Select(timer => (Contract.CommandSubject(timer.Name), "a timer with "))
+            .Concat(Outbox.Messages.Compensations().Select(pending => (Contract.CommandSubject(pending.Call.Name), "the onFailure ")))
+            .Concat(Outbox.Effects.Names().Select(name => (OutboxContract.EffectSubject(name), "a pending "))));
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
         (WasLastRejected, _ordinal, _slot) = (true, at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
         var call = Parse(operation);
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
+        if (IsOfOutbox(call, at)) return ApplyToOutbox(call, operation, at, isSkipped: false).ToByteArray();
         if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
         if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
             return Replies.OtherRelease(why).ToByteArray();
@@ -86,6 +93,36 @@ internal sealed class Executor
         }
     }
 
+    /// <inheritdoc cref="IHasContract.OnSkipped"/>
+    public void Skip(ReadOnlyMemory<byte> operation, AppliedAt at)
+    {
+        if (Parse(operation) is { OutboxChange: null } call && IsOfOutbox(call, at)) ApplyToOutbox(call, operation, at, isSkipped: true);
+    }
+
+    private static bool IsOfOutbox(Proto.Call call, AppliedAt at) =>
+        at.IsRevised && (call.OriginCase != Proto.Call.OriginOneofCase.None || call.OutboxChange is not null);
+
+    private Proto.Reply ApplyToOutbox(Proto.Call call, ReadOnlyMemory<byte> operation, AppliedAt at, bool isSkipped)
+    {
+        if (call.Envelope is not null && Misrouted(call) is { } refusal) return refusal;
+        Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, call.Name);
+        try
+        {
+            _formats.AddMissingDetails();
+            return call.OutboxChange is { } change ? Outbox.Apply(change) : Outbox.ExecuteOnce(call, RunHandler);
+        }
+        finally
+        {
+            Transaction.End();
+        }
+
+        // Members agree on the commands of the group's version. An onFailure command outlives its removal, as a timer's does.
+        Proto.Reply RunHandler() => isSkipped ? Replies.Refusal("an operator has skipped it")
+            : _contract.Find(call.Name) is { IsCommand: true } handler
+                && (call.FailureOf is not null || handler.Versions.Contains(at.Version))
+            ? Execute(handler, call, operation) : Replies.Refusal($"{_contract.Name} has no command {call.Name} at version {at.Version}");
+    }
+
     private Proto.Reply Execute(Handler handler, Proto.Call call, ReadOnlyMemory<byte> operation)
     {
         if (AdvanceMasterEpoch(call) is var latest && latest > call.MasterEpoch)
@@ -103,9 +140,9 @@ internal sealed class Executor
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
             Transaction.Commit(); // a timer that throws has still fired
         }
-        var reply = Run(handler, call, new CommandContext(Transaction, Timers, operation, _ordinal));
+        var reply = Run(handler, call, new CommandContext(this, call, operation, _ordinal));
         if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
-        if (hasKey) _idempotencyKeys.Keep(call, reply);
+        if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
         return reply;
     }
@@ -132,6 +169,7 @@ internal sealed class Executor
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at)
     {
         var call = Parse(query);
+        if (call.OutboxQuery is { } outbox) return new Proto.Reply { Outbox = Outbox.Query(outbox, at) }.ToByteArray();
         if (call is { Name: "", DueMs: not 0 }) return new Proto.Reply { Timers = { Timers.DueBy(call.DueMs) } }.ToByteArray();
         if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
         if (_contract.Find(call.Name) is not { IsCommand: false } handler)
@@ -177,7 +215,11 @@ internal sealed class Executor
             run.reply.Result = UnsafeByteOperations.UnsafeWrap(run.handler.Run(message, run.context));
         });
         _running = null;
-        return failure is null ? reply : Replies.Failure(failure);
+        // A full backlog is temporary, so the caller may retry with the same idempotency key.
+        return failure is null ? reply
+            : failure is CommandRefusedException { IsTemporary: true } && OutboxLimits.HasCaller(call)
+                ? Replies.OtherRelease(failure.Message)
+            : Replies.Failure(failure);
     }
 
     /// <summary>All handlers run here. Returns what the code threw, after the rollback.</summary>

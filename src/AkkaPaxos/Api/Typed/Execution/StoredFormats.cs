@@ -56,17 +56,18 @@ internal sealed class StoredFormats(Contract contract, StateStore store, Transac
     }
 
     /// <summary>Why this release would misread the state; null if it would not.</summary>
-    /// <param name="pendingTimers">The commands of the pending timers. It is enumerated only if a command's format differs.</param>
-    public string? WhyUnreadable(IEnumerable<string> pendingTimers)
+    /// <param name="pending">The stored commands and effects, and what has each. It is enumerated only if such a format differs.</param>
+    public string? WhyUnreadable(IEnumerable<(string Subject, string Holder)> pending)
     {
         for (var row = store.After(Keys.Formats, Keys.Formats); row is var (key, _); row = store.After(key.Span, Keys.Formats))
         {
             var encoded = key.Span[Keys.Formats.Length..];
             var subject = Keys.ReadText(ref encoded);
             var problem = contract.Formats.FirstOrDefault(format => format.Subject == subject) is { } current ? Compare(current) : Lacking;
-            var isTimer = subject.StartsWith(Contract.CommandSubject(""), StringComparison.Ordinal);
-            if (problem is not null && (!isTimer || pendingTimers.Any(name => Contract.CommandSubject(name) == subject)))
-                return $"the state has {(isTimer ? "a timer with " : "")}{subject}{problem}";
+            if (problem is null) continue;
+            var isCollection = subject.StartsWith("collection ", StringComparison.Ordinal);
+            if ((isCollection ? "" : pending.FirstOrDefault(item => item.Subject == subject).Holder) is { } holder)
+                return $"the state has {holder}{subject}{problem}";
         }
         return null;
     }

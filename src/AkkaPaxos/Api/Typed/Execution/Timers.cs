@@ -25,25 +25,15 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(command);
-        var (handler, version) = (contract.HandlerOf(command), transaction.At.Version);
-        if (Contract.WhyUnavailable(handler.Name, handler.Versions, version) is { } why) throw new InvalidOperationException(why);
-        var call = new Proto.Call
-        {
-            Entity = transaction.Entity,
-            Groups = store.Groups,
-            Name = handler.Name,
-            Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(command, transaction.Rules)),
-            Verify = transaction.Rules.Verifies,
-            Timer = name,
-            StartedMs = startedMs,
-            // Rounded up, so that it is never early.
-            DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1),
-        };
+        var call = contract.Deferred(command, transaction.Entity, store.Groups, transaction.Rules);
+        (call.Timer, call.StartedMs) = (name, startedMs);
+        // Rounded up, so that it is never early.
+        call.DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1);
         var operation = call.ToByteArray();
         if (operation.Length > MaxOperationBytes)
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
-        formats.Record(contract.FormatOf(handler));
+        formats.Record(contract.FormatOf(contract.HandlerOf(command)));
         Store(call, operation);
     }
 

@@ -45,7 +45,20 @@ internal sealed class Upgrader(
             if (contract.TimerUpgradeTo(at.Version, command) is not { } convert) outdated.Add(timer);
             else Run(_ => executor.Timers.Schedule(timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs));
         }
+        if (affected.Count > 0) ConvertCompensations(affected, at);
         return outdated;
+    }
+
+    private void ConvertCompensations(Dictionary<string, Handler> affected, AppliedAt at)
+    {
+        foreach (var (call, replace) in executor.Outbox.Messages.Compensations())
+        {
+            if (!affected.TryGetValue(call.Name, out var command)) continue;
+            Transaction.Entity = call.Entity;
+            Run(_ => replace(contract.TimerUpgradeTo(at.Version, command) is { } convert ? convert(command.DecodeCommand(call, at))
+                : throw new InvalidOperationException($"a pending message has the onFailure command {call.Name} with a property that "
+                    + $"this version replaces; convert it with OnUpgradeTimer<{call.Name}>({at.Version}, ...)")));
+        }
     }
 
     private static bool ReplacesProperty(Format format, int version) =>
@@ -54,7 +67,7 @@ internal sealed class Upgrader(
     private void Run(Action<CommandContext> step)
     {
         var (version, entity) = (Transaction.At.Version, Transaction.Entity);
-        if (executor.Attempt(new CommandContext(Transaction, executor.Timers, default, ordinal: -version), step) is { } failure)
+        if (executor.Attempt(new CommandContext(executor, cause: null, default, ordinal: -version), step) is { } failure)
             throw new UpgradeRolledBackException($"the upgrade to version {version} threw {failure.GetType().Name}"
                 + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
         executor.UnsavedChanges.Report($"the upgrade to version {version}");

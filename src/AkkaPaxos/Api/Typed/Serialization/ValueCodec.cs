@@ -21,6 +21,8 @@ internal sealed class ValueCodec(IStateSerializer serializer)
 {
     private readonly JsonStateSerializer? _json = serializer as JsonStateSerializer;
 
+    public Type SerializerType => serializer.GetType();
+
     public bool IsJson => _json is not null;
 
     /// <exception cref="NotSupportedException">The value would not read back as written (U3).</exception>

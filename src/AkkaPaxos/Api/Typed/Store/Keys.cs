@@ -15,6 +15,15 @@ namespace AkkaPaxos.Typed;
 /// x expiry entity key         the key of a row in i
 /// f subject                   the format of a collection, or of a timer's command
 /// m                           the highest epoch of a master that has sent a command
+/// u receiver                  the route to a class
+/// n receiver group            the sequence numbers of a channel
+/// o receiver group sequence   a message that is not settled
+/// p                           the totals of messages, and the holds of backups
+/// s source                    what was received from a group
+/// e entity sequence           a pending effect
+/// h sequence                  the key of an entity's first row in e, if it has not failed
+/// r retry sequence            the same if it has failed
+/// g                           the totals of effects
 /// ~i entity key               the type of the exception in a row of i
 /// ~f subject                  the details of a format
 /// ~r subject                  the members that upgrades have removed from a format
@@ -42,6 +51,24 @@ internal static class Keys
     public static ReadOnlySpan<byte> RepliesByExpiry => "x"u8;
 
     public static ReadOnlySpan<byte> MasterEpoch => "m"u8;
+
+    public static ReadOnlySpan<byte> Routes => "u"u8;
+
+    public static ReadOnlySpan<byte> Channels => "n"u8;
+
+    public static ReadOnlySpan<byte> Messages => "o"u8;
+
+    public static ReadOnlySpan<byte> MessageTotals => "p"u8;
+
+    public static ReadOnlySpan<byte> Inboxes => "s"u8;
+
+    public static ReadOnlySpan<byte> Effects => "e"u8;
+
+    public static ReadOnlySpan<byte> NewEffects => "h"u8;
+
+    public static ReadOnlySpan<byte> EffectsByRetryTime => "r"u8;
+
+    public static ReadOnlySpan<byte> EffectTotals => "g"u8;
 
     public static ReadOnlySpan<byte> Annotations => "~"u8;
 

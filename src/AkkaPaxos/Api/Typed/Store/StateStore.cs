@@ -34,6 +34,12 @@ internal sealed class StateStore(IRows rows)
     public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
         rows.After(key) is { } row && row.Key.Span.StartsWith(prefix) ? row : null;
 
+    /// <summary>The rows whose keys extend a prefix. Each step seeks again, so the caller may change rows meanwhile.</summary>
+    public IEnumerable<Row> Below(byte[] prefix)
+    {
+        for (ReadOnlyMemory<byte> last = prefix; After(last.Span, prefix) is { } row; last = row.Key) yield return row;
+    }
+
     /// <inheritdoc cref="IRows.Replace"/>
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {

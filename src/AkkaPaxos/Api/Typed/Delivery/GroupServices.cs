@@ -1,0 +1,43 @@
+using Akka.Configuration;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>The background work of a typed group on one node: its timers, and the messages and effects that it declares.</summary>
+internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
+{
+    private readonly Paxos _group;
+    private readonly BackgroundLoops _loops;
+
+    public GroupServices(Paxos group, Contract contract, Action<Exception> failed)
+    {
+        (_group, Contract, _loops) = (group, contract, new BackgroundLoops(group, failed));
+        new TimerService(group, _loops).Start();
+    }
+
+    public Contract Contract { get; }
+
+    /// <summary>Null if the class declares no message and no effect.</summary>
+    public IOutboxHost? Outbox { get; private set; }
+
+    /// <exception cref="ConfigurationException">A message has no receiver, or an effect has no handler.</exception>
+    public void Connect(NodeExtension node)
+    {
+        if (!Contract.Outbox.IsUsed) return;
+        var classes = node.AllGroups.Where(group => group.Upkeep is GroupServices)
+            .DistinctBy(group => group.Settings.PartOf ?? group.Settings.Group).ToList();
+        var handlers = node.Node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
+        // All groups of a set of entities have the same class.
+        if (classes.Contains(_group)
+            && (Contract.Outbox.WhyUndeliverable(classes.ConvertAll(ContractOf)) ?? handlers.WhyIncomplete(Contract)) is { } why)
+            throw new ConfigurationException(why);
+        var receivers = classes.ToLookup(group => ContractOf(group).Name,
+            group => (group, group.Settings.PartOf is { } set ? node.Entities[set] : null));
+        Outbox = new NodeOutboxHost(_group, receivers, _loops.Stopping);
+        new OutboxService(_group, _loops).Start(Outbox, Contract, handlers);
+
+        static Contract ContractOf(Paxos group) => ((GroupServices)group.Upkeep!).Contract;
+    }
+
+    public ValueTask DisposeAsync() => _loops.DisposeAsync();
+}

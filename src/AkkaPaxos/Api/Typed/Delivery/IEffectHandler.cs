@@ -1,0 +1,35 @@
+namespace AkkaPaxos;
+
+/// <summary>Performs an effect outside the cluster, on the leader of the group that emitted it. It need not be deterministic.</summary>
+/// <typeparam name="TEffect">What a command passed to <see cref="CommandContext.Emit"/>.</typeparam>
+public interface IEffectHandler<in TEffect>
+{
+    /// <summary>Runs at least once. If it throws, it is retried with backoff, and the entity's later effects wait.</summary>
+    /// <param name="effect">The effect.</param>
+    /// <param name="context">Its id, with which the outside system can ignore a repetition.</param>
+    /// <param name="cancellationToken">Canceled after one minute, which counts as a failure, or when the node stops.</param>
+    /// <returns>A command that the emitting entity executes exactly once; null for none.</returns>
+    Task<ICommand?> HandleAsync(TEffect effect, EffectContext context, CancellationToken cancellationToken);
+}
+
+/// <summary>Identifies an effect, and an attempt to perform it.</summary>
+public sealed class EffectContext
+{
+    /// <summary>A unique id that is the same in every attempt, on every node, and after a restore. Use it as an idempotency key.</summary>
+    public required Guid Id { get; init; }
+
+    /// <summary>The entity that emitted the effect; empty if the state machine has no entities.</summary>
+    public string EntityId { get; init; } = "";
+
+    /// <summary>
+    /// A number that increases with each effect of the entity. A repetition by a former leader can arrive after a later effect, so a
+    /// projection should ignore numbers that are not above the last one.
+    /// </summary>
+    public long Sequence { get; init; }
+
+    /// <summary>The log's time when the effect was emitted.</summary>
+    public DateTimeOffset EmittedAt { get; init; }
+
+    /// <summary>The number of attempts that have failed. One that a crash interrupted is not counted, so 0 may be a repetition.</summary>
+    public int Failures { get; init; }
+}

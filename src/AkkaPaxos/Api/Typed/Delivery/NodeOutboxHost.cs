@@ -1,0 +1,65 @@
+using Akka.Event;
+using AkkaPaxos.Node;
+using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Reaches a group and its receivers through the node's sessions, within <c>akkapaxos.call-timeout</c>.</summary>
+/// <param name="group">The group.</param>
+/// <param name="receivers">For each class by its name: its only group, or its entities.</param>
+/// <param name="stopping">Cancels all calls.</param>
+internal sealed class NodeOutboxHost(
+    Paxos group, ILookup<string, (Paxos First, PaxosEntities? Entities)> receivers, CancellationToken stopping) : IOutboxHost
+{
+    public string Group => group.Settings.Group;
+
+    public Waiter Waiter => Waiter.RealTime;
+
+    public DateTimeOffset Now => group.Runtime.Now;
+
+    public ILoggingAdapter Log => group.Runtime.Logger;
+
+    public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
+    {
+        var target = to is null ? group : GroupOf(to, call.Groups);
+        var answer = await WithDeadlineAsync(target, deadline => target.Submit(call.ToByteArray(), deadline)).ConfigureAwait(false);
+        return Reply.Parser.ParseFrom(answer.Span);
+    }
+
+    public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal)
+    {
+        var bytes = new Call { OutboxQuery = query }.ToByteArray();
+        var answer = await WithDeadlineAsync(group, deadline => group.Query(bytes, isLocal, deadline)).ConfigureAwait(false);
+        // A replica of an earlier release has no outbox.
+        return Reply.Parser.ParseFrom(answer.Span).Outbox ?? new() { MessageTotals = new(), EffectTotals = new() };
+    }
+
+    public async Task<int> CountGroupsAsync(string receiver) => Find(receiver) is (var first, { } entities)
+        ? await WithDeadlineAsync(first, deadline => entities.CountAsync(deadline).AsTask()).ConfigureAwait(false) : 0;
+
+    private Paxos GroupOf(ChannelId channel, int groups)
+    {
+        var (first, entities) = Find(channel.Receiver);
+        return entities is null ? first
+            : entities.Groups.ElementAtOrDefault(channel.Group) ?? throw new EntitiesSpreadOtherwiseException(entities.Differs(groups));
+    }
+
+    private (Paxos First, PaxosEntities? Entities) Find(string receiver) => receivers[receiver].Count() == 1 ? receivers[receiver].First()
+        : throw new CommandRefusedException($"this node does not run {receiver} exactly once; deploy a release that does");
+
+    private async Task<T> WithDeadlineAsync<T>(Paxos target, Func<CancellationToken, Task<T>> call)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        deadline.CancelAfter(target.Settings.CallTimeout);
+        try
+        {
+            return await call(deadline.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested && !stopping.IsCancellationRequested)
+        {
+            throw new DeadlineExceededException($"group {target.Settings.Group} did not answer within "
+                + $"{target.Settings.CallTimeout.TotalSeconds:0.###} s; check that a majority of its nodes is running and reachable", true);
+        }
+    }
+}
