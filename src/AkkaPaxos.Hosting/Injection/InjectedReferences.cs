@@ -25,6 +25,9 @@ internal class InjectedStateMachine<T> : IReplicated<T> where T : ReplicatedStat
     public Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
         _target.QueryAsync(query, options, cancellationToken);
 
+    public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
+        _target.WatchAsync(query, cancellationToken);
+
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         _target.ReadLogAsync(fromSlot, cancellationToken);
 }
@@ -46,6 +49,13 @@ internal class InjectedEntities<T> : IReplicatedEntities<T> where T : Replicated
     public int GroupCount => _target.GroupCount;
 
     public IReplicated<T> this[string id] => _target[id];
+
+    public IAsyncEnumerable<string> ListAsync(string prefix, CancellationToken cancellationToken) =>
+        _target.ListAsync(prefix, cancellationToken);
+
+    public IAsyncEnumerable<(string Id, TResult Result)> QueryAllAsync<TResult>(
+        IQuery<TResult> query, string prefix, CancellationToken cancellationToken) =>
+        _target.QueryAllAsync(query, prefix, cancellationToken);
 
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken) =>
         _target.ReadLogAsync(group, fromSlot, cancellationToken);

@@ -71,6 +71,9 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     /// <summary>The first entity whose id is greater than this one, in UTF-8; null if there is none.</summary>
     public EntityRow? After(byte[] id) => Guarded(() => _tables!.Seek(id).Next is { Length: > 0 } next ? _tables.SeekExactly(next) : null);
 
+    /// <summary>The last entity whose id is less than this one, which is not empty; null if there is none.</summary>
+    public EntityRow? Before(byte[] id) => Guarded(() => _tables!.SeekBefore(id) is { Id.Length: > 0 } row ? row : null);
+
     /// <summary>Deletes all states.</summary>
     public void Clear() => Guarded(() =>
     {

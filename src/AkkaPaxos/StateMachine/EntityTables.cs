@@ -89,6 +89,15 @@ internal sealed class EntityTables(StateConnection database)
             : throw Missing();
     }
 
+    /// <summary>Returns the row before an id, which is not empty.</summary>
+    public EntityRow SeekBefore(ReadOnlySpan<byte> id)
+    {
+        using var rows = database.Start($"{Select} WHERE id < ?1 ORDER BY id DESC LIMIT 1").BindText(1, id);
+        return rows.Step() && Read(rows) is var row && Compare(row.Id, id) < 0 && (row.Next.Length == 0 || Compare(id, row.Next) <= 0)
+            ? row
+            : throw Missing();
+    }
+
     /// <summary>Returns the row of an entity that must exist.</summary>
     public EntityRow SeekExactly(ReadOnlySpan<byte> id) => Seek(id) is var row && Compare(row.Id, id) == 0 ? row : throw Missing();
 
@@ -173,9 +182,7 @@ internal sealed class EntityTables(StateConnection database)
 
     private void Delete(EntityRow row)
     {
-        EntityRow previous;
-        using (var rows = database.Start($"{Select} WHERE id < ?1 ORDER BY id DESC LIMIT 1").BindText(1, row.Id))
-            previous = rows.Step() ? Read(rows) : throw Missing();
+        var previous = SeekBefore(row.Id);
         if (Compare(previous.Next, row.Id) != 0) throw Missing();
         Update(previous, previous.State, row.Next);
         using var delete = database.Start("DELETE FROM entity WHERE rowid = ?1");

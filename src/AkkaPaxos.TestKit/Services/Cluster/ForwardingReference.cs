@@ -13,6 +13,9 @@ internal sealed class ForwardingReference<T>(Func<IReplicated<T>> current) : IRe
     public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
         await current().QueryAsync(query, options, cancellationToken).ConfigureAwait(false);
 
+    public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
+        current().WatchAsync(query, cancellationToken);
+
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         current().ReadLogAsync(fromSlot, cancellationToken);
 }
@@ -30,6 +33,13 @@ internal sealed class ForwardingEntities<T>(Func<IReplicatedEntities<T>> current
             return new ForwardingReference<T>(() => current()[id]);
         }
     }
+
+    public IAsyncEnumerable<string> ListAsync(string prefix, CancellationToken cancellationToken) =>
+        current().ListAsync(prefix, cancellationToken);
+
+    public IAsyncEnumerable<(string Id, TResult Result)> QueryAllAsync<TResult>(
+        IQuery<TResult> query, string prefix, CancellationToken cancellationToken) =>
+        current().QueryAllAsync(query, prefix, cancellationToken);
 
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken) =>
         current().ReadLogAsync(group, fromSlot, cancellationToken);

@@ -43,7 +43,9 @@ public abstract class ReplicatedStateMachine
         new(Declare(name, since, until, "value", typeof(T)));
 
     /// <summary>Declares a map that is ordered by key.</summary>
-    /// <typeparam name="TKey">A string, integer, enum, Guid, DateTimeOffset or DateOnly, or a value tuple of these.</typeparam>
+    /// <typeparam name="TKey">
+    /// A string, integer, enum, Guid, DateTimeOffset or DateOnly, an id type whose only field is one of these, or a value tuple of keys.
+    /// </typeparam>
     /// <typeparam name="TValue">The values.</typeparam>
     /// <param name="name">The name under which it is stored, which must never change.</param>
     /// <param name="since">The version that added it.</param>
@@ -148,7 +150,7 @@ public abstract class ReplicatedStateMachine
 
     Func<bool, ReadOnlyMemory<byte>?>? IStateMachine.HeldQuery(ReadOnlyMemory<byte> query) =>
         query.IsEmpty ? Executor.Timers.WatchNextDue()
-        : query.Span.SequenceEqual(Outbox.WorkQuery.Span) ? Executor.Outbox.WatchWork() : null;
+        : query.Span.SequenceEqual(Outbox.WorkQuery.Span) ? Executor.Outbox.WatchWork() : Executor.WatchChange(query);
 
     Func<IEnumerable<ReadOnlyMemory<byte>>> IStateMachine.Snapshot() => Store.Snapshot();
 

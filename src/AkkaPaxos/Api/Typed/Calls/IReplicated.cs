@@ -41,6 +41,17 @@ public interface IReplicated<TStateMachine> where TStateMachine : ReplicatedStat
         QueryAsync(query, null, cancellationToken);
 
     /// <summary>
+    /// Streams a query's current result, and then a new one whenever commands have changed it, also across failovers and moves. Each
+    /// result is linearizable. A slow reader skips to the latest.
+    /// </summary>
+    /// <param name="query">The query. It runs again after commands on this state machine or entity, not when time passes.</param>
+    /// <param name="cancellationToken">Ends the stream with <see cref="OperationCanceledException"/>.</param>
+    /// <exception cref="PaxosException">The group did not answer within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
+    /// <exception cref="Exception">What the handler threw, with its type and message.</exception>
+    IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement WatchAsync; add it to that class");
+
+    /// <summary>
     /// Streams the commands that took effect, including those of timers, from a slot on and then live, until the node stops. It omits
     /// commands that were refused, repeated or rolled back.
     /// </summary>
@@ -60,6 +71,28 @@ public interface IReplicatedEntities<TEntity> where TEntity : ReplicatedEntity
 
     /// <summary>The configured number of groups, each with its own log.</summary>
     int GroupCount { get; }
+
+    /// <summary>
+    /// Streams the ids of the entities that have a stored value or a timer, in no particular order. An entity that exists throughout
+    /// appears exactly once, and one that is created or deleted meanwhile at most once.
+    /// </summary>
+    /// <param name="prefix">The start of the ids, which is case-sensitive; empty for all.</param>
+    /// <param name="cancellationToken">Ends the stream with <see cref="OperationCanceledException"/>.</param>
+    /// <exception cref="PaxosException">A group did not answer within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
+    IAsyncEnumerable<string> ListAsync(string prefix = "", CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement ListAsync; add it to that class");
+
+    /// <summary>
+    /// Runs a query on each entity of <see cref="ListAsync"/>. Each result is linearizable, but together they are not a snapshot.
+    /// </summary>
+    /// <param name="query">The query.</param>
+    /// <param name="prefix">The start of the ids, which is case-sensitive; empty for all.</param>
+    /// <param name="cancellationToken">Ends the stream with <see cref="OperationCanceledException"/>.</param>
+    /// <exception cref="PaxosException">A group did not answer within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
+    /// <exception cref="Exception">What the handler threw, with the entity's id in <c>Data["EntityId"]</c>.</exception>
+    IAsyncEnumerable<(string Id, TResult Result)> QueryAllAsync<TResult>(
+        IQuery<TResult> query, string prefix = "", CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement QueryAllAsync; add it to that class");
 
     /// <summary>Streams the commands of all entities of one group, like <see cref="IReplicated{TStateMachine}.ReadLogAsync"/>.</summary>
     /// <param name="group">The group's index, from 0 to <see cref="GroupCount"/> - 1.</param>

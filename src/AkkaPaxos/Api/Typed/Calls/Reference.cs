@@ -31,6 +31,10 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
         codec.Result<TResult>(await SendAsync(codec.Query(query), options?.Timeout, options?.Consistency ?? ReadConsistency.Linearizable,
             command: null, options: null, cancellationToken).ConfigureAwait(false));
 
+    public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
+        StreamedReads.WatchAsync(codec.Query(query), defaultTimeout, RouteAsync, VerifyRoute, cancellationToken)
+            .Select(codec.Result<TResult>);
+
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
 
     /// <summary>Completes a call's address, and returns its group.</summary>
@@ -120,11 +124,38 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
         }
     }
 
+    public IAsyncEnumerable<string> ListAsync(string prefix, CancellationToken cancellationToken) =>
+        ScanAsync(new Proto.Call(), prefix, cancellationToken).Select(entry => entry.Entity);
+
+    public IAsyncEnumerable<(string Id, TResult Result)> QueryAllAsync<TResult>(
+        IQuery<TResult> query, string prefix, CancellationToken cancellationToken) =>
+        ScanAsync(codec.Query(query), prefix, cancellationToken).Select(entry => (entry.Entity, ResultOf<TResult>(entry)));
+
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(group);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(group, GroupCount);
         return entities.Groups[group].Log.ReadAsync(fromSlot, cancellationToken).Select(codec.Logged);
+    }
+
+    private IAsyncEnumerable<Proto.ScanEntry> ScanAsync(Proto.Call query, string prefix, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        _ = Keys.Text(prefix); // throws for an unpaired surrogate, which protobuf would replace
+        return StreamedReads.ScanAsync(entities, query, prefix, cancellationToken);
+    }
+
+    private TResult ResultOf<TResult>(Proto.ScanEntry entry)
+    {
+        try
+        {
+            return codec.Result<TResult>(entry.Reply);
+        }
+        catch (Exception e)
+        {
+            e.Data[nameof(QueryContext.EntityId)] = entry.Entity;
+            throw;
+        }
     }
 
     private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)

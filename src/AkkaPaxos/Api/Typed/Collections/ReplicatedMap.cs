@@ -57,6 +57,23 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         return true;
     }
 
+    /// <summary>Replaces a key's value with a function of it.</summary>
+    /// <returns>The new value.</returns>
+    /// <exception cref="KeyNotFoundException">The key is not in the map.</exception>
+    public TValue Update(TKey key, Func<TValue, TValue> update)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return this[key] = update(this[key]);
+    }
+
+    /// <summary>Stores a function of a key's value, or of <paramref name="initial"/> if the key is not in the map.</summary>
+    /// <returns>The new value.</returns>
+    public TValue Update(TKey key, TValue initial, Func<TValue, TValue> update)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return this[key] = update(TryGetValue(key, out var value) ? value : initial);
+    }
+
     /// <summary>Removes an entry.</summary>
     /// <returns>False if the key was not in the map.</returns>
     public bool Remove(TKey key)
@@ -82,6 +99,34 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         return RowsFrom(Encode(start)).TakeWhile(row => row.Key.Span.SequenceCompareTo(bound) < 0).Select(EntryOf);
     }
 
+    /// <summary>The entries whose keys have a prefix, in ascending order.</summary>
+    /// <param name="prefix">The start of a string key. For a tuple key, its whole first item, or a tuple of its first items.</param>
+    /// <exception cref="ArgumentException">The keys cannot start with a value of this type.</exception>
+    public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix) where TPrefix : notnull
+    {
+        var start = _keys.WritePrefix(prefix);
+        return _rows.After(start).TakeWhile(row => row.Key.Span.StartsWith(start)).Select(EntryOf);
+    }
+
+    /// <summary>All entries, in descending order. It reads only as many as you take.</summary>
+    public IEnumerable<KeyValuePair<TKey, TValue>> Descending() => EntriesDescending([], Above([]));
+
+    /// <summary>The entries from a key downward.</summary>
+    /// <param name="start">The highest key to include, which need not be in the map.</param>
+    public IEnumerable<KeyValuePair<TKey, TValue>> FromDescending(TKey start) => EntriesDescending([], Above(Encode(start)));
+
+    /// <summary>The entries of <see cref="Range"/>, in descending order.</summary>
+    /// <inheritdoc cref="Range"/>
+    public IEnumerable<KeyValuePair<TKey, TValue>> RangeDescending(TKey start, TKey end) => EntriesDescending(Encode(start), Encode(end));
+
+    /// <summary>The entries whose keys have a prefix, in descending order.</summary>
+    /// <inheritdoc cref="WithPrefix"/>
+    public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefixDescending<TPrefix>(TPrefix prefix) where TPrefix : notnull
+    {
+        var start = _keys.WritePrefix(prefix);
+        return EntriesDescending(start, Above(start));
+    }
+
     /// <summary>Enumerates the entries in ascending order of their keys.</summary>
     public IEnumerator<KeyValuePair<TKey, TValue>> GetEnumerator() => _rows.After([]).Select(EntryOf).GetEnumerator();
 
@@ -92,6 +137,12 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         if (_rows.Find(key) is { IsEmpty: false } value) yield return new Row(key, value);
         foreach (var row in _rows.After(key)) yield return row;
     }
+
+    private IEnumerable<KeyValuePair<TKey, TValue>> EntriesDescending(byte[] start, byte[] end) =>
+        _rows.Before(end).TakeWhile(row => row.Key.Span.SequenceCompareTo(start) >= 0).Select(EntryOf);
+
+    // UTF-8 never has this byte, so the bound follows every key with the prefix.
+    private static byte[] Above(byte[] prefix) => [.. prefix, byte.MaxValue];
 
     private void AddToCount(int change) => _rows.Extent = (0, _rows.Extent.End + change);
 

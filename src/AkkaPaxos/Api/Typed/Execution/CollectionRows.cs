@@ -56,6 +56,14 @@ internal sealed class CollectionRows(
             yield return row with { Key = row.Key[prefix.Length..] };
     }
 
+    /// <summary>Like <see cref="After"/>, in descending order.</summary>
+    public IEnumerable<Row> Before(byte[] key)
+    {
+        var prefix = KeyOf([]);
+        for (ReadOnlyMemory<byte> last = KeyOf(key); transaction.Before(last.Span, prefix) is { } row; last = row.Key)
+            yield return row with { Key = row.Key[prefix.Length..] };
+    }
+
     public void Clear()
     {
         Replace([], default);

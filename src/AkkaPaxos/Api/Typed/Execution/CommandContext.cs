@@ -66,6 +66,13 @@ public sealed class CommandContext : QueryContext
     }
 
     /// <summary>
+    /// Clears this entity's collections and cancels its timers. Its pending messages and effects and its idempotency keys stay. A later
+    /// write creates the entity again.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The state machine has no entities.</exception>
+    public void DeleteEntity() => _executor.DeleteEntity();
+
+    /// <summary>
     /// Sends a command to an entity. It is stored atomically with this command, and later executed exactly once, after this sender's
     /// earlier messages to that entity. Declare it with <c>Sends</c> in the constructor.
     /// </summary>

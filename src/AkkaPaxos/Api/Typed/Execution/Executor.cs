@@ -16,6 +16,7 @@ internal sealed class Executor
     private readonly IdempotencyKeys _idempotencyKeys;
     private readonly StoredFormats _formats;
     private readonly List<CollectionRows> _collections = [];
+    private readonly WatchedEntities _watched = new();
     private long _slot;
     private int _ordinal; // of the current operation in its slot
     private volatile Proto.Call? _running;
@@ -58,6 +59,15 @@ internal sealed class Executor
     {
         _collections.Add(new CollectionRows(Transaction, _formats, _contract.Codec, UnsavedChanges, name, format));
         return _collections[^1];
+    }
+
+    /// <inheritdoc cref="CommandContext.DeleteEntity"/>
+    public void DeleteEntity()
+    {
+        if (!_contract.IsEntity)
+            throw new InvalidOperationException($"{_contract.Machine} is not a ReplicatedEntity; clear its collections instead");
+        Timers.CancelAll();
+        _collections.ForEach(rows => rows.Clear());
     }
 
     /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
@@ -144,6 +154,7 @@ internal sealed class Executor
         if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
         if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
+        if (!WasLastRejected) _watched.OnCommand(call.Entity, _slot);
         return reply;
     }
 
@@ -171,14 +182,42 @@ internal sealed class Executor
         var call = Parse(query);
         if (call.OutboxQuery is { } outbox) return new Proto.Reply { Outbox = Outbox.Query(outbox, at) }.ToByteArray();
         if (call is { Name: "", DueMs: not 0 }) return new Proto.Reply { Timers = { Timers.DueBy(call.DueMs) } }.ToByteArray();
-        if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
+        return (call.Scan is not null && _contract.IsEntity ? Scan(call, at)
+            : Misrouted(call) ?? (call.Watch is null ? RunQuery(call, at) : RunQueryIfChanged(call, at))).ToByteArray();
+    }
+
+    /// <summary>The long poll of a watcher; null for any other query.</summary>
+    public Func<bool, ReadOnlyMemory<byte>?>? WatchChange(ReadOnlyMemory<byte> query) =>
+        Parse(query) is { Name: "", Watch: { } watch } call ? _watched.WatchChange(call.Entity, watch.FromSlot) : null;
+
+    private Proto.Reply Scan(Proto.Call call, AppliedAt at)
+    {
+        if (_store.Groups > 0 && call.Groups != _store.Groups) return new Proto.Reply { Groups = _store.Groups, Page = new() };
+        return new Proto.Reply { Page = EntityScan.ReadPage(_store, call.Scan, call.Name.Length == 0 ? null : QueryEntity) };
+
+        Proto.Reply QueryEntity(string id)
+        {
+            call.Entity = id;
+            return RunQuery(call, at);
+        }
+    }
+
+    private Proto.Reply RunQueryIfChanged(Proto.Call call, AppliedAt at)
+    {
+        var reply = _watched.Track(call.Entity, at.Slot) < call.Watch.FromSlot ? new() { IsUnchanged = true } : RunQuery(call, at);
+        reply.Watch = new() { FromSlot = at.Slot + 1 };
+        return reply;
+    }
+
+    private Proto.Reply RunQuery(Proto.Call call, AppliedAt at)
+    {
         if (_contract.Find(call.Name) is not { IsCommand: false } handler)
-            return Replies.OtherRelease($"{_contract.Machine} has no handler for query {call.Name}").ToByteArray();
-        if (_contract.QueryFormatOf(handler).WhyIncompatible(call, at.Version) is { } why) return Replies.OtherRelease(why).ToByteArray();
+            return Replies.OtherRelease($"{_contract.Machine} has no handler for query {call.Name}");
+        if (_contract.QueryFormatOf(handler).WhyIncompatible(call, at.Version) is { } why) return Replies.OtherRelease(why);
         Transaction.Begin(at, call.Entity, isReadOnly: true, call.Verify);
         try
         {
-            return Run(handler, call, new QueryContext(Transaction)).ToByteArray();
+            return Run(handler, call, new QueryContext(Transaction));
         }
         finally
         {
@@ -190,6 +229,7 @@ internal sealed class Executor
     /// <exception cref="UpgradeRolledBackException">A step threw, and all steps were undone.</exception>
     public void Upgrade(int fromVersion, AppliedAt at)
     {
+        _watched.OnUpgrade(at.Slot);
         Transaction.Begin(at, "", isReadOnly: false, at.VerifiesUpgrade);
         try
         {

@@ -68,6 +68,17 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         return true;
     }
 
+    /// <summary>Cancels the timers of the running handler's entity.</summary>
+    public void CancelAll()
+    {
+        var prefix = Keys.Join(Keys.TimersByName, transaction.EntityKey);
+        while (transaction.After(prefix, prefix) is { } row)
+        {
+            var name = row.Key.Span[prefix.Length..];
+            Cancel(Keys.ReadText(ref name));
+        }
+    }
+
     /// <summary>Deletes the timer that an operation fires; false if it is not due, or has fired or been canceled or replaced.</summary>
     public bool TryTake(Proto.Call call, ReadOnlySpan<byte> operation) => call.DueMs <= transaction.At.Time.ToUnixTimeMilliseconds()
         && transaction.Find(KeyByDueTime(call)).Span.SequenceEqual(operation) && Cancel(call.Timer);

@@ -74,6 +74,9 @@ internal sealed class Transaction(StateStore store)
     /// <inheritdoc cref="StateStore.After"/>
     public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) => Store.After(key, prefix);
 
+    /// <inheritdoc cref="StateStore.Before"/>
+    public Row? Before(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) => Store.Before(key, prefix);
+
     /// <inheritdoc cref="IRows.Replace"/>
     public ReadOnlyMemory<byte> Replace(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {

@@ -12,6 +12,8 @@ internal sealed class DiskRows : IRows
 
     public Row? After(ReadOnlySpan<byte> key) => Files.After(key.ToArray()) is { } row ? new Row(row.Id, row.State) : null;
 
+    public Row? Before(ReadOnlySpan<byte> key) => Files.Before(key.ToArray()) is { } row ? new Row(row.Id, row.State) : null;
+
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
         Files.Replace(Encoding.UTF8.GetString(key), value);
 

@@ -12,6 +12,9 @@ internal interface IRows
     /// <summary>The first row with a greater key; null if there is none.</summary>
     Row? After(ReadOnlySpan<byte> key);
 
+    /// <summary>The last row with a smaller key; null if there is none.</summary>
+    Row? Before(ReadOnlySpan<byte> key);
+
     /// <summary>Stores a copy of a value, and returns the previous one.</summary>
     ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value);
 

@@ -96,6 +96,9 @@ internal static class Keys
         return utf8.ContainsAnyInRange((byte)0, Escape) ? Escaped(utf8) : bytes;
     }
 
+    /// <summary>The bytes with which every text starts that has this prefix.</summary>
+    public static byte[] TextPrefix(string prefix) => Text(prefix)[..^1];
+
     private static byte[] Escaped(ReadOnlySpan<byte> utf8)
     {
         List<byte> bytes = [];

@@ -31,6 +31,14 @@ internal sealed class MemoryRows : IRows
         return Unpack(_leaves[at.Leaf].Rows[at.Index]);
     }
 
+    public Row? Before(ReadOnlySpan<byte> key)
+    {
+        Seek(key, out var at);
+        if (at == (0, 0)) return null;
+        _lastSeek = at = at.Index > 0 ? (at.Leaf, at.Index - 1) : (at.Leaf - 1, _leaves[at.Leaf - 1].Rows.Count - 1);
+        return Unpack(_leaves[at.Leaf].Rows[at.Index]);
+    }
+
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
         if (!Seek(key, out var at))

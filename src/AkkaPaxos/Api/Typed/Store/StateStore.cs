@@ -34,6 +34,10 @@ internal sealed class StateStore(IRows rows)
     public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
         rows.After(key) is { } row && row.Key.Span.StartsWith(prefix) ? row : null;
 
+    /// <summary>The last row before a key, if its own key extends a prefix; otherwise null.</summary>
+    public Row? Before(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
+        rows.Before(key) is { } row && row.Key.Length > prefix.Length && row.Key.Span.StartsWith(prefix) ? row : null;
+
     /// <summary>The rows whose keys extend a prefix. Each step seeks again, so the caller may change rows meanwhile.</summary>
     public IEnumerable<Row> Below(byte[] prefix)
     {

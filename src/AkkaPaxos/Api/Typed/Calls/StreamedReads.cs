@@ -1,0 +1,123 @@
+using System.Runtime.CompilerServices;
+using AkkaPaxos.Node;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>The caller's side of scans and watches.</summary>
+/// <remarks>
+/// Invariant: every result comes from a linearizable read that carries the stream's position. So a stream never goes back in time,
+/// whichever replica answers, and nothing is buffered for a slow reader.
+/// </remarks>
+internal static class StreamedReads
+{
+    private static readonly TimeSpan MinWatchInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Reads the entities with a prefix, group by group. If the query has no name, the entries have no replies.</summary>
+    public static async IAsyncEnumerable<Proto.ScanEntry> ScanAsync(
+        PaxosEntities entities, Proto.Call query, string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (call, timeout) = (query.Clone(), entities.Groups[0].Settings.CallTimeout);
+        var method = call.Name.Length == 0 ? "ListAsync" : "QueryAllAsync";
+        call.Groups = await WithDeadlineAsync(method, timeout, deadline => entities.CountAsync(deadline).AsTask(), cancellationToken)
+            .ConfigureAwait(false);
+        foreach (var group in entities.Groups.Take(call.Groups))
+        {
+            call.Scan = new() { Prefix = prefix };
+            for (var hasMore = true; hasMore;)
+            {
+                var reply = await ReadAsync(method, group, call, cancellationToken).ConfigureAwait(false);
+                var page = reply.Page ?? throw OlderRelease(method, group);
+                if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(entities.Differs(reply.Groups));
+                foreach (var entry in page.Entries)
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    call.Scan.After = entry.Entity;
+                    yield return entry;
+                }
+                hasMore = page.HasMore;
+            }
+        }
+    }
+
+    /// <summary>Returns the reply to a query, and then each one with a different result.</summary>
+    public static async IAsyncEnumerable<Proto.Reply> WatchAsync(Proto.Call query, TimeSpan timeout,
+        Func<Proto.Call, CancellationToken, ValueTask<Paxos>> route, Action<Proto.Reply> verifyRoute,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var call = query.Clone();
+        var group = await WithDeadlineAsync(nameof(WatchAsync), timeout, deadline => route(call, deadline).AsTask(), cancellationToken)
+            .ConfigureAwait(false);
+        ByteString? latest = null;
+        call.Watch = new();
+        while (true)
+        {
+            var reply = await ReadAsync(nameof(WatchAsync), group, call, cancellationToken).ConfigureAwait(false);
+            verifyRoute(reply);
+            call.Watch = CallCodec.Succeeded(reply).Watch ?? throw OlderRelease(nameof(WatchAsync), group);
+            if (!reply.IsUnchanged && (latest is null || !latest.Equals(reply.Result)))
+            {
+                latest = reply.Result;
+                yield return reply;
+            }
+            await Task.Delay(MinWatchInterval, cancellationToken).ConfigureAwait(false);
+            await WaitForChangeAsync(group, call, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    // The long poll is only a hint. A partitioned replica sees no change, so a read follows even if the poll times out.
+    private static async Task WaitForChangeAsync(Paxos group, Proto.Call call, CancellationToken cancellationToken)
+    {
+        var poll = new Proto.Call { Entity = call.Entity, Watch = call.Watch }.ToByteArray();
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(2 * MultiPaxos.Query.HeldAtMost);
+        try
+        {
+            await group.HeldQuery(poll, deadline.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or PaxosException) // the read reports a lasting failure
+        {
+            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<Proto.Reply> ReadAsync(string method, Paxos group, Proto.Call call, CancellationToken cancellationToken)
+    {
+        var answer = await WithDeadlineAsync($"{method} in group {group.Settings.Group}", group.Settings.CallTimeout,
+            deadline => group.Query(call.ToByteArray(), serializable: false, deadline), cancellationToken).ConfigureAwait(false);
+        return Proto.Reply.Parser.ParseFrom(answer.Span);
+    }
+
+    private static async Task<T> WithDeadlineAsync<T>(
+        string subject, TimeSpan timeout, Func<CancellationToken, Task<T>> read, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout);
+        string? refusal = null;
+        while (true)
+        {
+            try
+            {
+                if (refusal is not null) await Task.Delay(RetryInterval, deadline.Token).ConfigureAwait(false);
+                return await read(deadline.Token).ConfigureAwait(false);
+            }
+            catch (OverloadedException e) // also while the replica replays its log; the caller could not resume the stream
+            {
+                refusal = e.Message;
+            }
+            catch (OperationCanceledException e)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                if (!deadline.IsCancellationRequested)
+                    throw new NodeFailedException($"{subject} failed because the node has stopped: {e.Message}");
+                throw new DeadlineExceededException($"{subject} got no answer within {timeout.TotalSeconds:0.###} s; "
+                    + (refusal ?? "check that a majority of the nodes is running and reachable"), isOutcomeUnknown: false);
+            }
+        }
+    }
+
+    private static Exception OlderRelease(string method, Paxos group) => Replies.ExceptionOf(Replies.OtherRelease(
+        $"a replica of group {group.Settings.Group} runs a release of AkkaPaxos without {method}; upgrade every node first"));
+}
