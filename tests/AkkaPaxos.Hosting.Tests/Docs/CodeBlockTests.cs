@@ -11,7 +11,7 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 /// </remarks>
 public sealed class CodeBlockTests
 {
-    private const string Tutorial = "docs/tutorial.md";
+    private const string Tutorial = "docs/tutorial.md", Shop = "docs/shop.md";
 
     private static readonly string[] ImplicitUsings =
     [
@@ -89,7 +89,7 @@ public sealed class CodeBlockTests
     public static TheoryData<string> Pages() => new(
     [
         "README.md",
-        .. Directory.GetFiles(Repository.PathOf("docs"), "*.md").Select(file => $"docs/{Path.GetFileName(file)}").Except([Tutorial]),
+        .. Directory.GetFiles(Repository.PathOf("docs"), "*.md").Select(file => $"docs/{Path.GetFileName(file)}").Except([Tutorial, Shop]),
         .. Directory.GetDirectories(Repository.PathOf("src")).Select(folder => $"src/{Path.GetFileName(folder)}/README.md")
             .Where(page => File.Exists(Repository.PathOf(page))),
     ]);
@@ -112,6 +112,12 @@ public sealed class CodeBlockTests
         Assert.Equal([Sample("Seats.cs"), Sample("Program.cs"), tests], Blocks(Tutorial));
         AssertCompiles(Blocks(Tutorial));
     }
+
+    // The solution compiles the sample.
+    [Fact]
+    public void The_shop_guide_builds_the_sample() => Assert.Equal(
+        from name in (string[])["Wallet", "Product", "Order", "Program"]
+        select File.ReadAllText(Repository.PathOf("samples/Market", $"{name}.cs")), Blocks(Shop));
 
     private static string Sample(string file) => File.ReadAllText(Repository.PathOf("samples/Seats", file));
 
