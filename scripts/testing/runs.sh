@@ -68,6 +68,7 @@ run_part_tests() {
   local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
   if [[ $part == sql || $part == remoting ]]; then AKKAPAXOS_STACK=sql; fi
   if [[ $part == operator ]]; then local hang_timeout=25m; fi # its one test runs for more than ten minutes
+  if [[ $part == market ]]; then local hang_timeout=15m; fi # its longest test also builds two releases
   if [[ $part == native ]]; then
     if ! await scripts/build --native >/dev/null; then
       report native-build 0 1 0 0

@@ -13,7 +13,7 @@ internal sealed class BankLoad : IAsyncDisposable
     private volatile bool _isStopping;
     private long _lastNumber;
 
-    public BankLoad(IReadOnlyList<BankNode> nodes, IEnumerable<string> accounts)
+    public BankLoad(IReadOnlyList<SampleNode> nodes, IEnumerable<string> accounts)
     {
         _acknowledged = accounts.ToDictionary(account => account, _ => new ConcurrentQueue<long>());
         _running = Task.WhenAll(_acknowledged.Keys.Select((account, turn) => Task.Run(() => DepositAsync(nodes, account, turn))));
@@ -28,7 +28,7 @@ internal sealed class BankLoad : IAsyncDisposable
 
     /// <summary>Asserts that every acknowledged deposit is there, and none twice.</summary>
     /// <returns>Why an account could not be read; null if all were checked.</returns>
-    public async Task<string?> AuditAsync(BankNode node)
+    public async Task<string?> AuditAsync(SampleNode node)
     {
         foreach (var (account, acknowledged) in _acknowledged)
         {
@@ -54,7 +54,7 @@ internal sealed class BankLoad : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await StopAsync();
 
-    private async Task DepositAsync(IReadOnlyList<BankNode> nodes, string account, int turn)
+    private async Task DepositAsync(IReadOnlyList<SampleNode> nodes, string account, int turn)
     {
         await Task.Delay(Pause * turn / _acknowledged.Count);
         for (; !_isStopping; await Task.Delay(Pause))

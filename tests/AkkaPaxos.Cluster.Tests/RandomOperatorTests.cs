@@ -12,7 +12,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// </summary>
 /// <remarks>
 /// AKKAPAXOS_OPERATOR_SEED replays the steps of a run, but not its timing or node ids. AKKAPAXOS_OPERATOR_SECONDS changes its length.
-/// <see cref="TestLogs"/> keeps the steps and the nodes' logs.
+/// <see cref="TestLogs"/> keeps the steps and the nodes' logs. AKKAPAXOS_BANK names another Bank.dll, such as a precompiled one.
 /// </remarks>
 [Collection(Alone.Name)]
 [Trait("Circle", "outer")]
@@ -29,16 +29,17 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
 
     // No draw may depend on timing or on the cluster's state, or a seed would not replay.
     private readonly Random _random = new(Seed);
-    private readonly List<BankNode> _nodes = [];
+    private readonly List<SampleNode> _nodes = [];
     private readonly Dictionary<string, string> _accountByGroup = [];
 
     [FactWhereNamespacesArePermitted]
     public async Task Cluster_recovers_from_every_step_with_each_acknowledged_write_once()
     {
         Log($"AKKAPAXOS_OPERATOR_SEED={Seed}");
-        var program = await BankNode.BuildAsync();
+        var program = Environment.GetEnvironmentVariable("AKKAPAXOS_BANK") is { Length: > 0 } named ? named
+            : await SampleNode.BuildAsync("Bank");
         using var network = new NetworkNamespaces(Size);
-        _nodes.AddRange(network.Hosts.Select((host, i) => new BankNode(i + 1, host, Path.Combine(Folder, $"node{i + 1}"), program)));
+        _nodes.AddRange(network.Hosts.Select((host, i) => new SampleNode(i + 1, host, Path.Combine(Folder, $"node{i + 1}"), program)));
         try
         {
             await StartAsync(Choose(Size));
@@ -123,7 +124,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         if (isInterrupted)
         {
             // The drained node keeps running, because its drain would be forgotten if it were gone for RepairAfter.
-            BankNode[] others = [.. Choose(_random.Next(2, Size + 1)).Where(node => node != drained)];
+            SampleNode[] others = [.. Choose(_random.Next(2, Size + 1)).Where(node => node != drained)];
             await Task.Delay(UpTo(TimeSpan.FromSeconds(5)));
             await StopAsync(others);
             await StartAsync(others);
@@ -134,14 +135,14 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         await RetryAsync(via, HttpMethod.Post, $"/paxos/placement/undrain?node={id}");
     }
 
-    private Task StopAsync(BankNode[] nodes)
+    private Task StopAsync(SampleNode[] nodes)
     {
         var signal = _random.Next(2) == 0 ? "KILL" : "TERM";
         Log($"  send SIG{signal} to {Names(nodes)}");
         return Task.WhenAll(nodes.Select(node => node.StopAsync(signal, Patience)));
     }
 
-    private async Task StartAsync(BankNode[] nodes)
+    private async Task StartAsync(SampleNode[] nodes)
     {
         foreach (var node in nodes)
         {
@@ -176,7 +177,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         return hosts == Size ? null : $"{hosts} active nodes are reachable and hold groups";
     }
 
-    private static async Task<string?> CheckStatusAsync(BankNode node, Func<PlacementStatus, string?> findProblem)
+    private static async Task<string?> CheckStatusAsync(SampleNode node, Func<PlacementStatus, string?> findProblem)
     {
         var (isSuccess, body) = await node.SendAsync(HttpMethod.Get, "/paxos/placement");
         if (!isSuccess) return $"node {node} reports no placement: {body}";
@@ -184,7 +185,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         return findProblem(status) is { } problem ? string.Join("; ", [$"at node {node}, {problem}", .. status.Problems]) : null;
     }
 
-    private async Task<string> RetryAsync(BankNode node, HttpMethod method, string path)
+    private async Task<string> RetryAsync(SampleNode node, HttpMethod method, string path)
     {
         var response = (IsSuccess: false, Body: "");
         await WaitAsync(async () =>
@@ -219,7 +220,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         Assert.Fail($"With AKKAPAXOS_OPERATOR_SEED={Seed}, {problem}");
     }
 
-    private BankNode[] Choose(int count)
+    private SampleNode[] Choose(int count)
     {
         var nodes = _nodes.ToArray();
         _random.Shuffle(nodes);
@@ -235,7 +236,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         TestLogs.Append(TestLogs.FileOf("operator"), line);
     }
 
-    private static string Names(IEnumerable<BankNode> nodes) => string.Join(", ", nodes);
+    private static string Names(IEnumerable<SampleNode> nodes) => string.Join(", ", nodes);
 
     private static PlacementStatus Parse(string json) => JsonSerializer.Deserialize<PlacementStatus>(json, JsonSerializerOptions.Web)!;
 

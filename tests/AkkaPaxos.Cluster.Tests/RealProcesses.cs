@@ -52,7 +52,7 @@ public abstract class RealProcesses : IDisposable
     /// An address of this machine that no other cluster of these tests has, now or while another run of them goes on: so nobody else can
     /// have a node's port when it is started again.
     /// </summary>
-    private static LocalHost OwnAddress() =>
+    protected static LocalHost OwnAddress() =>
         new($"127.{64 + (Environment.ProcessId / 250 % 128)}.{Environment.ProcessId % 250}."
             + $"{1 + (Interlocked.Increment(ref _addresses) % 250)}", []);
 

@@ -4,8 +4,8 @@ using AkkaPaxos.Cli;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-/// <summary>An instance of the Bank sample in a network namespace. It keeps its number, directory and log if its address changes.</summary>
-internal sealed class BankNode(int number, LocalHost host, string folder, string program) : IDisposable
+/// <summary>An instance of a placed sample at its own address. It keeps its number, directory and log if its address changes.</summary>
+internal sealed class SampleNode(int number, LocalHost host, string folder, string program) : IDisposable
 {
     private const int AkkaPort = 4053;
     private const int HttpPort = 8080;
@@ -18,25 +18,32 @@ internal sealed class BankNode(int number, LocalHost host, string folder, string
     /// <summary>The exit code if the process has exited by itself; otherwise null.</summary>
     public int? UnexpectedExitCode => _child?.Process is { HasExited: true } process ? process.ExitCode : null;
 
+    /// <summary>The assembly that the next start runs.</summary>
+    public string Release { get; set; } = program;
+
+    /// <summary>Further arguments of the next start.</summary>
+    public string[] Settings { get; set; } = [];
+
+    public string TokenFile => Path.Combine(Data, "admin.token");
+
     private string Data => Path.Combine(Local.Folder, "data");
 
-    /// <summary>Builds the sample and returns its assembly, unless AKKAPAXOS_BANK names one, such as a precompiled Bank.dll.</summary>
-    public static async Task<string> BuildAsync()
+    /// <summary>Builds a sample, and returns its assembly.</summary>
+    public static async Task<string> BuildAsync(string name, string parent = "samples")
     {
-        if (Environment.GetEnvironmentVariable("AKKAPAXOS_BANK") is { Length: > 0 } named) return named;
-        var (code, output) = await Programs.Run(Repository.Folder, ["scripts/build", "samples/Bank/Bank.csproj"]);
+        var (code, output) = await Programs.Run(Repository.Folder, ["scripts/build", $"{parent}/{name}/{name}.csproj"]);
         Assert.True(code == 0, output);
-        return Repository.PathOf("samples", "Bank", "bin", "Release", "net10.0", "Bank.dll");
+        return Repository.PathOf(parent, name, "bin", "Release", "net10.0", $"{name}.dll");
     }
 
-    public void Start(IEnumerable<BankNode> seeds, TimeSpan repairAfter) => _child = new LocalNodeProcess(
-    [
-        .. Local.Host.CommandPrefix, "dotnet", program, $"--contentRoot={Path.GetDirectoryName(program)}",
-        $"--urls=http://{Local.Endpoint}", $"--Akka:Remote:DotNetty:Tcp:Hostname={Local.Host.Address}",
-        $"--Akka:Remote:DotNetty:Tcp:Port={AkkaPort}", .. seeds.Select((seed, i) => $"--Akka:Cluster:SeedNodes:{i}={seed.Local.Address}"),
-        $"--AkkaPaxos:DataDirectory={Data}", $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s",
-        "--AkkaPaxos:JournalLog:SegmentBytes=4MiB",
-    ], Local.LogFile);
+    public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) => _child = new LocalNodeProcess(
+        [.. CommandLine([], seeds), $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s"], Local.LogFile);
+
+    public async Task RestoreAsync(string backup, IEnumerable<SampleNode> seeds)
+    {
+        var (code, output) = await Programs.Run(Local.Folder, [.. CommandLine(["paxos", "restore"], seeds), backup]);
+        Assert.True(code == 0, output);
+    }
 
     /// <summary>Sends SIGKILL or SIGTERM, and waits for the process to exit.</summary>
     public async Task StopAsync(string signal, TimeSpan timeout)
@@ -63,7 +70,7 @@ internal sealed class BankNode(int number, LocalHost host, string folder, string
             // HttpClient may resend a request whose pooled connection has closed, which would look like a duplicated deposit.
             using var request = new HttpRequestMessage(method, $"http://{Local.Endpoint}{path}") { Headers = { ConnectionClose = true } };
             if (method == HttpMethod.Post) request.Content = new StringContent("");
-            request.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync(Path.Combine(Data, "admin.token")));
+            request.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync(TokenFile));
             using var response = await _http.SendAsync(request);
             return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         }
@@ -83,6 +90,14 @@ internal sealed class BankNode(int number, LocalHost host, string folder, string
     }
 
     private static LocalNode At(int number, LocalHost host, string folder) => new(number, host, AkkaPort, HttpPort, folder, new());
+
+    private string[] CommandLine(string[] command, IEnumerable<SampleNode> seeds) =>
+    [
+        .. Local.Host.CommandPrefix, "dotnet", Release, .. command, $"--contentRoot={Path.GetDirectoryName(Release)}",
+        $"--urls=http://{Local.Endpoint}", $"--Akka:Remote:DotNetty:Tcp:Hostname={Local.Host.Address}",
+        $"--Akka:Remote:DotNetty:Tcp:Port={AkkaPort}", .. seeds.Select((seed, i) => $"--Akka:Cluster:SeedNodes:{i}={seed.Local.Address}"),
+        $"--AkkaPaxos:DataDirectory={Data}", "--AkkaPaxos:JournalLog:SegmentBytes=4MiB", .. Settings,
+    ];
 
     private void EndProcess()
     {

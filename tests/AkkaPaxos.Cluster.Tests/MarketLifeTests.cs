@@ -1,0 +1,158 @@
+using AkkaPaxos.Cli;
+using Xunit.Abstractions;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>The Market sample on five processes under load (X1).</summary>
+[Collection(Alone.Name)]
+[Trait("Circle", "outer")]
+public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
+{
+    private const int Funds = 100_000, Stock = 100_000, Price = 7;
+
+    private sealed record Order(string Id, string Stage, Guid? Receipt);
+
+    [Fact]
+    public async Task Money_is_constant_and_each_paid_order_has_one_receipt_through_kills_moves_an_upgrade_and_a_restore()
+    {
+        var (first, second) = (await SampleNode.BuildAsync("Market"), await BuildSecondReleaseAsync());
+        var backup = Path.Combine(Folder, "market.backup");
+        HashSet<string> paidBeforeBackup;
+        (string Order, Guid Id)[] mailed;
+        using (var cluster = new MarketCluster(5, OwnAddress, Path.Combine(Folder, "original"), first))
+        {
+            await cluster.StartAsync(cluster.Nodes);
+            await cluster.PostAsync($"/products/tea/{Stock}/at/{Price}");
+            foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/wallets/{id}/deposit/{Funds}?key={Guid.NewGuid()}");
+            await using (var load = new MarketLoad(cluster))
+            {
+                await KillAsync(cluster, load, cluster.Nodes[0]);
+                await DrainAsync(cluster, cluster.Nodes[1]);
+                await UpgradeAsync(cluster, load, second);
+                paidBeforeBackup = [.. (await cluster.GetAsync<Order[]>("/report")).Where(o => o.Stage == "Paid").Select(o => o.Id)];
+                await SaveAsync(cluster.Nodes[2], backup);
+                await KillAsync(cluster, load, cluster.Nodes[3]);
+            }
+            await AuditAsync(cluster, []);
+            mailed = [.. cluster.MailedReceipts()];
+        }
+
+        using var restored = new MarketCluster(5, OwnAddress, Path.Combine(Folder, "restored"), second);
+        await restored.RestoreAsync(backup);
+        await restored.StartAsync(restored.Nodes);
+        await using (var load = new MarketLoad(restored)) await KillAsync(restored, load, restored.Nodes[4]);
+        var orders = await AuditAsync(restored, mailed);
+
+        // A payment after the backup is undone by the restore. If it was in flight, it is executed again, with a new receipt.
+        Assert.NotEmpty(paidBeforeBackup);
+        Assert.All(mailed.Where(mail => paidBeforeBackup.Contains(mail.Order)),
+            mail => Assert.Contains(new Order(mail.Order, "Paid", mail.Id), orders));
+        Assert.Equal("Declined Expired Paid SoldOut", string.Join(' ', orders.Select(order => order.Stage).Distinct().Order()));
+    }
+
+    private static async Task KillAsync(MarketCluster cluster, MarketLoad load, SampleNode node)
+    {
+        await load.WaitForProgressAsync();
+        await node.StopAsync("KILL", Patience);
+        await load.WaitForProgressAsync();
+        await cluster.StartAsync(node);
+    }
+
+    private static async Task DrainAsync(MarketCluster cluster, SampleNode node)
+    {
+        var id = (await cluster.GetAsync<PlacementStatus>("/paxos/placement", node)).Node;
+        await WaitUntilAsync(status => status.Groups > 1, "holds no entities");
+        await cluster.PostAsync($"/paxos/placement/drain?node={id}");
+        await WaitUntilAsync(status => status.State == PlacedNodeState.Drained, "is not drained");
+
+        Task WaitUntilAsync(Func<PlacedNodeStatus, bool> holds, string otherwise) => cluster.WaitAsync(async () =>
+            (await cluster.GetAsync<PlacementStatus>("/paxos/placement")).Nodes.Any(one => one.Id == id && holds(one))
+                ? null : $"node {node} {otherwise}");
+    }
+
+    private static async Task UpgradeAsync(MarketCluster cluster, MarketLoad load, string release)
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            await node.StopAsync("TERM", Patience);
+            node.Release = release;
+            await cluster.StartAsync(node);
+            await load.WaitForProgressAsync();
+        }
+        foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/ping/{id}");
+    }
+
+    private async Task SaveAsync(SampleNode node, string backup)
+    {
+        var (code, printed) = await Programs.Run(Folder,
+        [
+            .. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "snapshot", "save", backup,
+            "--endpoints", $"{node.Local.Endpoint}/paxos", "--token-file", node.TokenFile,
+        ]);
+        Assert.True(code == 0, printed);
+    }
+
+    // Messages may still be in flight, and the reads are not atomic, so the books must balance several times in a row.
+    private async Task<Order[]> AuditAsync(MarketCluster cluster, (string Order, Guid Id)[] mailedEarlier)
+    {
+        Order[] orders = [];
+        var passes = 0;
+        await cluster.WaitAsync(async () =>
+        {
+            orders = await cluster.GetAsync<Order[]>("/report");
+            var problem = await FindImbalanceAsync(cluster, orders);
+            passes = problem is null ? passes + 1 : 0;
+            return problem ?? (passes < 3 ? "the books do not stay balanced" : null);
+        });
+        var receipts = orders.Where(order => order.Stage == "Paid").Select(order => (Order: order.Id, Id: order.Receipt!.Value)).ToList();
+        var mailed = cluster.MailedReceipts().ToList();
+        Assert.Distinct(orders.Select(order => order.Id));
+        Assert.Distinct(receipts.Select(receipt => receipt.Id));
+        Assert.Empty(mailed.Except(receipts));
+        // The console logger is asynchronous, so a killed node may lose its last lines.
+        Assert.InRange(receipts.Except(mailed).Except(mailedEarlier).Count(), 0, 3);
+        output.WriteLine($"{string.Join(", ", orders.CountBy(order => order.Stage))}; the mailer ran {mailed.Count} times");
+        return orders;
+    }
+
+    private static async Task<string?> FindImbalanceAsync(MarketCluster cluster, Order[] orders)
+    {
+        if (Array.Find(orders, order => order is { Stage: "Placed" or "Reserved" or "Paying" } or { Stage: "Paid", Receipt: null })
+            is { } unfinished)
+            return $"{unfinished} does not finish";
+        var paid = orders.Count(order => order.Stage == "Paid");
+        var (revenue, stock) = (await cluster.GetAsync<long>("/wallets/shop"), await cluster.GetAsync<long>("/products/tea"));
+        var surplus = revenue;
+        foreach (var id in MarketLoad.Customers) surplus += await cluster.GetAsync<long>($"/wallets/{id}") - Funds;
+        return surplus != 0 ? $"the sum of all wallets is off by {surplus}"
+            : revenue != paid * Price ? $"the shop has {revenue} for {paid} paid orders"
+            : stock != Stock - paid ? $"{Stock - stock} items are gone for {paid} paid orders" : null;
+    }
+
+    // Version 2 of each class adds a command, and the message between wallets gains a property.
+    private static Task<string> BuildSecondReleaseAsync()
+    {
+        var copy = Directory.CreateDirectory(Repository.PathOf(".build", "Market")).FullName;
+        foreach (var file in Directory.GetFiles(Repository.PathOf("samples", "Market")))
+            File.Copy(file, Path.Combine(copy, Path.GetFileName(file)), overwrite: true);
+        foreach (var name in (string[])["Wallet", "Product", "Order"])
+            Edit(name, $"public {name}()\n    {{", $"public {name}() : base(version: 2) {{ Command<Ping>((_, _) => {{ }});");
+        Edit("Wallet", "Credit(int Amount) : ICommand;",
+            "Credit(int Amount, [Since(2)] string Currency = \"EUR\") : ICommand; [Since(2)] public sealed record Ping : ICommand;");
+        Edit("Program", "app.MapPaxos();", """
+            app.MapPaxos();
+            app.MapPost("/ping/{id}",
+                (IReplicatedEntities<Wallet> w, IReplicatedEntities<Product> p, IReplicatedEntities<Order> o, string id) =>
+                    Task.WhenAll(w[id].SubmitAsync(new Ping()), p[id].SubmitAsync(new Ping()), o[id].SubmitAsync(new Ping())));
+            """);
+        return SampleNode.BuildAsync("Market", ".build");
+
+        void Edit(string source, string before, string after)
+        {
+            var path = Path.Combine(copy, $"{source}.cs");
+            var text = File.ReadAllText(path);
+            Assert.Contains(before, text);
+            File.WriteAllText(path, text.Replace(before, after));
+        }
+    }
+}
