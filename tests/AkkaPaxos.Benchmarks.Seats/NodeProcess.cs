@@ -75,7 +75,12 @@ internal sealed class NodeProcess
         try
         {
             var start = (Request.Start)Read()!;
-            var node = Wait(start.Kind == OrleansNode.Kind ? OrleansNode.StartAsync(start) : SeatsNode.StartAsync(start));
+            var node = Wait(start.Kind switch
+            {
+                OrleansNode.Kind or Transfers.Transactions => OrleansNode.StartAsync(start),
+                Transfers.Messages => EntityWallets.StartAsync(start),
+                _ => SeatsNode.StartAsync(start),
+            });
             answers.WriteLine("true");
             while (Read() is { } request) answers.WriteLine(JsonSerializer.Serialize(Wait(node.AnswerAsync(request))));
             return 0;

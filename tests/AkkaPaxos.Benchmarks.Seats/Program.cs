@@ -5,28 +5,34 @@ using AkkaPaxos.Cli;
 
 namespace AkkaPaxos.Benchmarks;
 
-/// <summary>The entry point of <c>scripts/bench seats</c>, and of the node processes that it starts.</summary>
+/// <summary>The entry point of <c>scripts/bench seats</c> and <c>transfers</c>, and of the node processes that they start.</summary>
 internal static class Program
 {
     public static string OneLine(string message) => message.ReplaceLineEndings(" ").Trim();
 
-    public static void Report(string message) => Console.Error.WriteLine($"scripts/bench seats: {OneLine(message)}");
+    public static void Report(string message) => Console.Error.WriteLine($"scripts/bench: {OneLine(message)}");
 
     private static async Task<int> Main(string[] args)
     {
         if (args is [NodeProcess.Argument]) return NodeProcess.Serve();
 
         using var signals = new Signals(TimeSpan.FromSeconds(20));
-        var command = new Command("seats",
+        var seats = new Command("seats",
             "Measures the seat service on the typed API, on the byte API and on Orleans with PostgreSQL, and a large snapshot's pause.")
         {
             new HelpOption(),
         };
+        var transfers = new Command(Transfers.Name,
+            "Measures completed transfers between random wallets, by messages and by Orleans transactions with PostgreSQL.")
+        {
+            new HelpOption(),
+        };
+        var command = args is [Transfers.Name, ..] ? transfers : seats;
         Options.AddTo(command, RunAsync);
-        var parsed = new Command("scripts/bench") { command }.Parse(["seats", .. args]);
+        var parsed = new Command("scripts/bench") { command }.Parse(args);
         if (parsed.Errors is [var error, ..])
         {
-            Report($"{error.Message.TrimEnd('.')}; see scripts/bench seats --help");
+            Report($"{error.Message.TrimEnd('.')}; see scripts/bench {command.Name} --help");
             return 2;
         }
         try

@@ -13,7 +13,7 @@ internal static class Throughput
     /// <summary>Prints the results, and returns the number of calls that failed.</summary>
     public static async Task<long> RunAsync(Options options, string directory, CancellationToken cancellationToken)
     {
-        List<string> names = [.. Contenders.Where(options.Only.Contains)];
+        List<string> names = [.. Contenders.Concat(Transfers.Contenders).Where(options.Only.Contains)];
         using var postgres = names.Any(IsOrleans) ? StartPostgres(directory) : null;
         if (postgres is null) names.RemoveAll(IsOrleans);
         if (names.Count == 0) return 0;
@@ -24,7 +24,7 @@ internal static class Throughput
             {
                 Console.Error.WriteLine($"starting {kind}");
                 clusters[kind] = await NodeProcess.StartClusterAsync(kind, LocalPorts.Free(Nodes),
-                    id => kind == OrleansNode.Kind ? postgres!.ConnectionString : Path.Combine(directory, $"{kind}-{id}"),
+                    id => IsOrleans(kind) ? postgres!.ConnectionString : Path.Combine(directory, $"{kind}-{id}"),
                     cancellationToken);
             }
             var (warmUps, results) = await MeasureAsync(options, names, clusters, cancellationToken);
@@ -44,9 +44,9 @@ internal static class Throughput
         reason => Program.Report($"skipping Orleans: {reason}"),
         File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Contenders", "orleans.sql")));
 
-    private static bool IsOrleans(string contender) => contender is OrleansHall or OrleansSeats;
+    private static bool IsOrleans(string name) => KindOf(name) is OrleansNode.Kind or Transfers.Transactions;
 
-    private static string KindOf(string contender) => IsOrleans(contender) ? OrleansNode.Kind : contender;
+    private static string KindOf(string contender) => contender is OrleansHall or OrleansSeats ? OrleansNode.Kind : contender;
 
     private static async Task<(List<Figures> WarmUps, List<Figures> Results)> MeasureAsync(
         Options options, List<string> names, Dictionary<string, NodeProcess[]> clusters, CancellationToken cancellationToken)
@@ -88,15 +88,17 @@ internal static class Throughput
 
     private static void Print(Options options, List<string> names, List<Figures> results, Postgres? postgres)
     {
-        Console.WriteLine($"\nWrites on {Nodes} processes: the median and range of {options.Rounds} rounds of {options.Seconds} s. "
+        var isTransfers = names.Intersect(Transfers.Contenders).Any();
+        var (subject, baseline) = isTransfers ? ("Completed transfers", Transfers.Transactions) : ("Writes", Bytes);
+        Console.WriteLine($"\n{subject} on {Nodes} processes: the median and range of {options.Rounds} rounds of {options.Seconds} s. "
             + "Ratios compare within a round.\n");
-        Row("contender", "clients", "per second", "ratio to bytes", "p50 ms", "p99 ms", "errors");
+        Row("contender", "clients", "per second", $"ratio to {baseline}", "p50 ms", "p99 ms", "errors");
         foreach (var clients in options.Clients)
         {
             var rounds = results.Where(figures => figures.Clients == clients).ToLookup(figures => figures.Op);
             foreach (var name in names)
             {
-                var ratio = name == Bytes ? null : Spread.OfRatios(Rates(name), Rates(Bytes));
+                var ratio = name == baseline ? null : Spread.OfRatios(Rates(name), Rates(baseline));
                 Row(name, $"{clients}", Format(Spread.Of(rounds[name].Select(f => f.PerSecond)), "N0"), Format(ratio, "0.00#"),
                     Median(name, f => f.P50Ms), Median(name, f => f.P99Ms), $"{rounds[name].Sum(f => f.Errors)}");
             }
@@ -104,7 +106,15 @@ internal static class Throughput
             IEnumerable<double?> Rates(string name) => rounds[name].Select(figures => (double?)figures.PerSecond);
             string Median(string name, Func<Figures, double> figure) => $"{Spread.Of(rounds[name].Select(figure))!.Median:N2}";
         }
-        if (postgres is not null)
+        if (isTransfers)
+            Console.WriteLine($"""
+
+                There are {Transfers.Wallets:N0} wallets. AkkaPaxos stores three copies, in {EntityWallets.Groups} groups.
+                Its rate includes the wait for the last credit and a sum over all wallets; its latency is that of the debit alone.
+                Orleans stores one copy, in PostgreSQL with fsync and synchronous_commit, through its ADO.NET grain storage.
+                Its transactions are also isolated, which messages are not. Aborted ones are retried.
+                """);
+        else if (postgres is not null)
             Console.WriteLine($"""
 
                 Orleans stores one copy, in PostgreSQL {postgres.Version} with fsync and synchronous_commit; AkkaPaxos stores three.

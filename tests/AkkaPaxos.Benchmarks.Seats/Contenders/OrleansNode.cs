@@ -14,7 +14,7 @@ internal sealed class OrleansNode(IGrainFactory grains, bool isCaller) : INode
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddSimpleConsole(console => console.SingleLine = true).SetMinimumLevel(LogLevel.Warning);
-        builder.UseOrleans(silo => silo
+        builder.UseOrleans(silo => (start.Kind == Transfers.Transactions ? silo.UseTransactions() : silo)
             .ConfigureEndpoints(IPAddress.Loopback, start.Ports[start.Id - 1], gatewayPort: 0)
             .UseAdoNetClustering(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", start.Store))
             .AddAdoNetGrainStorageAsDefault(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", start.Store)));
@@ -23,6 +23,8 @@ internal sealed class OrleansNode(IGrainFactory grains, bool isCaller) : INode
         var membership = host.Services.GetRequiredService<IClusterMembershipService>();
         while (membership.CurrentSnapshot.Members.Values.Count(member => member.Status == SiloStatus.Active) < start.Ports.Length)
             await Task.Delay(100);
+        if (start.Kind == Transfers.Transactions)
+            return new Transfers(ActivatorUtilities.CreateInstance<GrainWallets>(host.Services), start.Id == 1);
         return new OrleansNode(host.Services.GetRequiredService<IGrainFactory>(), start.Id == 1);
     }
 
