@@ -1,0 +1,77 @@
+using Aspire.Hosting.ApplicationModel;
+
+namespace Aspire.Hosting;
+
+/// <summary>Adds AkkaPaxos services to an Aspire application.</summary>
+public static class PaxosClusterExtensions
+{
+    private const string Loopback = "127.0.0.1";
+    private const int MaxInstances = 9;
+    private const int LinksOffset = 1000;
+
+    /// <summary>Runs a project that calls <c>AddPaxos</c> as a cluster on this machine, with fixed groups, placed ones or both.</summary>
+    /// <remarks>Each instance is a resource, because Aspire's replicas have no stable address or directory.</remarks>
+    /// <typeparam name="TProject">The service's project.</typeparam>
+    /// <param name="builder">The application.</param>
+    /// <param name="name">The prefix of the instances' names, which end in <c>-1</c>, <c>-2</c> and so on.</param>
+    /// <param name="configure">Changes the defaults.</param>
+    /// <returns>The instances, each with the endpoints <c>http</c> and <c>akka</c>.</returns>
+    /// <exception cref="ArgumentException">An option is out of range, or another resource has one of the ports.</exception>
+    /// <exception cref="NotSupportedException">The application is being published.</exception>
+    public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddPaxosCluster<TProject>(
+        this IDistributedApplicationBuilder builder, string name, Action<PaxosClusterOptions>? configure = null)
+        where TProject : IProjectMetadata, new()
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (builder.ExecutionContext.IsPublishMode)
+            throw new NotSupportedException(
+                $"{name}: a local cluster cannot be published; add it only if ExecutionContext.IsRunMode, and deploy with the Helm chart");
+        var options = new PaxosClusterOptions();
+        configure?.Invoke(options);
+        if (WhyInvalid(builder, options) is { } problem) throw new ArgumentException($"{name}: {problem}");
+        return [.. Enumerable.Range(1, options.Instances).Select(id => AddInstance<TProject>(builder, $"{name}-{id}", id, options))];
+    }
+
+    private static string? WhyInvalid(IDistributedApplicationBuilder builder, PaxosClusterOptions options)
+    {
+        if (options.Instances is < 1 or > MaxInstances) return $"Instances is {options.Instances}; set it to 1 to {MaxInstances}";
+        var maxPort = ushort.MaxValue - LinksOffset - options.Instances + 1;
+        if (options.FirstPort < 1 || options.FirstPort > maxPort) return $"FirstPort is {options.FirstPort}; set it to 1 to {maxPort}";
+        if (string.IsNullOrWhiteSpace(options.DataDirectory)) return "DataDirectory is empty; set it to a path";
+        if (options.ReadinessPath is not (null or ['/', ..])) return "ReadinessPath must start with a slash, or be null";
+        return (
+            from resource in builder.Resources
+            from endpoint in resource.Annotations.OfType<EndpointAnnotation>()
+            where endpoint.Port >= options.FirstPort && endpoint.Port < options.FirstPort + options.Instances
+            select $"{resource.Name} already has port {endpoint.Port}; set another FirstPort").FirstOrDefault();
+    }
+
+    private static IResourceBuilder<ProjectResource> AddInstance<TProject>(
+        IDistributedApplicationBuilder builder, string name, int id, PaxosClusterOptions options) where TProject : IProjectMetadata, new()
+    {
+        var port = options.FirstPort + id - 1;
+        // A launch profile would give all instances the same HTTP port. Peers must reach a node at its own address, without a proxy.
+        var instance = builder.AddProject<TProject>(name, project => project.ExcludeLaunchProfile = true)
+            .WithHttpEndpoint(name: "http")
+            .WithEndpoint(port: port, targetPort: port, scheme: "tcp", name: "akka", isProxied: false);
+        if (options.ReadinessPath is { } path) instance.WithHttpHealthCheck(path, endpointName: "http");
+        return instance.WithEnvironment(context =>
+        {
+            var variables = context.EnvironmentVariables;
+            variables["DOTNET_ENVIRONMENT"] = builder.Environment.EnvironmentName;
+            variables["AkkaPaxos__NodeId"] = $"{id}";
+            variables["AkkaPaxos__DataDirectory"] = Path.GetFullPath(Path.Combine(builder.AppHostDirectory, options.DataDirectory, name));
+            variables["Akka__Remote__DotNetty__Tcp__Hostname"] = Loopback;
+            variables["Akka__Remote__DotNetty__Tcp__Port"] = $"{port}";
+            // These discard the lists of the service's own settings, which may be longer and name production nodes.
+            variables["AkkaPaxos__Members"] = "[]";
+            variables["Akka__Cluster__SeedNodes"] = "[]";
+            for (var i = 0; i < options.Instances; i++)
+            {
+                variables[$"AkkaPaxos__Members__{i + 1}"] = $"{Loopback}:{options.FirstPort + i}";
+                variables[$"Akka__Cluster__SeedNodes__{i}"] = $"akka.tcp://akkapaxos@{Loopback}:{options.FirstPort + i}";
+            }
+        });
+    }
+}
