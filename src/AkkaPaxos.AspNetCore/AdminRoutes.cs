@@ -40,6 +40,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
     private PlacementPages Placement => new(Node, _answers);
 
+    private OutboxPages Outbox => new(Node, _answers);
+
     private ClusterService Cluster => new(Node);
 
     public void MapTo(IEndpointRouteBuilder routes)
@@ -60,6 +62,10 @@ internal sealed class AdminRoutes(IServiceProvider services)
             Call<MemberListRequest>(context, async (request, call) => await Cluster.MemberList(request, call))));
 
         api.MapGet("/backup", Guarded(AdminRole.Operator, (context, _) => _backup.Serve(context, Node)));
+        api.MapGet("/outbox", Guarded(AdminRole.Operator, (context, _) => Outbox.Status(context)));
+        api.MapGet("/outbox/effects", Guarded(AdminRole.Operator, (context, _) => Outbox.Effects(context)));
+        Change("/outbox/retry", context => Outbox.Retry(context));
+        Change("/outbox/discard", context => Outbox.Discard(context));
         Change("/skip", context => Pages.Skip(context));
         Change("/reset-time", context => Pages.ResetTime(context));
         Change("/placement/drain", context => Placement.Drain(context));

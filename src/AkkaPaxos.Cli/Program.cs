@@ -146,7 +146,7 @@ internal static class Program
                 StatusCommand.Create(terminal), EndpointCommands.Create(terminal),
                 MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), DrainCommand.Create(terminal),
                 PlacementCommands.Init(terminal), PlacementCommands.Create(terminal),
-                SkipCommand.Create(terminal), ResetTimeCommand.Create(terminal),
+                SkipCommand.Create(terminal), ResetTimeCommand.Create(terminal), OutboxCommands.Create(terminal),
                 StoreCommands.Alarm(terminal), AccessCommands.Auth(terminal), AccessCommands.User(terminal),
                 AccessCommands.Role(terminal), CertificatesCommand.Create(terminal),
             ]),

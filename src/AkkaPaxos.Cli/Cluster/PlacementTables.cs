@@ -41,7 +41,7 @@ internal static class PlacementTables
             + (listed.Count < status.Groups.Count ? " (--all-groups lists every group)" : ""));
     }
 
-    private static Table NewTable(string[] columns, IEnumerable<string[]> rows)
+    public static Table NewTable(string[] columns, IEnumerable<string[]> rows)
     {
         var table = new Table { Border = TableBorder.Ascii }.AddColumns(columns);
         foreach (var row in rows) table.AddRow(row.Select(cell => new Text(cell)));

@@ -173,6 +173,10 @@ internal static class StatusCommand
         var reports = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>()
             .SelectMany(node => oneOfSeveral is null ? node.Groups?.Prepend(node) ?? [node] : [node]);
         foreach (var line in reports.GroupBy(report => report.Group).SelectMany(Notes)) terminal.Text.WriteLine(line);
+        var outboxes = reports.OrderByDescending(report => report.SlotOut).Select(report => report.Outbox).OfType<OutboxStatus>()
+            .DistinctBy(outbox => outbox.Group).ToList();
+        if (outboxes.Count > 0)
+            terminal.Text.WriteLine($"outboxes on these nodes: {OutboxCommands.Summary(outboxes)} (see `akkapaxos outbox status`)");
         foreach (var skewed in reports.Where(report => report.ClockSkewSeconds != 0).DistinctBy(report => report.Node))
             terminal.Text.WriteLine($"node {skewed.Node}: warning: its clock is {Math.Abs(skewed.ClockSkewSeconds)} s "
                 + $"{(skewed.ClockSkewSeconds > 0 ? "ahead of" : "behind")} the other members, so it uses their time; correct the clocks");

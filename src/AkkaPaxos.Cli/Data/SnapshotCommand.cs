@@ -37,7 +37,8 @@ internal static class SnapshotCommand
             Saves the state of a running cluster to a file.
 
             The file contains all groups, or the one named by --group, with every write
-            acknowledged before the command started. It is consistent per group. It is
+            acknowledged before the command started. Groups that exchange messages are
+            saved together, as a consistent cut; others are consistent per group. It is
             read back and verified before the command succeeds. Only its owner can read
             it.
 
@@ -58,6 +59,7 @@ internal static class SnapshotCommand
             catch (CliException e) when (route == "/backup" && e.Message.Contains("cannot back up group", StringComparison.Ordinal))
             {
                 var partial = await Download($"{path}.partial", () => Task.FromResult("/backup?partial=true"));
+                if (partial is { MissingGroups: [], Warnings: [_, ..] }) throw new CliException($"{path} was not written: {e.Message}");
                 throw new CliException(partial.MissingGroups.Count == 0 ? $"{e.Message}; all groups answer now, so run the command again"
                     : $"the backup lacks {BackupText.List(partial.MissingGroups)}, so {path} was not written: {e.Message}");
             }
@@ -72,6 +74,7 @@ internal static class SnapshotCommand
                     : $"groups {BackupText.List([.. backup.Groups.Select(group => group.Name)])}";
                 terminal.Text.WriteLine($"saved {Path.GetFullPath(to)}: {contents}, "
                     + $"{BackupText.Number(backup.Groups.Sum(group => group.Bytes))} bytes, from {from}");
+                foreach (var line in backup.Warnings) terminal.Error.WriteLine($"warning: {to} is {line}");
                 return backup;
             }
         });

@@ -75,6 +75,10 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? FailedSlot { get; init; }
 
+    /// <summary>See <see cref="NodeStatus.Outbox"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public OutboxStatus? Outbox { get; init; }
+
     /// <summary>Whether the placement chooses this group's members.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsPlaced { get; init; }
@@ -124,6 +128,7 @@ public sealed record NodeReport(
         Version = status.Version,
         SupportedVersion = status.SupportedVersion,
         FailedSlot = status.FailedSlot,
+        Outbox = status.Outbox,
         IsPlaced = settings.Placed is not null,
     };
 

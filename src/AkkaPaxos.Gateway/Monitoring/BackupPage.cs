@@ -45,7 +45,7 @@ internal sealed class BackupPage
         }
         catch (BackupException e)
         {
-            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}");
+            throw Refusal.Of(e.IsUsageError ? StatusCode.FailedPrecondition : StatusCode.Unavailable, $"akkapaxos: {e.Message}");
         }
         finally
         {

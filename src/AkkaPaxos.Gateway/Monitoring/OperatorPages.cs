@@ -13,6 +13,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 {
     private readonly CommonPages _common = new(node, answers);
     private readonly PlacementPages _placement = new(node, answers);
+    private readonly OutboxPages _outbox = new(node, answers);
     private readonly BackupPage _backup = new();
 
     /// <summary>The handlers by path. All accept <c>GET</c> and <c>HEAD</c>, unless they name a method.</summary>
@@ -38,6 +39,10 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/placement/moves"] = (HttpMethods.Post, _placement.SetMoves),
         ["/placement/replicas"] = (HttpMethods.Post, _placement.SetReplicas),
         ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
+        ["/outbox"] = (HttpMethods.Get, _outbox.Status),
+        ["/outbox/effects"] = (HttpMethods.Get, _outbox.Effects),
+        ["/outbox/retry"] = (HttpMethods.Post, _outbox.Retry),
+        ["/outbox/discard"] = (HttpMethods.Post, _outbox.Discard),
     };
 
     /// <summary>The paths of all pages.</summary>

@@ -6,7 +6,8 @@ namespace AkkaPaxos;
 
 /// <summary>Saves all groups of a cluster in one file, and starts a new cluster from such a file or from one surviving disk.</summary>
 /// <remarks>
-/// A backup has the node's own groups, and every group with <c>replicas</c>, whichever nodes hold it. It is consistent per group: groups
+/// A backup has the node's own groups, and every group with <c>replicas</c>, whichever nodes hold it. Groups that exchange messages are
+/// captured as a consistent cut, with their messages in flight, unless <see cref="BackupInfo.Warnings"/> reports otherwise. Other groups
 /// are captured one after another.
 /// </remarks>
 public static class PaxosBackup
@@ -21,7 +22,8 @@ public static class PaxosBackup
     /// <param name="cancellationToken">Stops the backup.</param>
     /// <exception cref="ArgumentException">The node has no group of one of the names.</exception>
     /// <exception cref="BackupException">
-    /// A group did not answer within <c>akkapaxos.call-timeout</c>, has stopped on this node, or could not encode its state.
+    /// A group did not answer within <c>akkapaxos.call-timeout</c>, has stopped on this node, or could not encode its state. Or the
+    /// selected groups exchange messages with others.
     /// </exception>
     public static Task<BackupInfo> SaveAsync(ActorSystem system, Stream destination, IReadOnlyCollection<string>? groups = null,
         CancellationToken cancellationToken = default) =>

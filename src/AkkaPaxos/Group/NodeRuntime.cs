@@ -35,6 +35,9 @@ internal abstract class NodeRuntime
     /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
     public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;
 
+    /// <summary>Null if no class declares a message or an effect. It is set before the node starts.</summary>
+    public INodeOutboxes? Outboxes { get; set; }
+
     /// <summary>The other nodes that are running and reachable.</summary>
     public LivePeers LivePeers { get; }
 

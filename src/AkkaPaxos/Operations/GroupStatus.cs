@@ -72,6 +72,7 @@ internal static class GroupStatus
             Version = replica?.Version ?? 0,
             SupportedVersion = group.Release.Version,
             FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,
+            Outbox = replica is null ? null : group.Node.Outboxes?.LocalStatusOf(settings.Group),
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
             // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }

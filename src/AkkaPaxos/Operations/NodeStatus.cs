@@ -68,6 +68,9 @@ public sealed record NodeStatus(
     /// <summary>The slot in which the state machine threw, while this node's replica is stopped or skipping it; otherwise null.</summary>
     public long? FailedSlot { get; init; }
 
+    /// <summary>The messages and effects in this node's replica, about a second ago; null if the class has none, or unknown.</summary>
+    public OutboxStatus? Outbox { get; init; }
+
     /// <summary>Whether slots of an earlier configuration remain to be executed. They still need a quorum of the earlier voters.</summary>
     internal bool IsReconfiguring { get; init; }
 

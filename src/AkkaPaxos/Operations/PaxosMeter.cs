@@ -66,6 +66,18 @@ internal sealed class PaxosMeter : IDisposable
         _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => MeasureEach("reason",
                 s => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
             "{vote}", "votes that were requested but not cast, or not counted");
+        if (node.Outboxes is not null)
+        {
+            Gauge("akkapaxos.messages.pending", "{message}", "messages that the group has sent and that are not acknowledged yet",
+                s => s.Outbox?.Backlogs.Sum(backlog => backlog.Messages));
+            Gauge("akkapaxos.messages.oldest", "s", "the age of the oldest pending message; 0 if there is none",
+                s => s.Outbox?.Backlogs.Select(backlog => (long)backlog.OldestAge.TotalSeconds).DefaultIfEmpty().Max());
+            Counter("akkapaxos.messages.failed", "{message}", "messages that failed without an onFailure command that succeeded",
+                s => s.Outbox?.FailedMessages);
+            Gauge("akkapaxos.effects.pending", "{effect}", "effects that have not succeeded yet", s => s.Outbox?.PendingEffects);
+            Gauge("akkapaxos.effects.failing", "{effect}", "pending effects that have failed at least once", s => s.Outbox?.FailingEffects);
+            Counter("akkapaxos.effects.answers.failed", "{command}", "answers to effects that failed", s => s.Outbox?.FailedAnswers);
+        }
 
         // All groups share the journal, so the first one reports its syncs.
         var syncs = _meter.CreateHistogram<double>("akkapaxos.journal.sync.duration", "s",
@@ -73,8 +85,8 @@ internal sealed class PaxosMeter : IDisposable
         var first = GroupTag(node.AllGroups[0]);
         JournalCommits.Of(node.System).Timed = took => syncs.Record(took.TotalSeconds, _node, first);
 
-        void Gauge(string name, string? unit, string description, Func<NodeStatus, long> read) =>
-            _meter.CreateObservableGauge(name, () => Measure(status => read(status)), unit, description);
+        void Gauge(string name, string? unit, string description, Func<NodeStatus, long?> read) =>
+            _meter.CreateObservableGauge(name, () => Measure(read), unit, description);
 
         void Counter(string name, string unit, string description, Func<NodeStatus, long?> read) =>
             _meter.CreateObservableCounter(name, () => Measure(read), unit, description);

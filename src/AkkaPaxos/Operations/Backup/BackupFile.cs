@@ -38,8 +38,12 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     public NodeId? Survivor => null;
 
+    /// <summary>The sets of groups that exchanged messages in the saved cluster.</summary>
+    public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; private set; } = [];
+
     public IReadOnlyList<string> Warnings =>
-        Info.Consistency == BackupConsistency.PossiblyStale ? [$"{Location} is {BackupText.PossiblyStale}"] : [];
+        [.. (Info.Consistency == BackupConsistency.PossiblyStale ? Info.Warnings.Prepend(BackupText.PossiblyStale) : Info.Warnings)
+            .Select(warning => $"{Location} is {warning}")];
 
     public SourceGroup Read(string group)
     {
@@ -205,7 +209,9 @@ internal sealed class BackupFile : IStateSource, IDisposable
             header?.Created)
         {
             MissingGroups = header?.Missing ?? [],
+            Warnings = header?.Warnings ?? [],
         };
+        ConnectedGroups = header?.Connected ?? [];
     }
 
     /// <returns>Null for a bare state stream.</returns>

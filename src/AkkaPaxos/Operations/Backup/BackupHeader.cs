@@ -26,6 +26,12 @@ internal sealed partial record BackupHeader(int Format)
     /// <summary>The groups that could not be saved; null if the backup is complete.</summary>
     public IReadOnlyList<string>? Missing { get; init; }
 
+    /// <summary>The sets of groups that exchange messages, saved or not; null if there are none.</summary>
+    public IReadOnlyList<IReadOnlyList<string>>? Connected { get; init; }
+
+    /// <summary>Why the groups are not a consistent cut; null if they are.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+
     /// <summary>The only group, in <see cref="SingleGroupFormat"/>.</summary>
     public string? Group { get; init; }
 

@@ -18,6 +18,9 @@ public sealed record BackupInfo(IReadOnlyList<BackupGroupInfo> Groups, BackupCon
 {
     /// <summary>The groups that <see cref="PaxosBackup.SaveAvailableAsync"/> had to leave out; empty in a complete backup.</summary>
     public IReadOnlyList<string> MissingGroups { get; init; } = [];
+
+    /// <summary>Why a restore may lose or repeat messages between groups, one line each; empty if the backup is a consistent cut.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
 }
 
 /// <summary>One group in a backup.</summary>

@@ -19,6 +19,9 @@ namespace AkkaPaxos.Node;
 internal sealed record ReadBackup(ulong Transfer, string Group, ulong Identity, BackupConsistency Consistency, long Page) : IPaxosMessage
 {
     public const long BarrierOnly = -1;
+
+    /// <summary>Asks for a page without bytes, to capture a state or keep it alive. Earlier releases send an ordinary page.</summary>
+    public bool IsEmpty { get; init; }
 }
 
 /// <summary>The answer to <see cref="ReadBackup"/>.</summary>
@@ -43,11 +46,11 @@ internal sealed class BackupCodecs : ICodecs
         Codec.Of<ReadBackup, Messages.ReadBackup>("ReadBackup/1",
             m => new()
             {
-                Transfer = m.Transfer, Group = m.Group, Identity = m.Identity, Page = m.Page,
+                Transfer = m.Transfer, Group = m.Group, Identity = m.Identity, Page = m.Page, IsEmpty = m.IsEmpty,
                 PossiblyStale = m.Consistency == BackupConsistency.PossiblyStale,
             },
             p => new(p.Transfer, p.Group, p.Identity, p.PossiblyStale ? BackupConsistency.PossiblyStale : BackupConsistency.Linearizable,
-                p.Page)),
+                p.Page) { IsEmpty = p.IsEmpty }),
         Codec.Of<BackupChunk, Messages.BackupChunk>("BackupChunk/1",
             m => new() { SlotOut = m.SlotOut, Content = m.Bytes.ToProto(), IsLast = m.IsLast, Failure = m.Failure },
             p => new(p.SlotOut, p.Content.Memory, p.IsLast, p.Failure)),

@@ -72,7 +72,8 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
             if (_transfers.Count == 0) Timers.TickAfter(CheckInterval);
             _transfers.Add(read.Transfer, transfer);
         }
-        if (transfer.Read(read.Page) is not { } page) return Refuse($"{Subject} was asked for page {read.Page} out of order");
+        if (transfer.Read(read.Page, read.IsEmpty) is not { } page)
+            return Refuse($"{Subject} was asked for page {read.Page} out of order");
         transfer.UsedAt = Now;
         return page;
     }
@@ -106,10 +107,10 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
         });
 
         /// <returns>Null unless the page is the current or the next one.</returns>
-        public Task<BackupChunk>? Read(long page)
+        public Task<BackupChunk>? Read(long page, bool isEmpty)
         {
             if (page == _page + 1 && _current is { IsCompleted: true, Result.IsLast: false })
-                (_page, _current) = (page, Run(NextPageAsync));
+                (_page, _current) = (page, Run(() => NextPageAsync(isEmpty)));
             return page == _page ? _current : null;
         }
 
@@ -128,13 +129,14 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
                 : throw new BackupException($"node {group.Settings.NodeId} has another cluster's group of that name");
         }
 
-        private async Task<BackupChunk> NextPageAsync()
+        private async Task<BackupChunk> NextPageAsync(bool isEmpty)
         {
             if (_chunks is null)
             {
                 var state = await (await OpenAsync().ConfigureAwait(false)).CaptureAsync().ConfigureAwait(false);
                 (_slotOut, _chunks) = (state.SlotOut, state.Chunks.GetEnumerator());
             }
+            if (isEmpty) return new BackupChunk(_slotOut, default, false);
             using var page = new MemoryStream();
             bool hasMore;
             do

@@ -8,7 +8,7 @@ internal static class BackupText
 {
     private const int MaxListed = 16;
 
-    /// <summary>One line per group, and more if the backup is partial or may be stale.</summary>
+    /// <summary>One line per group, and more if the backup is partial, may be stale, or is not a consistent cut.</summary>
     /// <param name="path">The file.</param>
     /// <param name="backup">Its summary.</param>
     /// <param name="details">More about a group's state, ending in a comma and a space.</param>
@@ -22,6 +22,7 @@ internal static class BackupText
             yield return $"{path}: saved at {created.UtcDateTime.ToString("u", CultureInfo.InvariantCulture)}";
         if (backup.Consistency == BackupConsistency.PossiblyStale) yield return $"{path}: {PossiblyStale}";
         if (backup.MissingGroups.Count > 0) yield return $"{path}: partial: it lacks {string.Join(", ", backup.MissingGroups)}";
+        foreach (var warning in backup.Warnings) yield return $"{path}: {warning}";
     }
 
     /// <summary>Describes a backup that no majority has confirmed.</summary>

@@ -7,7 +7,8 @@ namespace AkkaPaxos.Node;
 /// <summary>Streams the groups of a running cluster to a backup, in the format of <see cref="BackupHeader"/>.</summary>
 /// <remarks>
 /// Every group passes a read barrier before the first byte is written, so that an HTTP response can still report a missing majority. A
-/// state is captured only when its turn comes, because a captured state keeps overwritten values alive.
+/// state is captured only when its turn comes, because a captured state keeps overwritten values alive. Groups that exchange messages are
+/// the exception: they are captured together, as a consistent cut, and written first.
 /// </remarks>
 internal sealed class BackupWriter(Stream destination, BackupConsistency consistency, CancellationToken cancellationToken)
 {
@@ -15,6 +16,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromMinutes(2);
 
     private readonly XxHash128 _hash = new();
+    private readonly List<string> _warnings = [];
 
     /// <summary>Whether to leave out the groups that fail their barrier, unless all of them do.</summary>
     public bool AllowsPartial { get; init; }
@@ -25,22 +27,81 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         // A scheduled backup of a superseded cluster would replace the real one's with an empty state.
         if (node.Placement?.State.Refusal is { } refusal)
             throw new BackupException($"node {node.Settings.NodeId} saves no backup: {refusal}");
-        var selected = Select([.. Configured(node), .. OnlyInPlacement(node)], names);
+        var unknown = OnlyInPlacement(node).ToList();
+        var selected = Select([.. Configured(node), .. unknown], names);
+        var connected = node.Outboxes?.ConnectedGroups ?? [];
+        var chosen = selected.Select(group => group.Group.Name).ToHashSet();
+        if (connected.FirstOrDefault(set => chosen.Overlaps(set) && !chosen.IsSupersetOf(set)) is { } split)
+            throw BackupException.Usage($"the selected groups exchange messages with {BackupText.List([.. split.Except(chosen)])}, "
+                + "which a restore would lose or repeat; save all groups, or select those too");
+        if (unknown.Count > 0 && (connected.Any(chosen.Overlaps) || unknown.Exists(group => selected.Contains(group.Reader))))
+            _warnings.Add(MessageGraph.NoCut(unknown.ConvertAll(group => group.Reader.Group.Name),
+                $"node {node.Settings.NodeId} does not have their class, and cannot tell whether it sends any"));
         var groups = await PassBarriersAsync(selected).ConfigureAwait(false);
         List<string> missing = [.. selected.Except(groups).Select(group => group.Group.Name)];
+        try
+        {
+            var frozen = node.Outboxes is { } outboxes ? await FreezeConnectedAsync(outboxes, groups).ConfigureAwait(false) : [];
+            return await WriteFileAsync([.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
+        }
+        finally
+        {
+            foreach (var group in groups) group.Release();
+        }
+    }
+
+    /// <returns>The groups that were captured.</returns>
+    private async Task<List<IGroupReader>> FreezeConnectedAsync(INodeOutboxes outboxes, List<IGroupReader> groups)
+    {
+        var available = groups.ToDictionary(group => group.Group.Name);
+        List<string> names = [.. outboxes.ConnectedGroups.SelectMany(set => set).Where(available.ContainsKey)];
+        if (names.Count == 0) return [];
+        if (consistency == BackupConsistency.PossiblyStale) return WithoutCut("they were saved without a majority");
+        foreach (var set in outboxes.ConnectedGroups.Where(set => set.Any(available.ContainsKey) && !set.All(available.ContainsKey)))
+            _warnings.Add(MessageGraph.NoCut(set, $"the backup lacks {BackupText.List([.. set.Except(names)])}"));
+        var cut = names.ConvertAll(name => available[name]);
+        try
+        {
+            await outboxes.CaptureCutAsync(names, () => Task.WhenAll(cut.Select(group => group.FreezeAsync()))).ConfigureAwait(false);
+            return cut;
+        }
+        catch (BackupException e)
+        {
+            // A hold is a write, which groups with full disks refuse although they can be read.
+            if (!AllowsPartial) throw new BackupException($"cannot back up groups {BackupText.List(names)} together: {e.Message}");
+            foreach (var group in cut) group.Release();
+            return WithoutCut("they could not be captured together");
+        }
+
+        List<IGroupReader> WithoutCut(string why)
+        {
+            _warnings.Add(MessageGraph.NoCut(names, why));
+            return [];
+        }
+    }
+
+    private async Task<BackupInfo> WriteFileAsync(List<IGroupReader> groups, List<string> missing,
+        IReadOnlyList<IReadOnlyList<string>> connected)
+    {
         var header = new BackupHeader(BackupHeader.CurrentFormat)
         {
             Created = DateTimeOffset.UtcNow,
             PossiblyStale = consistency == BackupConsistency.PossiblyStale,
             Groups = [.. groups.Select(group => group.Group)],
             Missing = missing.Count > 0 ? missing : null,
+            Connected = connected.Count > 0 ? connected : null,
+            Warnings = _warnings.Count > 0 ? _warnings : null,
         };
         await WriteAsync(header.ToLine()).ConfigureAwait(false);
         var saved = new List<BackupGroupInfo>();
         foreach (var group in groups) saved.Add(await WriteGroupAsync(group).ConfigureAwait(false));
         await WriteAsync(_hash.GetCurrentHash()).ConfigureAwait(false);
         await destination.FlushAsync(cancellationToken).ConfigureAwait(false);
-        return new BackupInfo(saved, consistency, header.Created) { MissingGroups = header.Missing ?? [] };
+        return new BackupInfo(saved, consistency, header.Created)
+        {
+            MissingGroups = header.Missing ?? [],
+            Warnings = header.Warnings ?? [],
+        };
     }
 
     private async Task<List<IGroupReader>> PassBarriersAsync(List<IGroupReader> groups)
@@ -109,6 +170,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
             end = end[^Math.Min(end.Length, StateStream.ChecksumSize)..];
             return WriteAsync(chunk);
         }).ConfigureAwait(false);
+        reader.Release();
         return new BackupGroupInfo(reader.Group.Name, reader.Group.StateMachine, slotOut, bytes, Convert.ToHexStringLower(end));
     }
 

@@ -8,7 +8,13 @@ internal interface IGroupReader
     /// <summary>Waits until a replica has executed everything that the backup must include.</summary>
     Task PassBarrierAsync();
 
-    /// <summary>Captures the state, after <see cref="PassBarrierAsync"/>, and writes its stream.</summary>
+    /// <summary>Passes a new barrier and captures the state. <see cref="CopyAsync"/> then writes exactly that state, or fails.</summary>
+    Task FreezeAsync();
+
+    /// <summary>Gives up the frozen state, if there is one.</summary>
+    void Release();
+
+    /// <summary>Writes the stream of the frozen state, or else captures one, after <see cref="PassBarrierAsync"/>.</summary>
     /// <returns>The first slot that the state does not include.</returns>
     Task<long> CopyAsync(Func<ReadOnlyMemory<byte>, Task> write);
 }

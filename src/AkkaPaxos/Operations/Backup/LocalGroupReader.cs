@@ -11,6 +11,7 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     private IActorRef? _passed; // the replica that has passed the barrier
+    private StateSnapshot? _frozen;
 
     public BackupHeader.Entry Group => new(group.Settings.Group, group.Settings.StateMachineName);
 
@@ -32,9 +33,17 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
         }).ConfigureAwait(false);
     }
 
+    public async Task FreezeAsync()
+    {
+        await PassBarrierAsync().ConfigureAwait(false);
+        _frozen = await CaptureAsync().ConfigureAwait(false);
+    }
+
+    public void Release() => _frozen = null;
+
     public async Task<long> CopyAsync(Func<ReadOnlyMemory<byte>, Task> write)
     {
-        var state = await CaptureAsync().ConfigureAwait(false);
+        var state = _frozen ?? await CaptureAsync().ConfigureAwait(false);
         foreach (var chunk in state.Chunks) await write(chunk).ConfigureAwait(false);
         return state.SlotOut;
     }

@@ -8,7 +8,8 @@ namespace AkkaPaxos.Node;
 /// <summary>Reads a placed group from the <see cref="BackupSource"/> of one of its voters, which may be this node.</summary>
 /// <remarks>
 /// Until the first page has arrived, it also asks other voters if one fails or is slow. Each passes a read barrier of its own before it
-/// captures its state, and a former member cannot pass one, so a stale placement only costs a retry.
+/// captures its state, and a former member cannot pass one, so a stale placement only costs a retry. Only page 0 captures, and all
+/// pages must have its slot, so a frozen state that its voter has lost is never replaced by a later one.
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="group">The group.</param>
@@ -21,10 +22,12 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan KeepAliveInterval = BackupWriter.WriteTimeout / 4;
 
     private sealed record Voter(NodeId Id, IActorRef Source, ReadBackup Request);
 
-    private readonly ulong _transfer = NodeDisk.Draw();
+    private (Voter Voter, BackupChunk Chunk)? _frozen;
+    private PeriodicTimer? _keepAlive;
     private NodeId _preferred = node.Settings.NodeId;
 
     public BackupHeader.Entry Group => group;
@@ -33,15 +36,42 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
 
     public async Task PassBarrierAsync() => _preferred = (await AskVotersAsync(ReadBackup.BarrierOnly).ConfigureAwait(false)).Voter.Id;
 
+    public async Task FreezeAsync()
+    {
+        Release();
+        var (voter, chunk) = await AskVotersAsync(0, isEmpty: true).ConfigureAwait(false);
+        _frozen = (voter, chunk);
+        _ = KeepAliveAsync(voter with { Request = voter.Request with { Page = 1 } }, _keepAlive = new(KeepAliveInterval));
+    }
+
+    public void Release()
+    {
+        _keepAlive?.Dispose();
+        if (_frozen is { } frozen) Close(frozen.Voter);
+        _frozen = null;
+    }
+
+    // The source repeats its current page, so CopyAsync gets this one too, and reports any failure.
+    private static async Task KeepAliveAsync(Voter voter, PeriodicTimer timer)
+    {
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            using var deadline = new CancellationTokenSource(KeepAliveInterval);
+            await AskAsync(voter, deadline.Token).ConfigureAwait(false);
+        }
+    }
+
     public async Task<long> CopyAsync(Func<ReadOnlyMemory<byte>, Task> write)
     {
-        var (voter, chunk) = await AskVotersAsync(0).ConfigureAwait(false);
+        _keepAlive?.Dispose();
+        var (voter, chunk) = _frozen ?? await AskVotersAsync(0).ConfigureAwait(false);
         try
         {
             for (var page = 1L; !chunk.IsLast; page++)
             {
-                await write(chunk.Bytes).ConfigureAwait(false);
-                chunk = await NextPageAsync(voter with { Request = voter.Request with { Page = page } }, chunk).ConfigureAwait(false);
+                if (!chunk.Bytes.IsEmpty) await write(chunk.Bytes).ConfigureAwait(false);
+                var request = voter.Request with { Page = page, IsEmpty = false };
+                chunk = await NextPageAsync(voter with { Request = request }, chunk).ConfigureAwait(false);
             }
         }
         finally
@@ -66,8 +96,10 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
     }
 
     /// <returns>The first voter that answers with a page, and that page.</returns>
-    private async Task<(Voter Voter, BackupChunk Chunk)> AskVotersAsync(long page)
+    private async Task<(Voter Voter, BackupChunk Chunk)> AskVotersAsync(long page, bool isEmpty = false)
     {
+        // With the number of an earlier transfer, a voter could answer with its earlier state.
+        var request = new ReadBackup(NodeDisk.Draw(), group.Name, 0, consistency, page) { IsEmpty = isEmpty };
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout);
         Dictionary<NodeId, (Voter Voter, Task<BackupChunk?> Answer, int Turn)> asked = [];
@@ -83,7 +115,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
                         case { Failure: "" } chunk: return (chosen = voter, chunk);
                         case { } failed: failures[voter.Id] = failed.Failure; break;
                     }
-                var next = Voters(page).Where(voter => !asked.TryGetValue(voter.Id, out var attempt) || HasFailed(attempt.Answer))
+                var next = Voters(request).Where(voter => !asked.TryGetValue(voter.Id, out var attempt) || HasFailed(attempt.Answer))
                     .OrderBy(voter => asked.GetValueOrDefault(voter.Id).Turn).FirstOrDefault();
                 if (next is not null) asked[next.Id] = (next, AskAsync(next, deadline.Token), turn);
                 await WaitForAnswerAsync([.. asked.Values.Select(attempt => attempt.Answer)], next is not null, deadline.Token)
@@ -112,7 +144,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
     }
 
     /// <summary>The nodes to ask, best first.</summary>
-    private IEnumerable<Voter> Voters(long page)
+    private IEnumerable<Voter> Voters(ReadBackup request)
     {
         var (view, self) = (locate(), node.Settings.NodeId);
         if (view.Record is not { Stage: GroupStage.Established } record)
@@ -123,7 +155,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
             .Select(id => At(id, view.Nodes[id].Address, record.Identity));
 
         Voter At(NodeId id, string address, ulong identity) =>
-            new(id, BackupSource.At(node.System, address), new ReadBackup(_transfer, group.Name, identity, consistency, page));
+            new(id, BackupSource.At(node.System, address), request with { Identity = identity });
     }
 
     /// <summary>Repeats the request, which may be lost, at growing intervals.</summary>
@@ -150,7 +182,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
         }
     }
 
-    private void Close(Voter voter) => voter.Source.Tell(new CloseBackup(_transfer), ActorRefs.NoSender);
+    private static void Close(Voter voter) => voter.Source.Tell(new CloseBackup(voter.Request.Transfer), ActorRefs.NoSender);
 
     private string Explain(Dictionary<NodeId, string> failures)
     {

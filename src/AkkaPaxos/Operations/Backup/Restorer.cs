@@ -36,7 +36,7 @@ internal sealed class Restorer
 
     public RestoreResult Run(IStateSource source)
     {
-        if (_options.Backup is null) return Fill(source);
+        if (_options.Backup is null) return Fill(source, source as BackupFile, []);
         using var backup = BackupFile.Open(_options.Backup, _cancellationToken);
         var named = Named(_options.RolledBackGroups ?? []).ConvertAll(group => group.Group);
         if (named.Except(backup.Groups).ToList() is [_, ..] absent)
@@ -44,7 +44,7 @@ internal sealed class Restorer
         var missing = Wanted().Select(group => group.Group).Except(source.Groups);
         List<string> taken = [.. backup.Groups.Intersect(missing.Concat(named))];
         foreach (var set in Named(taken).Select(group => group.PartOf).OfType<string>().Distinct()) RequireSameCount(backup, set);
-        return Fill(new CombinedSource(source, backup, taken));
+        return Fill(new CombinedSource(source, backup, taken), source as BackupFile, taken);
     }
 
     // The number of groups decides which one an entity belongs to, so a group of the same name would hold other entities.
@@ -57,7 +57,10 @@ internal sealed class Restorer
                 + $"belong to other groups: give --backup a backup of all of {set} from this cluster");
     }
 
-    private RestoreResult Fill(IStateSource source)
+    /// <param name="source">All groups.</param>
+    /// <param name="file">The main backup; null in a recovery.</param>
+    /// <param name="earlier">The groups that come from an earlier backup instead.</param>
+    private RestoreResult Fill(IStateSource source, BackupFile? file, List<string> earlier)
     {
         var plan = Match(source);
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
@@ -73,6 +76,7 @@ internal sealed class Restorer
             var restored = share.ConvertAll(step => Restore(source, step.Name, step.Group, placed.GetValueOrDefault(step.Group), target));
             _warnings.InsertRange(0, source.Warnings); // reading a group can add to them
             _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null)));
+            _warnings.AddRange(CutWarnings(file, [.. plan.Select(step => step.Name)], earlier));
             var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)]);
             return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
                 [.. restored.SelectMany(group => group.Members.Voters).Union(required).Order()], _warnings)
@@ -102,6 +106,17 @@ internal sealed class Restorer
         var (result, cluster) = restorer.Run();
         return new Restored(group, result, cluster.Members, restorer.OldMembers);
     }
+
+    private IEnumerable<string> CutWarnings(BackupFile? file, HashSet<string> restored, List<string> earlier) =>
+        from set in file?.ConnectedGroups ?? MessageGraph.Of(_groups)
+        where restored.Overlaps(set)
+        let why = !restored.IsSupersetOf(set) ? "only some of these groups are restored"
+            : set.All(earlier.Contains) ? null
+            : set.Any(earlier.Contains) ? "some of these groups are taken from an earlier backup"
+            : file is null ? "a surviving disk may lack the latest writes of any group"
+            : null
+        where why is not null
+        select MessageGraph.NoCut(set, why);
 
     // The groups of one set may have been placed on different nodes, so their members are compared together.
     private static IEnumerable<string> MemberWarnings(IStateSource source, List<Restored> restored) => restored

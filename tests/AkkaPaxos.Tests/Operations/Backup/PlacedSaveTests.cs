@@ -40,6 +40,7 @@ public sealed class PlacedSaveTests : PlacedTestBase
             MapOf(router) is not null && nodes.All(node => Akka.Cluster.Cluster.Get(node).State.Members.Count == 4));
         var saved = await PaxosBackup.SaveToFileAsync(router, BackupPath, cancellationToken: Soon);
         Assert.Equal(["notes-1", "accounts-1"], saved.Groups.Select(group => group.Name)); // the router does not know the accounts
+        Assert.Contains("messages of accounts-1 may be lost", Assert.Single(saved.Warnings));
         Assert.InRange(saved.Groups[0].Bytes, 1_000_000, 1_100_000);
 
         // The router asks the leader first.
@@ -73,6 +74,14 @@ public sealed class PlacedSaveTests : PlacedTestBase
         Assert.Same(first, await source.Ask<BackupChunk>(read, Soon));
         Assert.Equal("node 1 has another cluster's group of that name",
             (await source.Ask<BackupChunk>(read with { Transfer = 2, Identity = 2 }, Soon)).Failure);
+
+        // Empty pages freeze a state and keep it alive, but never capture it again.
+        var frozen = read with { Transfer = 3, IsEmpty = true };
+        foreach (var page in (int[])[0, 1, 1])
+            Assert.True(await source.Ask<BackupChunk>(frozen with { Page = page }, Soon) is { Failure: "", Bytes.IsEmpty: true });
+        Assert.False((await source.Ask<BackupChunk>(frozen with { Page = 2, IsEmpty = false }, Soon)).Bytes.IsEmpty);
+        source.Tell(new CloseBackup(3));
+        Assert.Contains("has released the state", (await source.Ask<BackupChunk>(frozen with { Page = 1 }, Soon)).Failure);
 
         var stranger = Start(With("akkapaxos.durability = memory", Cluster("stranger", 1, Group<ListMachine>("a"))[0]));
         var refusal = await stranger.ActorSelection($"{NodeExtension.Of(node).Node.Settings.Address}/user/{BackupSource.Name}")

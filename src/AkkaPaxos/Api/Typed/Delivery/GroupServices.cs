@@ -1,13 +1,18 @@
 using Akka.Configuration;
 using AkkaPaxos.Node;
+using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>The background work of a typed group on one node: its timers, and the messages and effects that it declares.</summary>
 internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
 {
+    // Shorter than the time after which a group becomes idle.
+    private static readonly TimeSpan StatusInterval = TimeSpan.FromSeconds(1);
+
     private readonly Paxos _group;
     private readonly BackgroundLoops _loops;
+    private volatile OutboxView? _localView;
 
     public GroupServices(Paxos group, Contract contract, Action<Exception> failed)
     {
@@ -19,6 +24,9 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
 
     /// <summary>Null if the class declares no message and no effect.</summary>
     public IOutboxHost? Outbox { get; private set; }
+
+    /// <summary>The outbox of this node's replica, about a second ago; null if it has none.</summary>
+    public OutboxView? LocalView => _localView;
 
     /// <exception cref="ConfigurationException">A message has no receiver, or an effect has no handler.</exception>
     public void Connect(NodeExtension node)
@@ -35,8 +43,27 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
             group => (group, group.Settings.PartOf is { } set ? node.Entities[set] : null));
         Outbox = new NodeOutboxHost(_group, receivers, _loops.Stopping);
         new OutboxService(_group, _loops).Start(Outbox, Contract, handlers);
+        _loops.Repeat(WatchStatusAsync);
+        node.Node.Outboxes ??= new NodeOutboxes(node.AllGroups);
 
         static Contract ContractOf(Paxos group) => ((GroupServices)group.Upkeep!).Contract;
+    }
+
+    // A query wakes an idle group, so the status is read after each change, and not when it is needed.
+    private async Task WatchStatusAsync()
+    {
+        try
+        {
+            await foreach (var _ in _group.Subscribe(Typed.Outbox.WorkQuery, _loops.Stopping).ConfigureAwait(false))
+            {
+                _localView = await Outbox!.QueryAsync(new(), isLocal: true).ConfigureAwait(false);
+                await Task.Delay(StatusInterval, _loops.Stopping).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _localView = null;
+        }
     }
 
     public ValueTask DisposeAsync() => _loops.DisposeAsync();

@@ -1,0 +1,53 @@
+using AkkaPaxos.Node;
+using AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>The outboxes of all typed groups that a node is configured with, whichever nodes hold them.</summary>
+internal sealed class NodeOutboxes : INodeOutboxes
+{
+    private readonly OrderedDictionary<string, GroupServices> _groups = [];
+    private readonly ILookup<string, string> _groupsByClass;
+
+    public NodeOutboxes(IEnumerable<Paxos> groups)
+    {
+        foreach (var group in groups)
+            if (group.Upkeep is GroupServices services) _groups.Add(group.Settings.Group, services);
+        _groupsByClass = _groups.ToLookup(entry => entry.Value.Contract.Name, entry => entry.Key);
+        ConnectedGroups = MessageGraph.Connect([.. _groups.Select(entry =>
+            (entry.Key, entry.Value.Contract.Name, entry.Value.Contract.Outbox.Messages.Select(message => message.ReceiverName)))]);
+    }
+
+    public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; }
+
+    public IEnumerable<IOutboxHost> Hosts => _groups.Values.Select(services => services.Outbox).OfType<IOutboxHost>();
+
+    public Task CaptureCutAsync(IEnumerable<string> groups, Func<Task> capture) => BackupCut.CaptureAsync(
+        [.. groups.Select(name => _groups[name]).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox!)],
+        $"{Guid.NewGuid():N}", capture);
+
+    public OutboxStatus? LocalStatusOf(string group) =>
+        _groups.TryGetValue(group, out var services) && services is { Outbox: { } host, LocalView: { } view } ? StatusOf(host, view) : null;
+
+    /// <summary>Reads a group linearizably, and reports a failure as its problem.</summary>
+    public async Task<OutboxStatus> ReadAsync(IOutboxHost host)
+    {
+        try
+        {
+            return StatusOf(host, await host.QueryAsync(new(), isLocal: false).ConfigureAwait(false));
+        }
+        catch (Exception e) when (e is PaxosException or OperationCanceledException)
+        {
+            return new(host.Group, [], 0, 0, 0, 0) { Problem = e is PaxosException ? e.Message : "this node is stopping" };
+        }
+    }
+
+    private OutboxStatus StatusOf(IOutboxHost host, OutboxView view)
+    {
+        var (now, effects) = (host.Now.ToUnixTimeMilliseconds(), view.EffectTotals);
+        var backlogs = view.Batches.Select(batch => new MessageBacklog(
+            _groupsByClass[batch.Channel.Receiver].ElementAtOrDefault(batch.Channel.Group) ?? batch.Channel.Receiver,
+            batch.State.Sent - batch.State.Settled, batch.State.Bytes, TimeSpan.FromMilliseconds(Math.Max(0, now - batch.OldestMs))));
+        return new(host.Group, [.. backlogs], view.MessageTotals.Failed, effects.Pending, effects.Failing, effects.FailedAnswers);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using AkkaPaxos.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Cli.Tests;
+
+public sealed class OutboxCommandTests
+{
+    public sealed record Invite(string Friend) : ICommand;
+
+    public sealed record Decline : ICommand;
+
+    public sealed record Letter(string To);
+
+    public sealed class Guest : ReplicatedEntity
+    {
+        public Guest()
+        {
+            Sends<Guest, Decline>();
+            Emits<Letter>();
+            Command<Invite>((invite, context) =>
+            {
+                context.Send<Guest>(invite.Friend, new Decline());
+                context.Emit(new Letter(invite.Friend));
+            });
+            Command<Decline>((_, _) => throw new InvalidOperationException("busy"));
+        }
+    }
+
+    public sealed class ClosedOffice : IEffectHandler<Letter>
+    {
+        public Task<ICommand?> HandleAsync(Letter effect, EffectContext context, CancellationToken cancellationToken) =>
+            throw new IOException("the office is closed");
+    }
+
+    [Fact]
+    public async Task An_operator_sees_failures_and_retries_and_discards_effects()
+    {
+        var builder = WebApplication.CreateSlimBuilder(
+            ["AkkaPaxos:Durability=Memory", "AkkaPaxos:CallTimeout=60s", "urls=http://127.0.0.1:0"]);
+        builder.Logging.ClearProviders();
+        builder.AddPaxos().AddEntities<Guest>("guests", 2).AddEffect<Letter, ClosedOffice>();
+        await using var app = builder.Build();
+        app.MapPaxos();
+        await app.StartAsync();
+        var endpoint = $"{app.Urls.Single()}/paxos";
+        var guests = app.Services.GetRequiredService<IReplicatedEntities<Guest>>();
+        foreach (var guest in (string[])["ann", "bob"]) await guests[guest].SubmitAsync(new Invite("eve"));
+
+        const string Totals = "messages: 0 pending, 2 failed; effects: 2 pending, 2 failing";
+        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains(Totals));
+        await Eventually.Holds(async () => (await Cli("status")).Output.Contains(Totals));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        Assert.Matches("akkapaxos_effects_failing.group=.guests-[^ ]* [12]", await http.GetStringAsync($"{endpoint}/metrics"));
+        Assert.Matches("Letter of entity .ann. in group guests-.*: IOException: the office is", (await Cli("outbox effects")).Output);
+        var first = await Cli("outbox effects --limit 1 --json");
+        Assert.Contains("raise --limit", first.Error);
+        var id = (string?)Assert.Single(JsonNode.Parse(first.Output)!["effects"]!.AsArray())!["id"];
+
+        Assert.StartsWith("2 effects are due now", (await Cli("outbox retry all")).Output);
+        Assert.StartsWith("1 effect is due now", (await Cli($"outbox retry {id}")).Output);
+        Assert.StartsWith("1 effect is discarded", (await Cli($"outbox discard {id}")).Output);
+        Assert.Contains("no failing effect has the id", (await Cli($"outbox discard {id}")).Error);
+        Assert.Contains("give the id of one effect", (await Cli("outbox discard all")).Error);
+        Assert.Equal(2, (await Cli("outbox effects --limit 0")).Code);
+        Assert.Contains("effects: 1 pending, 1 failing", (await Cli("outbox status")).Output);
+        await app.StopAsync();
+
+        Task<CommandLine.Outcome> Cli(string command) =>
+            CommandLine.Run([.. command.Split(' '), "--endpoints", endpoint, "--command-timeout", "60s"]);
+    }
+}
