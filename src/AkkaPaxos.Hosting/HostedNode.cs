@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -90,7 +91,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         {
             // Mistakes are found before anything is opened.
             var groups = PaxosSettings.OfGroups(config, factory);
-            if (OwnsActorSystem) CreateStateMachines(groups);
+            if (OwnsActorSystem) RequireReceiversAndHandlers(CreateStateMachines(groups));
             var node = new NodeSettings(groups);
             ClusterOfOne.RefuseIfDataIsElsewhere(node, config);
             var system = CreateActorSystem(node);
@@ -108,9 +109,17 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         }
     }
 
-    private static void CreateStateMachines(IEnumerable<PaxosSettings> groups)
+    /// <returns>An instance for each state machine or set of entities.</returns>
+    private static List<IStateMachine> CreateStateMachines(IEnumerable<PaxosSettings> groups) =>
+        [.. groups.DistinctBy(group => group.PartOf ?? group.Group).Select(group => group.NewStateMachine())];
+
+    private void RequireReceiversAndHandlers(List<IStateMachine> machines)
     {
-        foreach (var group in groups.DistinctBy(group => group.StateMachineType)) group.NewStateMachine();
+        var contracts = machines.OfType<ReplicatedStateMachine>().Select(machine => machine.Contract).ToList();
+        var handlers = builder.EffectSetupFor(services);
+        foreach (var contract in contracts)
+            if ((contract.Outbox.WhyUndeliverable(contracts) ?? handlers.WhyIncomplete(contract)) is { } why)
+                throw new ConfigurationException(why);
     }
 
     private ActorSystem CreateActorSystem(NodeSettings node)
@@ -143,6 +152,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
                     + "move its options to the configuration section AkkaPaxos");
             _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
             AddSetup(akka, new NodeHostSetup(_ => StateMachineFactory.For(services)));
+            if (builder.EffectHandlers.Any()) akka.AddSetup(builder.EffectSetupFor(services));
             HostLogger.AddTo(akka, services);
             return akka;
         }

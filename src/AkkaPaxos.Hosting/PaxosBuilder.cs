@@ -15,6 +15,7 @@ public sealed class PaxosBuilder
     private const int MaxEntityGroups = 1024;
     private readonly List<DeclaredGroup> _groups = [];
     private readonly List<(string? Group, Type Service)> _masterServices = [];
+    private readonly Dictionary<Type, (Type Handler, Func<EffectSetup, IServiceProvider, EffectSetup> AddTo)> _effects = [];
 
     internal PaxosBuilder(IServiceCollection services, IConfiguration configuration) =>
         (Services, Configuration) = (services, configuration);
@@ -27,6 +28,11 @@ public sealed class PaxosBuilder
     internal IReadOnlyList<DeclaredGroup> Groups => _groups;
 
     internal IReadOnlyList<(string? Group, Type Service)> MasterServices => _masterServices;
+
+    internal IEnumerable<Type> EffectHandlers => _effects.Values.Select(effect => effect.Handler);
+
+    internal EffectSetup EffectSetupFor(IServiceProvider services) =>
+        _effects.Values.Aggregate(new EffectSetup(), (setup, effect) => effect.AddTo(setup, services));
 
     /// <summary>
     /// Replicates a state machine in a group of its own. Call it through <see cref="IReplicated{TStateMachine}"/>, or through
@@ -88,6 +94,27 @@ public sealed class PaxosBuilder
         Services.TryAddScoped<TService>();
         if (!_masterServices.Contains((group, typeof(TService)))) _masterServices.Add((group, typeof(TService)));
         return this;
+    }
+
+    /// <summary>Registers the handler of an effect. It runs after the commit, at least once, on the emitting group's leader.</summary>
+    /// <typeparam name="TEffect">The effect, which a class declares with <c>Emits</c>.</typeparam>
+    /// <typeparam name="THandler">The handler. Each attempt resolves it from a new scope.</typeparam>
+    /// <exception cref="ArgumentException">The effect already has another handler.</exception>
+    public PaxosBuilder AddEffect<TEffect, THandler>() where TEffect : notnull where THandler : class, IEffectHandler<TEffect>
+    {
+        if (_effects.TryGetValue(typeof(TEffect), out var other) && other.Handler != typeof(THandler))
+            throw new ArgumentException(
+                $"effect {typeof(TEffect).Name} already has the handler {other.Handler.Name}; emit one effect for each handler");
+        Services.TryAddScoped<THandler>();
+        _effects[typeof(TEffect)] = (typeof(THandler), AddTo);
+        return this;
+
+        static EffectSetup AddTo(EffectSetup setup, IServiceProvider services) => setup.With<TEffect>(async (effect, context, cancel) =>
+        {
+            var scope = services.CreateAsyncScope();
+            await using var disposal = scope.ConfigureAwait(false);
+            return await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(effect, context, cancel).ConfigureAwait(false);
+        });
     }
 
     private PaxosBuilder Add(DeclaredGroup added)

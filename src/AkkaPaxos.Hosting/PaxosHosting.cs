@@ -85,9 +85,9 @@ public static class PaxosHosting
     }
 
     /// <summary>
-    /// Registers <see cref="Paxos"/>, <see cref="PaxosEntities"/>, <see cref="PaxosPlacement"/>, <see cref="IReplicated{TStateMachine}"/>
-    /// and <see cref="IReplicatedEntities{TEntity}"/> for dependency injection. Select a group with
-    /// <c>[FromKeyedServices("orders")]</c>.
+    /// Registers <see cref="Paxos"/>, <see cref="PaxosEntities"/>, <see cref="PaxosPlacement"/>, <see cref="PaxosOutbox"/>,
+    /// <see cref="IReplicated{TStateMachine}"/> and <see cref="IReplicatedEntities{TEntity}"/> for dependency injection. Select a group
+    /// with <c>[FromKeyedServices("orders")]</c>.
     /// </summary>
     /// <param name="services">The host's services, with <c>AddAkka</c> and <see cref="WithPaxos"/> among them.</param>
     public static IServiceCollection AddPaxos(this IServiceCollection services)
@@ -97,6 +97,7 @@ public static class PaxosHosting
         services.TryAddSingleton(provider => GroupLookup.OnlyEntities(HostedNode.Start(provider)));
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, name) => PaxosEntities.Get(HostedNode.Start(provider), $"{name}"));
         services.TryAddSingleton(provider => PaxosPlacement.Get(HostedNode.Start(provider)));
+        services.TryAddSingleton(provider => PaxosOutbox.Get(HostedNode.Start(provider)));
         services.TryAddSingleton(typeof(IReplicated<>), typeof(InjectedStateMachine<>));
         services.TryAddKeyedSingleton(typeof(IReplicated<>), KeyedService.AnyKey, typeof(KeyedStateMachine<>));
         services.TryAddSingleton(typeof(IReplicatedEntities<>), typeof(InjectedEntities<>));

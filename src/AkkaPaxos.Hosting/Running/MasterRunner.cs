@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using System.Reflection;
 using System.Threading.Channels;
-using Akka.Configuration;
 using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -15,25 +13,6 @@ internal sealed class MasterRunner(Type service, PaxosMaster master, IServicePro
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StopWarningDelay = TimeSpan.FromSeconds(5);
     private readonly ILogger _log = services.GetRequiredService<ILogger<IMasterService>>();
-
-    /// <summary>Checks the constructors of master services without calling them, so indirect dependencies are not checked.</summary>
-    /// <exception cref="ConfigurationException">A parameter's type is not registered.</exception>
-    public static void RequireDependencies(IServiceProvider services)
-    {
-        if (services.GetService<IServiceProviderIsService>() is not { } registered) return;
-        var builder = services.GetRequiredService<PaxosBuilder>();
-        foreach (var (_, service) in builder.MasterServices)
-        {
-            var type = builder.Services.LastOrDefault(entry => !entry.IsKeyedService && entry.ServiceType == service)?.ImplementationType;
-            var missing = type?.GetConstructors().Select(constructor => constructor.GetParameters().FirstOrDefault(IsMissing)).ToList();
-            if (missing is [{ } first, ..] && !missing.Contains(null))
-                throw new ConfigurationException(
-                    $"cannot create the master service {service.Name}: it needs {first.ParameterType}; register that service");
-        }
-
-        bool IsMissing(ParameterInfo parameter) => !parameter.HasDefaultValue && !parameter.IsDefined(typeof(FromKeyedServicesAttribute))
-            && !registered.IsService(parameter.ParameterType);
-    }
 
     /// <summary>Completes after <paramref name="stopping"/> is cancelled and the last run has ended.</summary>
     public async Task RunAsync(CancellationToken stopping)

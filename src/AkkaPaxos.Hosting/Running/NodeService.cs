@@ -29,7 +29,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        MasterRunner.RequireDependencies(_services);
+        ScopedServices.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
         var node = NodeExtension.Of(system).Node;
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
