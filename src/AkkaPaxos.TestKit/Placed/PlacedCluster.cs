@@ -72,8 +72,11 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     public PlacementMutant? Mutant { get; }
 
-    /// <summary>Creates the entities' state machine on a machine; null for the simulator's own store.</summary>
-    public Func<Machine, IStateMachine>? NewEntities { get; init; }
+    /// <summary>Creates the state machine of a named group on a machine; null for the simulator's own store.</summary>
+    public Func<Machine, string, IStateMachine>? NewEntities { get; init; }
+
+    /// <summary>The versions that members report in all groups but the placement's; null for those of the settings.</summary>
+    public MemberVersions? EntityVersions { get; init; }
 
     public ProtocolSettings Protocol { get; }
 

@@ -67,9 +67,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public override RoleContext Adapt(string role, RoleContext context) => context with
     {
         Seed = (int)Draw(),
-        Versions = Cluster.Settings.Versions,
+        Versions = (context.Group == ClusterMap.PlacementGroup ? null : Cluster.EntityVersions) ?? Cluster.Settings.Versions,
         StateMachine = () => context.Group == ClusterMap.PlacementGroup ? new PlacementStateMachine()
-            : Cluster.NewEntities?.Invoke(Machine) ?? Cluster.NewStore(context.Group, Name),
+            : Cluster.NewEntities?.Invoke(Machine, context.Group) ?? Cluster.NewStore(context.Group, Name),
     };
 
     public override IActorRef LinkTo(string address, string path) =>

@@ -86,7 +86,7 @@ internal sealed record PlacementCase(int Seed)
         + (Without.Count == 0 ? "" : $" --without {string.Join(',', Without)}") + (Mutant is null ? "" : $" --mutant {Mutant}");
 
     // The faults of every cluster. PlacementFaults aims crashes, partitions and lost disks itself.
-    private SimulationSettings DrawFaults(Random random)
+    public SimulationSettings DrawFaults(Random random)
     {
         var lossy = random.Next(2) * 0.02;
         return new SimulationSettings

@@ -1,4 +1,5 @@
 using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 
@@ -17,6 +18,10 @@ internal sealed class LocalReplica : IDisposable
     }
 
     public MachineFactory Release { get; }
+
+    public StateStore Store => _machine.Machine.Store;
+
+    public OutboxWork Work => (OutboxWork)_machine.HeldQuery(Outbox.WorkQuery)!(true)!.Value.Span[0];
 
     /// <summary>The position of the last entry, with the group's version.</summary>
     public AppliedAt At => _last is null ? new AppliedAt(0, 0, DateTimeOffset.UnixEpoch) : _last.At with { Version = _last.Version };
@@ -52,6 +57,14 @@ internal sealed class LocalReplica : IDisposable
         using var previous = _machine;
         _machine = NewMachine();
         foreach (var part in previous.Snapshot()()) _machine.Restore(part);
+    }
+
+    /// <summary>Creates another replica from a snapshot of this one. Call it only between slots.</summary>
+    public LocalReplica Copy()
+    {
+        var copy = new LocalReplica(Release) { _last = _last };
+        foreach (var part in _machine.Snapshot()()) copy._machine.Restore(part);
+        return copy;
     }
 
     public void Dispose() => _machine.Dispose();

@@ -20,6 +20,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public RunningCall? RunningCall => Inner.RunningCall;
 
+    public ReplicatedStateMachine Machine => machine;
+
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
@@ -75,7 +77,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     private void Report(RecordedEntry entry)
     {
         (_slot, _index) = (entry.At.Slot, entry.At.Slot == _slot ? _index + 1 : 0);
-        executed(entry with { Index = _index });
+        executed(entry with { Index = _index, HasSucceeded = entry.Call is not null && !WasLastRejected });
     }
 }
 

@@ -21,12 +21,15 @@ public sealed class StateView
     /// <summary>The group's version.</summary>
     public int Version => _replica.At.Version;
 
+    /// <summary>Set if other entities may be in other groups.</summary>
+    internal Func<string, StateView>? FindEntity { get; init; }
+
     /// <summary>A view of one <see cref="ReplicatedEntity"/>.</summary>
     /// <param name="id">The entity's id.</param>
     public StateView Entity(string id)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        return _replica.Release.Contract.IsEntity ? new StateView(_replica, id, _answered)
+        return _replica.Release.Contract.IsEntity ? FindEntity?.Invoke(id) ?? new StateView(_replica, id, _answered)
             : throw new InvalidOperationException($"{_replica.Release.Contract.Machine} is not an entity; call Query directly");
     }
 
@@ -37,7 +40,7 @@ public sealed class StateView
         if (release.Contract.IsEntity && EntityId.Length == 0)
             throw new InvalidOperationException($"{release.Contract.Machine} is an entity; call Entity(id).Query");
         var call = release.Codec.Query(query);
-        (call.Entity, call.Groups) = (EntityId, release.Contract.IsEntity ? 1 : 0);
+        (call.Entity, call.Groups) = (EntityId, release.Contract.IsEntity ? Math.Max(1, _replica.Store.Groups) : 0);
         var reply = Reply.Parser.ParseFrom(_replica.Query(call.ToByteArray()).Span);
         _answered?.Invoke(call, reply);
         return release.Codec.Result<TResult>(reply);

@@ -1,10 +1,11 @@
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed;
+using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 
 namespace AkkaPaxos.TestKit;
 
-/// <summary>Starts a <see cref="TestCluster{T}"/>.</summary>
+/// <summary>Starts a <see cref="TestCluster{T}"/> or an <see cref="ApplicationCluster"/>.</summary>
 public static class TestCluster
 {
     /// <summary>Starts three nodes, and returns when they serve at the state machine's version.</summary>
@@ -12,14 +13,30 @@ public static class TestCluster
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="TestClusterException">A node or an upgrade step failed.</exception>
     public static async Task<TestCluster<T>> StartAsync<T>(Func<T> create, CancellationToken cancellationToken = default)
+        where T : ReplicatedStateMachine =>
+        await LaunchAsync<T>(new TestApplication().Add(new MachineFactory(create)), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Starts three nodes with a whole application, and returns when they serve each class at its version.</summary>
+    /// <param name="application">The classes, fakes and invariants.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <exception cref="ArgumentException">A message has no receiver, or an effect has no fake.</exception>
+    /// <exception cref="TestClusterException">A node or an upgrade step failed.</exception>
+    public static async Task<ApplicationCluster> StartAsync(TestApplication application, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        return new(await LaunchAsync<ReplicatedStateMachine>(application, cancellationToken).ConfigureAwait(false));
+    }
+
+    private static async Task<TestCluster<T>> LaunchAsync<T>(TestApplication application, CancellationToken cancellationToken)
         where T : ReplicatedStateMachine
     {
-        var cluster = new TestCluster<T>(new MachineFactory(create));
+        var cluster = new TestCluster<T>(application.RequireComplete());
         try
         {
             await Task.WhenAll(cluster.Nodes.Select(node => Task.Run(() => node.Launch(null), cancellationToken))).ConfigureAwait(false);
             foreach (var node in cluster.Nodes) await cluster.WaitUntilServingAsync(node, cancellationToken).ConfigureAwait(false);
-            await cluster.WaitForUpgradeAsync(previous: null, cancellationToken).ConfigureAwait(false);
+            for (var index = 0; index < cluster.Logs.Count; index++)
+                await cluster.WaitForUpgradeAsync(index, previous: null, cancellationToken).ConfigureAwait(false);
             return cluster;
         }
         catch
@@ -42,7 +59,11 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
 
     private long _shiftTicks;
 
-    internal TestCluster(MachineFactory release) => Nodes = [.. Enumerable.Range(1, Size).Select(id => new TestNode<T>(this, id, release))];
+    internal TestCluster(TestApplication application)
+    {
+        Logs = [.. application.Classes.Select(_ => new RecordedLog())];
+        Nodes = [.. Enumerable.Range(1, Size).Select(id => new TestNode<T>(this, id, application))];
+    }
 
     /// <summary>The nodes, running or not, in the order of their ids.</summary>
     public IReadOnlyList<TestNode<T>> Nodes { get; }
@@ -54,7 +75,10 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     public int Version => Log.Version;
 
     /// <summary>Everything that the cluster has executed so far.</summary>
-    public RecordedLog Log { get; } = new();
+    public RecordedLog Log => Logs[0];
+
+    /// <summary>The log of each class. Only an <see cref="ApplicationCluster"/> has several.</summary>
+    internal IReadOnlyList<RecordedLog> Logs { get; }
 
     internal InMemoryNetwork Network { get; } = new();
 
@@ -66,7 +90,9 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
 
     /// <summary>Returns the leader, and waits for an election if there is none.</summary>
     /// <exception cref="TestClusterException">Fewer than two nodes are running, or none was elected within a minute.</exception>
-    public async Task<TestNode<T>> GetLeaderAsync(CancellationToken cancellationToken = default)
+    public Task<TestNode<T>> GetLeaderAsync(CancellationToken cancellationToken = default) => LeaderOfAsync(0, cancellationToken);
+
+    internal async Task<TestNode<T>> LeaderOfAsync(int index, CancellationToken cancellationToken)
     {
         TestNode<T>? leader = null;
         await WaitAsync(async () =>
@@ -75,7 +101,7 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
             foreach (var node in Nodes.Where(node => node.IsRunning))
             {
                 if (await node.WhyNotServingAsync(cancellationToken).ConfigureAwait(false) is not null) continue;
-                if ((await node.Group.Status(cancellationToken).ConfigureAwait(false)).Leader.Value != node.Id) continue;
+                if ((await node.GroupOf(index).Status(cancellationToken).ConfigureAwait(false)).Leader.Value != node.Id) continue;
                 leader = node;
                 return null;
             }
@@ -86,7 +112,7 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
 
     /// <summary>
     /// Moves the clock of all nodes forward, and returns when the timers that became due have fired. They fire in order, each at its due
-    /// time, including those that they schedule.
+    /// time, including those that they schedule. Pending messages are delivered before and after each.
     /// </summary>
     /// <param name="time">How far to move the clock.</param>
     /// <param name="cancellationToken">Stops waiting. The clock may have moved in part.</param>
@@ -97,8 +123,8 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
         var (until, shiftTicks) = (Now + time, _shiftTicks + time.Ticks);
         if (Nodes.Any(node => node.IsRunning))
         {
-            var group = (await GetLeaderAsync(cancellationToken).ConfigureAwait(false)).Group;
-            while (await FireNextTimerAsync(group, until, cancellationToken).ConfigureAwait(false))
+            var leader = await GetLeaderAsync(cancellationToken).ConfigureAwait(false);
+            while (await FireNextTimerAsync(leader, until, cancellationToken).ConfigureAwait(false))
                 cancellationToken.ThrowIfCancellationRequested();
         }
         ShiftTo(shiftTicks);
@@ -123,16 +149,49 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     }, cancellationToken);
 
     /// <summary>Waits for the upgrade that the nodes' releases allow, if all of them are running.</summary>
+    /// <param name="index">The class.</param>
     /// <param name="previous">The last upgrade before the releases changed. If it failed, that has been reported.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    internal Task WaitForUpgradeAsync(RecordedEntry? previous, CancellationToken cancellationToken) => WaitAsync(() =>
+    internal Task WaitForUpgradeAsync(int index, RecordedEntry? previous, CancellationToken cancellationToken) => WaitAsync(() =>
     {
-        var (target, last) = (Nodes.Min(node => node.Release.Contract.Version), Log.LastUpgrade);
+        var (target, last) = (Nodes.Min(node => node.Application.Classes[index].Contract.Version), Logs[index].LastUpgrade);
         if (last is { IsRejected: true } && last != previous)
             throw new TestClusterException($"{last.Reply.Message.ReplaceLineEndings(" ")}; the group stays at version {last.Version}");
         var isDue = target > (last?.At.Version ?? 1) && Nodes.All(node => node is { IsRunning: true, Failure: null });
         return Task.FromResult(isDue ? $"the group has not been upgraded to version {target}" : null);
     }, cancellationToken);
+
+    /// <summary>Waits for a moment at which all outboxes are empty, and returns the length that each log had then.</summary>
+    internal async Task<int[]> WaitForOutboxesAsync(bool includesEffects, CancellationToken cancellationToken)
+    {
+        var node = await GetLeaderAsync(cancellationToken).ConfigureAwait(false);
+        int[] lengths = [];
+        await WaitAsync(async () =>
+        {
+            lengths = [.. Logs.Select(log => log.Count)];
+            foreach (var (index, release) in node.Application.Classes.Index())
+            {
+                var status = await ReadAsync(index, OutboxQuery.Types.Kind.Status).ConfigureAwait(false);
+                if (status.Batches.Count > 0)
+                    return $"messages from {release.Contract.Name} to {status.Batches[0].Channel.Receiver} are still pending";
+                if (!includesEffects || status.EffectTotals.Pending == 0) continue;
+                var failing = await ReadAsync(index, OutboxQuery.Types.Kind.FailingEffects).ConfigureAwait(false);
+                return failing.Effects.Count > 0 ? $"effect {failing.Effects[0].Name} still fails with {failing.Effects[0].Error}"
+                    : $"effects of {release.Contract.Name} are still pending";
+            }
+            // A group may have received a message after its outbox was read.
+            return Logs.Sum(log => log.Count) == lengths.Sum() ? null : "commands are still arriving; pause them first";
+        }, cancellationToken).ConfigureAwait(false);
+        return lengths;
+
+        async Task<OutboxView> ReadAsync(int index, OutboxQuery.Types.Kind kind)
+        {
+            var query = new Call { OutboxQuery = new() { Kind = kind } }.ToByteArray();
+            var answer = await CallAsync(deadline => node.GroupOf(index).Query(query, serializable: false, deadline),
+                "an outbox could not be read; keep the nodes running meanwhile", cancellationToken).ConfigureAwait(false);
+            return Reply.Parser.ParseFrom(answer.Span).Outbox;
+        }
+    }
 
     /// <summary>Polls until there is no reason left to wait.</summary>
     private static async Task WaitAsync(Func<Task<string?>> whyWait, CancellationToken cancellationToken)
@@ -145,21 +204,39 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
         }
     }
 
-    private async Task<bool> FireNextTimerAsync(Paxos group, DateTimeOffset until, CancellationToken cancellationToken)
+    private async Task<bool> FireNextTimerAsync(TestNode<T> node, DateTimeOffset until, CancellationToken cancellationToken)
+    {
+        const string Failure = "a timer could not be fired; keep the nodes running while time advances";
+        // A message may schedule or cancel a timer.
+        if (node.Application.Classes.Any(release => release.Contract.Outbox.Messages.Count > 0))
+            await WaitForOutboxesAsync(includesEffects: false, cancellationToken).ConfigureAwait(false);
+        List<(Paxos Group, Call Timer)> earliest = [];
+        foreach (var group in node.Groups)
+        {
+            var due = await CallAsync(deadline => group.Query(DueTimers.Query(until), serializable: false, deadline), Failure,
+                cancellationToken).ConfigureAwait(false);
+            if (DueTimers.Parse(due).FirstOrDefault() is { } timer) earliest.Add((group, timer));
+        }
+        if (earliest.Count == 0) return false;
+        var next = earliest.MinBy(pending => pending.Timer.DueMs);
+        ShiftTo((DateTimeOffset.FromUnixTimeMilliseconds(next.Timer.DueMs) - DateTimeOffset.UtcNow).Ticks);
+        await CallAsync(deadline => next.Group.Submit(next.Timer.ToByteArray(), deadline), Failure, cancellationToken)
+            .ConfigureAwait(false);
+        return true;
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> CallAsync(
+        Func<CancellationToken, Task<ReadOnlyMemory<byte>>> call, string failure, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(Timeout);
         try
         {
-            var due = await group.Query(DueTimers.Query(until), serializable: false, deadline.Token).ConfigureAwait(false);
-            if (DueTimers.Parse(due).FirstOrDefault() is not { } timer) return false;
-            ShiftTo((DateTimeOffset.FromUnixTimeMilliseconds(timer.DueMs) - DateTimeOffset.UtcNow).Ticks);
-            await group.Submit(timer.ToByteArray(), deadline.Token).ConfigureAwait(false);
-            return true;
+            return await call(deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TestClusterException("a timer could not be fired; keep the nodes running while time advances");
+            throw new TestClusterException(failure);
         }
     }
 

@@ -16,9 +16,9 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     private readonly TestCluster<T> _cluster;
     private volatile Running? _running;
 
-    internal TestNode(TestCluster<T> cluster, int id, MachineFactory release) => (_cluster, Id, Release) = (cluster, id, release);
+    internal TestNode(TestCluster<T> cluster, int id, TestApplication release) => (_cluster, Id, Application) = (cluster, id, release);
 
-    private sealed record Running(ActorSystem System, Paxos Group);
+    private sealed record Running(ActorSystem System, IReadOnlyList<Paxos> Groups);
 
     /// <summary>The node's id, from 1.</summary>
     public int Id { get; }
@@ -30,20 +30,18 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     /// <exception cref="InvalidOperationException">The class is an entity; use <c>Entities</c>.</exception>
     public IReplicated<T> StateMachine => Release.Contract.IsEntity
         ? throw new InvalidOperationException($"{Release.Contract.Machine} is an entity; use Entities[id]")
-        : field ??= new ForwardingReference<T>(() => new StateMachineReference<T>(Release.Codec, Group));
+        : field ??= new ForwardingReference<T>(() => new StateMachineReference<T>(Release.Codec, GroupOf(0)));
 
-    internal MachineFactory Release { get; private set; }
+    internal TestApplication Application { get; private set; }
 
-    internal Paxos Group => Current.Group;
+    internal MachineFactory Release => Application.Classes[0];
+
+    /// <summary>The group of each class.</summary>
+    internal IReadOnlyList<Paxos> Groups => Current.Groups;
 
     /// <summary>Why the running node can no longer serve; null if it can.</summary>
-    internal string? Failure => Group.Failed.IsCompleted ? Group.Failed.Result.Message.Replace(Wrapper.Name, Release.Contract.Machine.Name)
-        : null;
-
-    internal PaxosEntities EntityGroups => PaxosEntities.Get(Current.System, GroupName);
-
-    // The class that the node sees.
-    private Type Wrapper => Release.IsOnDisk ? typeof(ObservedMachineOnDisk) : typeof(ObservedMachine);
+    internal string? Failure => Groups.FirstOrDefault(group => group.Failed.IsCompleted)?.Failed.Result.Message
+        .Replace(ConfiguredTypeOf(Release).Name, Release.Contract.Machine.Name);
 
     private Running Current => _running ?? throw new NodeFailedException($"node {Id} is not running; start it, or use another node");
 
@@ -66,31 +64,42 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     /// <param name="release">Creates the state machine from now on, which may be another class; null to keep the node's release.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="TestClusterException">An upgrade step threw, or the node refuses this release and stays down.</exception>
-    public async Task RestartAsync(Func<ReplicatedStateMachine>? release = null, CancellationToken cancellationToken = default)
-    {
-        ObjectDisposedException.ThrowIf(_cluster.IsDisposed, _cluster);
-        var next = release is null ? null : new MachineFactory(release);
-        if (next is not null && next.Contract.IsEntity != Release.Contract.IsEntity)
-            throw new ArgumentException($"{next.Contract.Machine} cannot replace {Release.Contract.Machine}: only one is an entity");
-        var previousUpgrade = _cluster.Log.LastUpgrade;
-        await StopAsync().ConfigureAwait(false);
-        await Task.Run(() => Launch(next), cancellationToken).ConfigureAwait(false);
-        await _cluster.WaitUntilServingAsync(this, cancellationToken).ConfigureAwait(false);
-        await _cluster.WaitForUpgradeAsync(previousUpgrade, cancellationToken).ConfigureAwait(false);
-    }
+    public async Task RestartAsync(Func<ReplicatedStateMachine>? release = null, CancellationToken cancellationToken = default) =>
+        await DeployAsync(release is null ? null : new TestApplication().Add(new(release)), cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public override string ToString() => $"node {Id}";
 
-    internal void Launch(MachineFactory? next)
+    internal Paxos GroupOf(int index) => Groups[index];
+
+    internal PaxosEntities EntitiesOf(int index) => PaxosEntities.Get(Current.System, NameOf(index));
+
+    internal async Task DeployAsync(TestApplication? release, CancellationToken cancellationToken)
     {
-        var release = Release = next ?? Release;
-        var system = ActorSystem.Create(GroupName, ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(Settings()),
-            _cluster.Network, new StateMachineSetup(_ => Observe(release.Create()))));
+        ObjectDisposedException.ThrowIf(_cluster.IsDisposed, _cluster);
+        foreach (var (next, current) in (release ?? Application).RequireComplete().Classes.Zip(Application.Classes))
+            if (next.Contract.IsEntity != current.Contract.IsEntity)
+                throw new ArgumentException($"{next.Contract.Machine} cannot replace {current.Contract.Machine}: only one is an entity");
+        var previousUpgrades = _cluster.Logs.Select(log => log.LastUpgrade).ToList();
+        await StopAsync().ConfigureAwait(false);
+        await Task.Run(() => Launch(release), cancellationToken).ConfigureAwait(false);
+        await _cluster.WaitUntilServingAsync(this, cancellationToken).ConfigureAwait(false);
+        foreach (var (index, previous) in previousUpgrades.Index())
+            await _cluster.WaitForUpgradeAsync(index, previous, cancellationToken).ConfigureAwait(false);
+    }
+
+    internal void Launch(TestApplication? next)
+    {
+        Application = next ?? Application;
+        var classes = Application.Classes.Index().ToDictionary(added => ConfiguredTypeOf(added.Item));
+        var machines = new StateMachineSetup(type => Observe(classes[type].Item.Create(), _cluster.Logs[classes[type].Index]));
+        var system = ActorSystem.Create(GroupName,
+            ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(Settings()), _cluster.Network, machines, Application.Effects));
         try
         {
             ((ShiftedScheduler)system.Scheduler).Clock = () => _cluster.Now;
-            _running = new Running(system, Paxos.GetAll(system)[0]);
+            var groups = Paxos.GetAll(system).ToDictionary(group => group.Settings.PartOf ?? group.Settings.Group);
+            _running = new Running(system, [.. Enumerable.Range(0, classes.Count).Select(index => groups[NameOf(index)])]);
         }
         catch
         {
@@ -101,18 +110,28 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
     }
 
     /// <summary>Null if the node votes and has executed every acknowledged command.</summary>
-    internal async Task<string?> WhyNotServingAsync(CancellationToken cancellationToken) =>
-        (await Readiness.ExamineAsync(Group.Runtime, cancellationToken).ConfigureAwait(false)).NotReady is { } why
-            ? $"node {Id} does not serve: {why}" : null;
+    internal async Task<string?> WhyNotServingAsync(CancellationToken cancellationToken)
+    {
+        foreach (var group in Groups)
+            if ((await Readiness.ExamineAsync(group.Runtime, cancellationToken).ConfigureAwait(false)).NotReady is { } why)
+                return $"node {Id} does not serve: {why}";
+        return null;
+    }
 
-    private ObservedMachine Observe(ReplicatedStateMachine machine)
+    private static string NameOf(int index) => index == 0 ? GroupName : $"{GroupName}{index + 1}";
+
+    // Nodes compare the name of this class. A single one hides behind its wrapper, so that a class of any name can replace it.
+    private Type ConfiguredTypeOf(MachineFactory release) => Application.Classes.Count > 1 ? release.Contract.Machine
+        : release.IsOnDisk ? typeof(ObservedMachineOnDisk) : typeof(ObservedMachine);
+
+    private ObservedMachine Observe(ReplicatedStateMachine machine, RecordedLog log)
     {
         return machine is IStoredOnDisk ? new ObservedMachineOnDisk(machine, Record) : new ObservedMachine(machine, Record);
 
         // The exception stops the replica. A node's own checks would find the difference later, and could not name the command.
         void Record(RecordedEntry entry)
         {
-            if (_cluster.Log.AddIfNew(entry, machine.Contract)?.DifferenceTo("at first", entry, $"on node {Id}") is { } difference)
+            if (log.AddIfNew(entry, machine.Contract)?.DifferenceTo("at first", entry, $"on node {Id}") is { } difference)
                 throw new TestClusterException(difference);
         }
     }
@@ -149,14 +168,19 @@ public sealed class TestNode<T> where T : ReplicatedStateMachine
           leader.max-clock-skew = off
           # Test machines are often overloaded.
           call-timeout = 30s
-          groups.{{GroupName}} {
-            state-machine = "{{Wrapper.AssemblyQualifiedName}}"
-            # No node is preferred, so leadership moves only when the leader stops.
-            leader.priority = 1
-            {{(Release.Contract.IsEntity ? "count = 1" : "")}}
-          }
+          {{string.Concat(Application.Classes.Select(GroupSettings))}}
         }
         """).WithFallback(PaxosSettings.DefaultConfig());
+
+    private string GroupSettings(MachineFactory release, int index) => $$"""
+        groups.{{NameOf(index)}} {
+          state-machine = "{{ConfiguredTypeOf(release).AssemblyQualifiedName}}"
+          # No node is preferred, so leadership moves only when the leader stops.
+          leader.priority = 1
+          {{(release.Contract.IsEntity ? "count = 1" : "")}}
+        }
+
+        """;
 
     private string Member => $$"""{ id = {{Id}}, address = "akka.tcp://{{GroupName}}@127.0.0.1:{{Id}}" }""";
 }
@@ -168,6 +192,6 @@ public static class TestNodeExtensions
     {
         /// <summary>Calls the entities through this node. The references stay valid across restarts.</summary>
         public IReplicatedEntities<T> Entities =>
-            new ForwardingEntities<T>(() => new EntityReferences<T>(node.Release.Codec, node.EntityGroups));
+            new ForwardingEntities<T>(() => new EntityReferences<T>(node.Release.Codec, node.EntitiesOf(0)));
     }
 }

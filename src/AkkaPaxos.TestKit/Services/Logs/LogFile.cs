@@ -84,6 +84,7 @@ internal static class LogFile
                 json.WriteString("timer", call.Timer);
                 json.WriteString("due", TimeText(DateTimeOffset.FromUnixTimeMilliseconds(call.DueMs)));
             }
+            if (OtherFieldsOf(call) is { Length: > 0 } others) json.WriteBase64String("otherFieldsBase64", others);
         }
         if (entry.At.IsRevised) json.WriteNumber("revision", 1);
         if (entry.Call?.Verify ?? entry.At.VerifiesUpgrade) json.WriteBoolean("verified", true);
@@ -91,6 +92,15 @@ internal static class LogFile
         if (entry.Reply.Status == Status.Threw) json.WriteString("threw", entry.Reply.ExceptionType.Split(',')[0]);
         if (entry.Reply.Status == Status.Refused) json.WriteString("refused", entry.Reply.Message);
         json.WriteString("checksum", $"{entry.Checksum:x16}");
+    }
+
+    // What has no property of its own: the origin of a message, a change of the outbox, the trace, and any field that is added later.
+    private static byte[] OtherFieldsOf(Call call)
+    {
+        var rest = new Call(call) { Entity = "", Name = "", Content = ByteString.Empty, IdempotencyKey = "", Timer = "", Verify = false };
+        rest.Groups = rest.Version = rest.EncodedAt = rest.Since = rest.Until = 0;
+        rest.StartedMs = rest.KeyLifetimeMs = rest.DueMs = 0;
+        return rest.ToByteArray();
     }
 
     private static string TimeText(DateTimeOffset time) => time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture);
@@ -135,7 +145,7 @@ internal static class LogFile
                 else if (line.Has("contract")) contracts.Add(new(line.Version("version"), line.Hash("contract"), number));
                 else entries.Add(ReadEntry(line, entries.LastOrDefault()) with { Line = number });
             }
-            catch (Exception e) when (e is JsonException or FormatException)
+            catch (Exception e) when (e is JsonException or FormatException or InvalidProtocolBufferException)
             {
                 var why = e is JsonException syntax ? $"invalid JSON at column {syntax.BytePositionInLine + 1}" : e.Message;
                 throw new RecordedLogException($"{path}:{number}: {why}; restore the file as it was recorded");
@@ -193,6 +203,7 @@ internal static class LogFile
         if (line.Has("idempotencyKey"))
             (call.IdempotencyKey, call.KeyLifetimeMs) = (line.Text("idempotencyKey"), line.Number("keyLifetimeMs"));
         if (line.Has("timer")) (call.Timer, call.DueMs) = (line.Text("timer"), line.Time("due").ToUnixTimeMilliseconds());
+        call.MergeFrom(line.Bytes("otherFields"));
         return new RecordedEntry(at, call, reply, line.Hash("checksum"));
     }
 

@@ -24,6 +24,9 @@ internal sealed record RecordedEntry(AppliedAt At, Call? Call, Reply Reply, ulon
     /// <summary>Its line in the file that it was loaded from; 0 if there is none.</summary>
     public int Line { get; init; }
 
+    /// <summary>Whether a command's handler ran and did not throw. Files do not keep this.</summary>
+    public bool HasSucceeded { get; init; }
+
     public bool IsRejected => Reply.Status != Status.Ok;
 
     /// <summary>The group's version afterwards.</summary>
@@ -34,7 +37,8 @@ internal sealed record RecordedEntry(AppliedAt At, Call? Call, Reply Reply, ulon
 
     private string Outcome => OutcomeOf(Reply);
 
-    public static string SubjectOf(Call call) => $"{call.Name} {Show(call.Content)}"
+    public static string SubjectOf(Call call) =>
+        call.OutboxChange is not null ? "a change of the outbox" : $"{call.Name} {Show(call.Content)}"
         + (call.Entity.Length > 0 ? $" of entity \"{call.Entity}\"" : "")
         + (call.Timer.Length > 0 ? $" from timer \"{call.Timer}\"" : "");
 

@@ -147,12 +147,22 @@ public sealed class RecordedLog
         // A failed upgrade changed nothing, and a later release may have fixed the step.
         foreach (var recorded in _entries.Where(entry => entry is not { Call: null, IsRejected: true }))
         {
-            var difference = recorded.Call is { Name: not "" } call && replica.Release.Contract.Find(call.Name) is not { IsCommand: true }
+            // A message without a handler is refused, which may be what was recorded.
+            var difference = recorded.Call is { Name: not "", Envelope: null } call
+                && replica.Release.Contract.Find(call.Name) is not { IsCommand: true }
                 ? $"{recorded.Subject} has no handler in this release (if its class was renamed, mark it [WireName(\"{call.Name}\")])"
                 : recorded.DifferenceTo(recordedWhen, replica.Repeat(recorded), repeatedWhen);
             if (difference is not null) return Place(recorded.Line) + difference;
         }
         return null;
+    }
+
+    /// <summary>Executes the first entries on an empty replica.</summary>
+    internal void RepeatOn(LocalReplica replica, int count)
+    {
+        List<RecordedEntry> entries;
+        lock (_lock) entries = _entries.GetRange(0, count);
+        foreach (var recorded in entries.Where(entry => entry is not { Call: null, IsRejected: true })) replica.Repeat(recorded);
     }
 
     private string? ChangedContract(Contract contract) =>

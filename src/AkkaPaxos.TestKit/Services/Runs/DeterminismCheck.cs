@@ -25,6 +25,9 @@ internal sealed class DeterminismCheck(MachineFactory release, SimulatorOptions 
     public string? Problem { get; private set; }
 
     /// <summary>The state after the latest command that any replica has executed.</summary>
+    public LocalReplica Latest => _longRunning;
+
+    /// <summary>Queries that state, and compares the results between replicas.</summary>
     public StateView View(string entityId) => new(_restarted, entityId, CompareQuery);
 
     /// <summary>The earliest timers of that state.</summary>

@@ -32,7 +32,7 @@ internal sealed class PlacedService : ISimulatedService
         (_releases, _random) = ((previous, next), PlacedCluster.RandomFor(seed, "deployment"));
         // Only the faults of messages apply. A delayed message must not hold up its link, because these faults never end.
         var settings = faults with { Reorder = true, ClockDrift = 0, HasFiles = false, Versions = _versions };
-        _cluster = new PlacedCluster(seed, Shape, settings) { NewEntities = machine => create(ReleaseOf(machine)) };
+        _cluster = new PlacedCluster(seed, Shape, settings) { NewEntities = (machine, _) => create(ReleaseOf(machine)) };
         foreach (var machine in _cluster.Machines) Start(machine);
         _cluster.RunFor(BootstrapGuard.ListenTime);
         Converge();

@@ -30,6 +30,9 @@ public static class Simulator
         if (options.EntityIds.Count == 0 || options.EntityIds.Any(string.IsNullOrEmpty))
             throw new ArgumentException("EntityIds must have at least one id, and no empty one", nameof(options));
         var release = new MachineFactory(create);
+        if (release.Contract.Outbox.IsUsed)
+            throw new ArgumentException($"{release.Contract.Machine.Name} sends messages or emits effects; add it to a TestApplication, "
+                + "and pass that to Simulator.Run");
         if (options.UpgradeFrom < 1 || options.UpgradeFrom >= release.Contract.Version)
             throw new ArgumentException(
                 $"UpgradeFrom must be at least 1 and below {release.Contract.Version}, the version of the class", nameof(options));
@@ -38,18 +41,58 @@ public static class Simulator
         var log = Run(options.Seed);
         var recordedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         for (var i = 1; i < options.Runs; i++) Run(unchecked(options.Seed + i));
-
-        // Replicas execute a command within milliseconds of each other, so they agree if a handler reads the clock in whole seconds.
-        while (DateTimeOffset.UtcNow.ToUnixTimeSeconds() == recordedAt) Thread.Sleep(10);
-        using var later = new LocalReplica(release);
-        return log.FirstDifference(later, "at first", "a second later") is not { } difference ? log
-            : throw new SimulationFailedException(options.Seed, $"{difference}; {DeterminismCheck.Advice}");
+        RepeatLater(log, release, options.Seed, recordedAt);
+        return log;
 
         RecordedLog Run(int seed)
         {
             using var run = new SimulatorRun(seed, release, previous, options);
             return run.Execute(generate);
         }
+    }
+
+    /// <summary>
+    /// Runs a whole application on placed groups for each seed, and throws at the first failure. It also delivers messages and effects,
+    /// takes and restores backups, and checks that each message is executed exactly once and in order.
+    /// </summary>
+    /// <param name="application">The classes, fakes and invariants.</param>
+    /// <param name="generate">Returns the next command. To make seeds repeatable, take all randomness from its argument.</param>
+    /// <param name="options">The seeds and sizes; null for the defaults.</param>
+    /// <returns>For each class, the log of its busiest group in the first run.</returns>
+    /// <exception cref="ArgumentException">A message has no receiver, or an effect has no fake.</exception>
+    /// <exception cref="SimulationFailedException">A check failed. The message names the seed.</exception>
+    public static IReadOnlyDictionary<Type, RecordedLog> Run(
+        TestApplication application, Func<Random, ApplicationState, TestCommand> generate, ApplicationSimulatorOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        ArgumentNullException.ThrowIfNull(generate);
+        options ??= new ApplicationSimulatorOptions();
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Runs);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Commands);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Groups);
+        var highest = application.RequireComplete().Classes.Max(release => release.Contract.Version);
+        if (options.UpgradeFrom < 1 || options.UpgradeFrom >= highest)
+            throw new ArgumentException($"UpgradeFrom must be at least 1 and below {highest}, the highest version", nameof(options));
+        var logs = Run(options.Seed);
+        var recordedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        for (var i = 1; i < options.Runs; i++) Run(unchecked(options.Seed + i));
+        foreach (var release in application.Classes) RepeatLater(logs[release.Contract.Machine], release, options.Seed, recordedAt);
+        return logs;
+
+        Dictionary<Type, RecordedLog> Run(int seed)
+        {
+            using var run = new ApplicationRun(seed, application, options);
+            return run.Execute(generate);
+        }
+    }
+
+    // Replicas execute a command within milliseconds of each other, so they agree if a handler reads the clock in whole seconds.
+    private static void RepeatLater(RecordedLog log, MachineFactory release, int seed, long recordedAt)
+    {
+        while (DateTimeOffset.UtcNow.ToUnixTimeSeconds() == recordedAt) Thread.Sleep(10);
+        using var later = new LocalReplica(release);
+        if (log.FirstDifference(later, "at first", "a second later") is { } difference)
+            throw new SimulationFailedException(seed, $"{difference}; {DeterminismCheck.Advice}");
     }
 
     private static void RequireDeployable(Typed.Contract previous, Typed.Contract next, SimulatorOptions options)

@@ -30,6 +30,18 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
         return done.Task;
     }
 
+    /// <summary>Makes a call through a session of this node. The result is null if it fails or times out.</summary>
+    public Task<ReadOnlyMemory<byte>?> Send(PaxosSession session, byte[] operation, CallKind kind, TimeSpan timeout)
+    {
+        var done = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
+        After(timeout, () => done.TrySetResult(null));
+        session.Send(operation, kind, answer =>
+        {
+            if (life.IsAlive) After(TimeSpan.Zero, () => done.TrySetResult(answer));
+        });
+        return done.Task;
+    }
+
     private TaskCompletionSource<T> Begin<T>(CancellationToken cancellation)
     {
         var done = new TaskCompletionSource<T>();

@@ -1,0 +1,133 @@
+using AkkaPaxos.Node;
+using AkkaPaxos.TestKit.Placed;
+using AkkaPaxos.TestKit.Simulation;
+using AkkaPaxos.Typed;
+using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
+
+namespace AkkaPaxos.TestKit;
+
+// This part has the nodes' background work. It awaits only a node's VirtualWaiter, so it stays on one thread and ends with a crash.
+internal sealed partial class ApplicationRun
+{
+    private const int AttemptsPerFailure = 8;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxEffectDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxCaptureDelay = TimeSpan.FromMilliseconds(800);
+
+    private readonly HashSet<(PlacedNode, ObservedGroup)> _served = [];
+    private readonly List<(ObservedGroup Group, int Position)[]> _backups = [];
+    private bool _firesTimers = true;
+    private long _firedTimers;
+
+    /// <summary>The number of messages and effects that were pending in the backups that have been restored.</summary>
+    public int RestoredPending { get; private set; }
+
+    private void StartServices()
+    {
+        foreach (var node in Cluster.Running)
+            foreach (var group in _groups)
+                if (node.FindHeld(PlacedNameOf(group)) is not null && _served.Add((node, group))) Serve(node, group);
+        Cluster.Faults.After(4 * PollInterval, StartServices);
+    }
+
+    private void Serve(PlacedNode node, ObservedGroup group)
+    {
+        var host = HostOf(node, group);
+        var runner = new EffectRunner(host, group.Contract, (effect, context, _) => PerformAsync(node, group, effect, context), () => { });
+        Watch(PollAsync(node, group, () => group.Work.HasFlag(OutboxWork.Messages), new Courier(host, () => { }).PollAsync));
+        Watch(PollAsync(node, group, () => group.Work.HasFlag(OutboxWork.Effects), () => runner.PollAsync(CancellationToken.None)));
+        Watch(PollAsync(node, group, () => _firesTimers && group.NextTimer <= host.Now,
+            () => Task.WhenAll(DueTimers.Parse(group.Replica.Query(DueTimers.Query(host.Now))).Select(timer => host.SubmitAsync(timer)))));
+    }
+
+    // As in production, a node acts while its own replica takes it for the leader. So two may act at once.
+    private async Task PollAsync(PlacedNode node, ObservedGroup group, Func<bool> hasWork, Func<Task> poll)
+    {
+        while (node.IsAlive)
+        {
+            await node.Waiter.Delay(PollInterval, CancellationToken.None).ConfigureAwait(false);
+            if (!hasWork() || node.FindHeld(PlacedNameOf(group)) is not { } held) continue;
+            try
+            {
+                var replica = await held.AskReplica(CancellationToken.None).ConfigureAwait(false);
+                if (replica is { IsLed: true } && replica.Ballot.Leader == node.Id) await poll().ConfigureAwait(false);
+            }
+            catch (PaxosException)
+            {
+                Cluster.Faults.Count("failed-poll");
+            }
+        }
+    }
+
+    private async Task<ICommand?> PerformAsync(PlacedNode node, ObservedGroup group, object effect, EffectContext context)
+    {
+        await TravelAsync().ConfigureAwait(false);
+        var answer = await _ledger.PerformAsync(group.Name, _application.Effects, effect, context).ConfigureAwait(false);
+        await TravelAsync().ConfigureAwait(false);
+        return answer;
+
+        // The request to the outside system may be lost, and so may its response.
+        async Task TravelAsync()
+        {
+            await node.Waiter.Delay(MaxEffectDelay * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
+            if (_random.Next(AttemptsPerFailure) > 0) return;
+            Cluster.Faults.Count("failed-effect");
+            throw new IOException("the simulation has dropped the connection");
+        }
+    }
+
+    private async Task BackUpAsync(PlacedNode node, string id)
+    {
+        (ObservedGroup Group, int Position)[] captured = [];
+        var senders = _groups.FindAll(group => group.Contract.Outbox.Messages.Count > 0).ConvertAll(group => HostOf(node, group));
+        _callers.Add(node);
+        try
+        {
+            await BackupCut.CaptureAsync(senders, id,
+                async () => captured = await Task.WhenAll(_groups.Select(CaptureAsync)).ConfigureAwait(false)).ConfigureAwait(false);
+            _backups.Add(captured);
+        }
+        catch (PaxosException)
+        {
+            Cluster.Faults.Count("failed-backup");
+        }
+        _callers.Remove(node);
+
+        async Task<(ObservedGroup Group, int Position)> CaptureAsync(ObservedGroup group)
+        {
+            await node.Waiter.Delay(MaxCaptureDelay * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
+            await HostOf(node, group).QueryAsync(new OutboxQuery(), isLocal: false).ConfigureAwait(false);
+            var copy = group.Copy();
+            _machines.Add(copy.Replica);
+            return (copy, _ledger.Position);
+        }
+    }
+
+    private void RestoreBackups()
+    {
+        foreach (var backup in _backups)
+        {
+            var ledger = _ledger.CutAt(backup.ToDictionary(part => part.Group.Name, part => part.Position));
+            RestoredPending += ledger.PendingCount;
+            if (new RestoredBackup(_application, [.. backup.Select(part => part.Group)], ledger).Run() is { } problem)
+                _problem = $"after the restore of a backup, {problem}";
+            ThrowIfFailed();
+        }
+    }
+
+    private IOutboxHost HostOf(PlacedNode node, ObservedGroup group) => Decorate(new SimulatedOutboxHost(
+        group, _groups, node.Waiter, () => node.Machine.Node.Clock, (target, call, kind) => CallAsync(node, target, call, kind)));
+
+    private async Task<Reply> CallAsync(PlacedNode node, ObservedGroup group, Call call, CallKind kind)
+    {
+        var answer = await ((VirtualWaiter)node.Waiter).Send(node.SessionOf(PlacedNameOf(group)), call.ToByteArray(), kind, CallTimeout)
+            .ConfigureAwait(false);
+        return answer is { } bytes ? Reply.Parser.ParseFrom(bytes.Span)
+            : throw new OutcomeUnknownException($"group {group.Name} did not answer");
+    }
+
+    private void Watch(Task work) => work.ContinueWith(task => Cluster.Observer.Violated("failure", $"{task.Exception}"), default,
+        TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+}

@@ -1,0 +1,120 @@
+using Akka.Event;
+using AkkaPaxos.Node;
+using AkkaPaxos.Typed;
+using AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.TestKit.Tests.Applications;
+
+public sealed class ApplicationSimulatorTests
+{
+    private static readonly ApplicationSimulatorOptions Short = new() { Runs = 1, Commands = 20 };
+
+    [Fact]
+    public void A_few_seeds_pass_and_their_logs_replay_from_files()
+    {
+        var logs = Simulator.Run(Economy.Create(), Economy.AnyPayment, new() { Runs = 2, Commands = 50 });
+
+        Economy.SaveAndLoad(logs[typeof(Purse)]).Replay(() => new Purse());
+        Economy.SaveAndLoad(logs[typeof(Treasury)]).Replay(() => new Treasury(), state => Assert.True(state.Query(new GetMoney()) > 0));
+    }
+
+    [Fact]
+    public void A_seed_gives_the_same_run()
+    {
+        Assert.Equal(Fingerprint(), Fingerprint());
+
+        static (ulong, ulong) Fingerprint()
+        {
+            using var run = new ApplicationRun(3, Economy.Create(), new() { Commands = 50 });
+            return (run.Execute(Economy.AnyPayment)[typeof(Purse)].Last!.Checksum, run.Cluster.Driver.Trace.Value);
+        }
+    }
+
+    [Fact]
+    public void A_broken_invariant_is_named()
+    {
+        var application = Economy.Create().AddInvariant("free", state => Economy.FeesOf(state) == 0);
+        var failure = Assert.Throws<SimulationFailedException>(() => Simulator.Run(application, Economy.AnyPayment, Short));
+        Assert.StartsWith("seed 1: the invariant \"free\" is false after ", failure.Message);
+    }
+
+    [Fact]
+    public void An_incomplete_application_is_refused()
+    {
+        var purses = new TestApplication().AddEntities(() => new Purse());
+        AssertRefused("has no class", () => Simulator.Run(new TestApplication(), Economy.AnyPayment));
+        AssertRefused("AddStateMachine<Treasury>", () => Simulator.Run(purses, Economy.AnyPayment));
+        AssertRefused("emits Notify", () => Simulator.Run(purses.AddStateMachine(() => new Treasury()), Economy.AnyPayment));
+        AssertRefused("add each class once", () => purses.AddEntities(() => new Purse()));
+        AssertRefused("AddEntities", () => purses.AddStateMachine(() => new Purse()));
+        AssertRefused("TestApplication", () => Simulator.Run(() => new Purse(), _ => new Pay("a", 1)));
+
+        static void AssertRefused(string why, Action action) => Assert.Contains(why, Assert.Throws<ArgumentException>(action).Message);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void A_fake_that_never_succeeds_is_reported()
+    {
+        var application = new TestApplication().AddEntities(() => new Purse()).AddStateMachine(() => new Treasury())
+            .AddEffect<Notify>((_, _) => throw new InvalidOperationException("no mail"));
+        var failure = Assert.Throws<SimulationFailedException>(() => Simulator.Run(application, Economy.AnyPayment, Short));
+        Assert.EndsWith("its fake threw InvalidOperationException: no mail", failure.Message);
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void Entities_on_disk_pass() => Simulator.Run(Economy.With(() => new PurseOnDisk()), Economy.AnyPayment, Short);
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public void Messages_survive_an_upgrade() => Assert.Equal(2,
+        Simulator.Run(Economy.With(() => new Purse(2)), Economy.AnyPayment, new() { UpgradeFrom = 1 })[typeof(Purse)].Version);
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData("lost", "X1: ")]
+    [InlineData("repeated", "X1: message ")]
+    [InlineData("reordered", " was next")]
+    [InlineData("unheld", "after the restore of a backup, X1: ")]
+    public void Ordinary_seeds_catch_the_mutant(string flaw, string expected) => Assert.Contains(Enumerable.Range(1, 30), seed =>
+    {
+        using var run = new ApplicationRun(seed, Economy.Create(), new()) { Decorate = host => new FlawedHost(host, flaw) };
+        return Record.Exception(() => run.Execute(Economy.AnyPayment)) is SimulationFailedException e && e.Message.Contains(expected);
+    });
+
+    private sealed class FlawedHost(IOutboxHost host, string flaw) : IOutboxHost
+    {
+        public string Group => host.Group;
+
+        public Waiter Waiter => host.Waiter;
+
+        public DateTimeOffset Now => host.Now;
+
+        public ILoggingAdapter Log => host.Log;
+
+        public Task<int> CountGroupsAsync(string receiver) => host.CountGroupsAsync(receiver);
+
+        public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
+        {
+            // A backup does not suspend delivery.
+            if (flaw == "unheld" && call.OutboxChange is { Hold: not null } or { Release.Length: > 0 })
+                return new Reply { Receipt = Receipt.Done };
+            // A retry looks like a new message.
+            if (flaw == "repeated" && call.Envelope is { } envelope) envelope.Epoch = host.Waiter.Now.Ticks;
+            if (flaw != "lost" || call.Envelope is null) return await host.SubmitAsync(call, to).ConfigureAwait(false);
+            // A message is settled without waiting for its receiver. Only fees, because they need no refund.
+            var reply = host.SubmitAsync(call, to);
+            return call.Name == nameof(Fee) ? new Reply { Receipt = Receipt.Done } : await reply.ConfigureAwait(false);
+        }
+
+        public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal)
+        {
+            var view = await host.QueryAsync(query, isLocal).ConfigureAwait(false);
+            // The first two messages of a batch change places.
+            foreach (var messages in view.Batches.Select(batch => batch.Messages))
+                if (flaw == "reordered" && messages.Count > 1) (messages[0], messages[1]) = (messages[1], messages[0]);
+            return view;
+        }
+    }
+}
