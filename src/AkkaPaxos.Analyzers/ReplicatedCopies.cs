@@ -12,6 +12,7 @@ internal sealed class ReplicatedCopies(SourceCode source)
     [
         "Values", "From", "Range", "TryGetValue", "TryPeek", "GetValueOrDefault", "Where", "Take", "Skip", "OrderBy", "ToList", "ToArray",
         "First", "FirstOrDefault", "Single", "SingleOrDefault", "Last", "LastOrDefault", "MinBy", "MaxBy",
+        "WithPrefix", "Descending", "FromDescending", "RangeDescending", "WithPrefixDescending",
     ];
 
     /// <summary>The expression that reads the copy that the operation changes; null if there is none.</summary>

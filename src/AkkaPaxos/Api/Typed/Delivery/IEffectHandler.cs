@@ -15,7 +15,7 @@ public interface IEffectHandler<in TEffect>
 /// <summary>Identifies an effect, and an attempt to perform it.</summary>
 public sealed class EffectContext
 {
-    /// <summary>A unique id that is the same in every attempt, on every node, and after a restore. Use it as an idempotency key.</summary>
+    /// <summary>A unique id that is the same in every attempt, on every node. Use it as an idempotency key.</summary>
     public required Guid Id { get; init; }
 
     /// <summary>The entity that emitted the effect; empty if the state machine has no entities.</summary>

@@ -1,0 +1,146 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+using Calls = AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Tests.Typed;
+
+public sealed class EffectRunnerTests
+{
+    public sealed record Request(int Number) : ICommand<Guid>;
+
+    public sealed record Mail(int Number);
+
+    public sealed record Mailed(int Number) : ICommand;
+
+    private sealed class Customer : ReplicatedEntity
+    {
+        public Customer(List<int> answers, bool emits = true)
+        {
+            if (emits) Emits<Mail>();
+            Command<Request, Guid>((request, context) => context.Emit(new Mail(request.Number)));
+            Command<Mailed>((mailed, _) => answers.Add(mailed.Number > 0 ? mailed.Number : throw new ArgumentException("negative")));
+        }
+    }
+
+    private readonly List<int> _answers = [];
+    private readonly List<(int Number, EffectContext Context)> _attempts = [];
+    private readonly LocalOutbox _group;
+    private Func<int, Task<ICommand?>> _handle = Answer;
+
+    public EffectRunnerTests() => _group = new("customers", new Customer(_answers), []);
+
+    [Fact]
+    public async Task A_failing_effect_backs_off_with_one_id_and_delays_only_its_entity()
+    {
+        var id = Emit("a", 1);
+        Emit("a", 2);
+        Emit("b", 3);
+        _handle = number => number == 1 ? throw new IOException("no\nserver") : Answer(number);
+        foreach (var (seconds, attempts) in ((int, int)[])[(0, 1), (1, 2), (1, 2), (1, 3)])
+        {
+            _group.Driver.Wait(TimeSpan.FromSeconds(seconds));
+            await PollAsync();
+            Assert.Equal(attempts, _attempts.Count(attempt => attempt.Context.Id == id));
+        }
+        var failing = Assert.Single(await FailingAsync());
+        Assert.Equal(("a", 3, "IOException: no server"), (failing.Entity, failing.Failures, failing.Error));
+
+        _handle = Answer;
+        Assert.True(await ChangeAsync(failing, Calls.EffectChange.Types.Kind.Retry));
+        await PollAsync();
+        Assert.Equal([3, 1, 2], _answers);
+        Assert.Equal(new Calls.EffectTotals { Emitted = 3 }, _group.Status.EffectTotals);
+    }
+
+    [Fact]
+    public async Task The_late_answer_of_a_former_leader_is_not_executed()
+    {
+        Emit("a", 1);
+        var (late, finished) = (new TaskCompletionSource<ICommand?>(), new TaskCompletionSource());
+        _handle = _ => late.Task;
+        await PollAsync(finished.SetResult);
+        _handle = Answer;
+        await PollAsync();
+        Emit("a", 2);
+        late.SetResult(new Mailed(1));
+        await finished.Task;
+        await PollAsync();
+        Assert.Equal([1, 1, 2], _attempts.Select(attempt => attempt.Number));
+        Assert.Equal([1, 2], _answers);
+    }
+
+    [Fact]
+    public async Task A_handler_that_never_returns_times_out_and_its_effect_can_be_discarded()
+    {
+        Emit("a", 1);
+        Emit("a", 2);
+        var finished = new TaskCompletionSource();
+        _handle = number => number == 1 ? new TaskCompletionSource<ICommand?>().Task : Answer(number);
+        await PollAsync(finished.SetResult);
+        await _group.LastTimeout.CancelAsync();
+        await finished.Task;
+        var failing = Assert.Single(await FailingAsync());
+        Assert.Contains("did not finish within 60 s", failing.Error);
+        Assert.True(await ChangeAsync(failing, Calls.EffectChange.Types.Kind.Remove));
+        Assert.False(await ChangeAsync(failing, Calls.EffectChange.Types.Kind.Remove));
+        await PollAsync();
+        Assert.Equal([2], _answers);
+    }
+
+    [Fact]
+    public async Task An_answer_that_throws_is_counted_and_does_not_repeat_the_effect()
+    {
+        Emit("a", -1);
+        await PollAsync();
+        Assert.Single(_attempts);
+        Assert.Equal(new Calls.EffectTotals { Emitted = 1, FailedAnswers = 1 }, _group.Status.EffectTotals);
+    }
+
+    [Fact]
+    public async Task A_clock_that_was_ahead_does_not_postpone_a_retry()
+    {
+        Emit("a", 1);
+        _handle = _ => throw new IOException();
+        await PollAsync();
+        _group.Driver.Wait(TimeSpan.FromDays(-365));
+        _handle = Answer;
+        await PollAsync();
+        Assert.Equal([1], _answers);
+    }
+
+    [Fact]
+    public async Task A_release_may_drop_an_effect_only_when_none_is_pending()
+    {
+        Emit("a", 1);
+        Assert.StartsWith("the state has a pending effect Mail",
+            Assert.Throws<UnsupportedVersionException>(() => _group.Driver.RestoredInto(new Customer([], emits: false))).Message);
+        await PollAsync();
+        var later = _group.Driver.RestoredInto(new Customer([], emits: false));
+        Assert.Contains("must declare Emits<Mail>()", Assert.Throws<InvalidOperationException>(() => later.Submit(new Request(1))).Message);
+    }
+
+    private static Task<ICommand?> Answer(int number) => Task.FromResult<ICommand?>(new Mailed(number));
+
+    private Guid Emit(string entity, int number)
+    {
+        _group.Driver.Entity = entity;
+        return _group.Driver.Submit(new Request(number));
+    }
+
+    private async Task<IList<Calls.StoredEffect>> FailingAsync() =>
+        (await _group.QueryAsync(new() { Kind = Calls.OutboxQuery.Types.Kind.FailingEffects }, true)).Effects;
+
+    private Task<bool> ChangeAsync(Calls.StoredEffect effect, Calls.EffectChange.Types.Kind kind) =>
+        _group.ChangeAsync(new() { Effect = new() { Kind = kind, Entity = effect.Entity, Sequence = effect.Sequence } });
+
+    // With a new runner, as after a failover.
+    private async Task PollAsync(Action? finished = null)
+    {
+        var runner = new EffectRunner(_group, _group.Driver.Machine.Contract, (effect, context, _) =>
+        {
+            _attempts.Add((((Mail)effect).Number, context));
+            return _handle(((Mail)effect).Number);
+        }, finished ?? (() => { }));
+        for (var i = 0; i < 3; i++) await runner.PollAsync(default);
+    }
+}

@@ -1,0 +1,60 @@
+using Akka.Event;
+using AkkaPaxos.Node;
+using AkkaPaxos.Typed;
+using Google.Protobuf;
+using Calls = AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Tests.Typed;
+
+/// <summary>One group without a cluster, whose calls are executed at once.</summary>
+internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, List<LocalOutbox> service) : Waiter, IOutboxHost
+{
+    public Driver<ReplicatedStateMachine> Driver { get; set; } = new(machine);
+
+    public bool IsDown { get; set; }
+
+    /// <summary>Runs before each call that this group's courier or runner submits.</summary>
+    public Action<Calls.Call> BeforeSubmit { get; set; } = _ => { };
+
+    public Calls.OutboxView Status => QueryAsync(new(), true).Result;
+
+    public long Backlog => Status.Batches.Sum(batch => batch.State.Sent - batch.State.Settled);
+
+    public string Group => name;
+
+    public Waiter Waiter => this;
+
+    public override TimeSpan Now => Driver.At.Time - DateTimeOffset.UnixEpoch;
+
+    DateTimeOffset IOutboxHost.Now => Driver.At.Time;
+
+    public ILoggingAdapter Log => NoLogger.Instance;
+
+    public CancellationTokenSource LastTimeout { get; private set; } = new();
+
+    public override Task Delay(TimeSpan time, CancellationToken cancellation) => Task.CompletedTask;
+
+    public override CancellationTokenSource CancelAfter(TimeSpan time) => LastTimeout = new();
+
+    public Task<Calls.Reply> SubmitAsync(Calls.Call call, Calls.ChannelId? to = null)
+    {
+        BeforeSubmit(call);
+        var target = to is null ? this : GroupsOf(to.Receiver)[to.Group];
+        return target.IsDown ? throw new TimeoutException() : Task.FromResult(Driver.Parse(target.Driver.Apply(call.ToByteArray())));
+    }
+
+    public Task<Calls.OutboxView> QueryAsync(Calls.OutboxQuery query, bool isLocal) =>
+        Task.FromResult(Driver.Parse(Driver.Raw.Query(new Calls.Call { OutboxQuery = query }.ToByteArray(), Driver.At)).Outbox);
+
+    public Task<int> CountGroupsAsync(string receiver) =>
+        Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));
+
+    /// <summary>Runs a new courier, as after a failover.</summary>
+    public async Task DeliverAsync(int polls = 6)
+    {
+        var courier = new Courier(this, () => { });
+        for (var i = 0; i < polls; i++) await courier.PollAsync();
+    }
+
+    private List<LocalOutbox> GroupsOf(string receiver) => service.FindAll(group => group.Driver.Machine.Contract.Name == receiver);
+}

@@ -1,0 +1,267 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+using Google.Protobuf;
+using Calls = AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Tests.Typed;
+
+public sealed class MessageDeliveryTests
+{
+    public sealed record Note(int Number, string Text = "") : ICommand;
+
+    public sealed record Undo(int Number) : ICommand;
+
+    public sealed record Echo(int Copies) : ICommand;
+
+    private sealed class Box : ReplicatedEntity
+    {
+        public Box(List<int> received) => Command<Note>((note, _) =>
+            received.Add(note.Number > 0 ? note.Number : throw new ArgumentException("negative")));
+    }
+
+    private sealed class Sender : Open
+    {
+        public Sender(List<int> undone, int receiverVersion = 1) : base(version: 2)
+        {
+            Sends<Box, Note>(receiverVersion: receiverVersion);
+            Sends<Sender, Echo>();
+            Handle<Undo>((undo, _) => undone.Add(undo.Number));
+            Handle<Echo>((echo, context) =>
+            {
+                Echoes++;
+                for (var i = 0; i < echo.Copies; i++) context.Send<Sender>(echo);
+            });
+            ConvertTimers<Undo>(2, undo => new Undo(100 * undo.Number));
+        }
+
+        public int Echoes { get; private set; }
+    }
+
+    private readonly List<LocalOutbox> _service = [];
+    private readonly List<int> _received = [], _undone = [];
+    private readonly LocalOutbox _sender, _box;
+
+    public MessageDeliveryTests() => (_sender, _box) = (Add(new Sender(_undone)), Add(new Box(_received)));
+
+    [Fact]
+    public async Task A_command_that_throws_sends_nothing()
+    {
+        Assert.Throws<FormatException>(() => Run(context =>
+        {
+            context.Send<Box>("a", new Note(1));
+            throw new FormatException();
+        }));
+        Send(2);
+        await _sender.DeliverAsync();
+        Assert.Equal([2], _received);
+    }
+
+    [Fact]
+    public async Task A_failover_before_any_call_executes_each_message_and_each_compensation_once()
+    {
+        for (var survived = 0; survived < 8; survived++)
+        {
+            _received.Clear();
+            _undone.Clear();
+            Send(1, -2, 3, -4);
+            var calls = 0;
+            _sender.BeforeSubmit = _ => ObjectDisposedException.ThrowIf(calls++ >= survived, this);
+            await Record.ExceptionAsync(() => _sender.DeliverAsync());
+            _sender.BeforeSubmit = _ => { };
+            _sender.Driver = _sender.Driver.RestoredInto<ReplicatedStateMachine>(new Sender(_undone));
+            _box.Driver = _box.Driver.RestoredInto<ReplicatedStateMachine>(new Box(_received));
+            await _sender.DeliverAsync();
+            Assert.Equal([1, 3], _received);
+            Assert.Equal([-2, -4], _undone);
+            Assert.Equal((0, 0), (_sender.Backlog, _sender.Status.MessageTotals.Failed));
+        }
+    }
+
+    [Fact]
+    public async Task Calls_that_arrive_early_or_again_change_nothing()
+    {
+        Send(1, 2, 3);
+        var calls = await InterceptAsync();
+        foreach (var index in (int[])[2, 1, 0, 2, 0, 1, 1, 2, 0]) _box.Driver.Apply(calls[index].ToByteArray());
+        Assert.Equal([1, 2, 3], _received);
+    }
+
+    [Fact]
+    public async Task A_failure_without_a_compensation_is_counted_and_later_messages_arrive()
+    {
+        Run(context => context.Send<Box>("a", new Note(-1)));
+        Send(2);
+        await _sender.DeliverAsync();
+        Assert.Equal([2], _received);
+        Assert.Equal((0, 1), (_sender.Backlog, _sender.Status.MessageTotals.Failed));
+    }
+
+    [Fact]
+    public async Task A_skipped_message_fails_instead_of_being_delivered_again()
+    {
+        Send(1, 2);
+        ((IHasContract)_box.Driver.Machine).OnSkipped((await InterceptAsync())[0].ToByteArray(), _box.Driver.At);
+        await _sender.DeliverAsync();
+        Assert.Equal([2], _received);
+        Assert.Equal([1], _undone);
+    }
+
+    [Fact]
+    public async Task A_group_that_is_down_delays_only_its_own_messages()
+    {
+        List<int> elsewhere = [];
+        Add(new Box(elsewhere));
+        _box.IsDown = true;
+        for (var i = 1; i <= 20; i++) Run(context => context.Send<Box>($"{i}", new Note(i)));
+        await _sender.DeliverAsync();
+        Assert.InRange(elsewhere.Count, 1, 19);
+        Assert.Equal(20 - elsewhere.Count, _sender.Backlog);
+        _box.IsDown = false;
+        await _sender.DeliverAsync();
+        Assert.Equal(Enumerable.Range(1, 20), _received.Concat(elsewhere).Order());
+    }
+
+    [Fact]
+    public async Task A_full_backlog_refuses_a_command_without_using_up_its_idempotency_key()
+    {
+        Send([.. Enumerable.Range(1, OutboxLimits.Backlog)]);
+        var options = new CommandOptions { IdempotencyKey = "k" };
+        var refused = Assert.Throws<CommandRefusedException>(() => Run(context => context.Send<Box>("a", new Note(1)), options));
+        Assert.StartsWith("the backlog of messages to Box is full", refused.Message);
+        Assert.True(refused.IsTemporary);
+        await _sender.DeliverAsync(polls: 3);
+        var before = _sender.Backlog;
+        Run(context => context.Send<Box>("a", new Note(1)), options);
+        Assert.Equal(before + 1, _sender.Backlog);
+    }
+
+    [Fact]
+    public async Task An_endless_chain_ends_and_a_growing_one_leaves_room_for_callers()
+    {
+        _sender.Driver.Submit(new Echo(1));
+        await _sender.DeliverAsync(polls: 110);
+        Assert.Equal((101, 0, 1), (((Sender)_sender.Driver.Machine).Echoes, _sender.Backlog, _sender.Status.MessageTotals.Failed));
+        _sender.Driver.Submit(new Echo(2));
+        await _sender.DeliverAsync(polls: 40);
+        Assert.InRange(_sender.Backlog, 4000, 5000);
+        _sender.Driver.Submit(new Echo(1));
+    }
+
+    [Fact]
+    public async Task Messages_wait_for_the_library_and_the_version_of_their_receiver()
+    {
+        _sender.Driver = new(new Sender(_undone, receiverVersion: 2));
+        Send(1);
+        foreach (var (isRevised, version) in ((bool, int)[])[(false, 2), (true, 1), (true, 2)])
+        {
+            Assert.Empty(_received);
+            _box.Driver.At = _box.Driver.At with { IsRevised = isRevised, Version = version };
+            await _sender.DeliverAsync();
+        }
+        Assert.Equal([1], _received);
+        Assert.Empty(_undone);
+    }
+
+    [WireName("Box")]
+    private sealed class BoxWithoutHandler : ReplicatedEntity;
+
+    [Fact]
+    public async Task A_command_that_the_receiver_lacks_fails_and_its_compensation_is_upgraded()
+    {
+        _box.Driver = new(new BoxWithoutHandler());
+        Send(1);
+        _sender.Driver.Upgrade(2);
+        await _sender.DeliverAsync();
+        Assert.Equal([100], _undone);
+    }
+
+    [Fact]
+    public async Task A_hold_stops_delivery_and_settlement_until_it_expires()
+    {
+        Send(1);
+        var courier = new Courier(_sender, () => { });
+        while (_received.Count == 0) await courier.PollAsync();
+        await _sender.ChangeAsync(new() { Hold = new() { Id = "backup", TimeoutMs = 5000 } });
+        Send(2);
+        await courier.PollAsync();
+        Assert.Equal((1, 2), (_received.Count, _sender.Backlog));
+        _sender.Driver.Wait(TimeSpan.FromSeconds(5));
+        for (var i = 0; i < 3; i++) await courier.PollAsync();
+        Assert.Equal([1, 2], _received);
+        Assert.False(await _sender.ChangeAsync(new() { Release = "backup" }));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task New_messages_arrive_after_one_side_was_restored_from_an_earlier_moment(bool isSender)
+    {
+        Send(1);
+        await _sender.DeliverAsync();
+        var side = isSender ? _sender : _box;
+        var earlier = side.Driver.RestoredInto<ReplicatedStateMachine>(isSender ? new Sender(_undone) : new Box(_received));
+        Send(2, 3);
+        await _sender.DeliverAsync();
+        (side.Driver, earlier.At) = (earlier, earlier.At with { Epoch = 1000 });
+        Send(4, 5);
+        Assert.True(_box.Driver.Parse(_box.Driver.Apply((await InterceptAsync())[0].ToByteArray())).FollowsGap);
+        await _sender.DeliverAsync();
+        Assert.Equal([1, 2, 3, 4, 5], _received);
+    }
+
+    [Fact]
+    public void Mistakes_in_a_send_fail_its_command()
+    {
+        Assert.Contains("must declare Sends<Box, Undo>()", Failure(context => context.Send<Box>("a", new Undo(1))));
+        Assert.Contains("pass its id", Failure(context => context.Send<Box>(new Note(1))));
+        Assert.Contains("pass no id", Failure(context => context.Send<Sender>("a", new Echo(0))));
+        Assert.Contains("the limit is 65536", Failure(context => context.Send<Box>("a", new Note(1, new string('x', 65536)))));
+        Assert.Contains("has no handler", Failure(context => context.Send<Box>("a", new Note(1), onFailure: new Note(2))));
+        Assert.Equal(0, _sender.Backlog);
+
+        string Failure(Action<CommandContext> handler) => Assert.ThrowsAny<Exception>(() => Run(handler)).Message;
+    }
+
+    [Fact]
+    public void A_release_that_could_not_deliver_its_messages_is_refused()
+    {
+        var (sender, box) = (_sender.Driver.Machine.Contract, _box.Driver.Machine.Contract);
+        Assert.Null(sender.Outbox.WhyUndeliverable([sender, box]));
+        Assert.Contains("AddEntities<Box>", sender.Outbox.WhyUndeliverable([sender]));
+        Assert.Contains("several groups", sender.Outbox.WhyUndeliverable([sender, box, box]));
+        Assert.Contains("no handler", sender.Outbox.WhyUndeliverable([sender, new BoxWithoutHandler().Contract]));
+        var ahead = new Sender([], receiverVersion: 2).Contract;
+        Assert.Contains("receiverVersion: 1", ahead.Outbox.WhyUndeliverable([ahead, box]));
+        Assert.NotEqual(sender.HashAt(1), ahead.HashAt(1));
+        Send(1);
+        Assert.Contains("undelivered messages to Box",
+            Assert.Throws<UnsupportedVersionException>(() => _sender.Driver.RestoredInto(new Open())).Message);
+    }
+
+    private LocalOutbox Add(ReplicatedStateMachine machine)
+    {
+        _service.Add(new LocalOutbox($"g{_service.Count}", machine, _service));
+        return _service[^1];
+    }
+
+    private void Run(Action<CommandContext> handler, CommandOptions? options = null)
+    {
+        ((Open)_sender.Driver.Machine).OnRun = handler;
+        _sender.Driver.Submit(new Open.Run(), options);
+    }
+
+    private void Send(params int[] numbers) => Run(context =>
+    {
+        foreach (var number in numbers) context.Send<Box>("a", new Note(number), onFailure: new Undo(number));
+    });
+
+    // The calls that would deliver the pending messages.
+    private async Task<List<Calls.Call>> InterceptAsync()
+    {
+        List<Calls.Call> calls = [];
+        (_box.IsDown, _sender.BeforeSubmit) = (true, calls.Add);
+        await _sender.DeliverAsync();
+        (_box.IsDown, _sender.BeforeSubmit) = (false, _ => { });
+        return calls.FindAll(call => call.Envelope is not null);
+    }
+}
