@@ -12,7 +12,10 @@ public sealed class MapRangeTests : IDisposable
 
     public sealed record Point(int X, int Y);
 
-    public sealed record Chain(Chain? Next);
+    public sealed class Chain
+    {
+        public Chain? Next { get; init; }
+    }
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private IDurableStateMachine? _files;
