@@ -9,7 +9,6 @@
     - { name: Hosting, href: hosting.md }
     - { name: Entities, href: sharding.md }
     - { name: Messages and effects, href: shop.md }
-    - { name: Finding and watching, href: finding.md }
     - { name: Changing a service, href: versions.md }
     - { name: Running work on one node, href: singleton.md }
     - { name: Reading the log, href: log.md }
@@ -54,6 +53,7 @@
         - { name: Serialization, href: serialization.md }
         - { name: Version rules, href: version-rules.md }
         - { name: Rules of messages and effects, href: message-rules.md }
+        - { name: Finding and watching, href: finding.md }
         - { name: Aspire, href: aspire.md }
         - { name: Analyzer, href: analyzer.md }
         - { name: TestKit reference, href: testkit.md }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using AkkaPaxos.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -53,7 +54,9 @@ public sealed class OutboxCommandTests
         await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains(Totals));
         await Eventually.Holds(async () => (await Cli("status")).Output.Contains(Totals));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        Assert.Matches("akkapaxos_effects_failing.group=.guests-[^ ]* [12]", await http.GetStringAsync($"{endpoint}/metrics"));
+        // Metrics are cached for a second.
+        await Eventually.Holds(async () =>
+            Regex.IsMatch(await http.GetStringAsync($"{endpoint}/metrics"), "akkapaxos_effects_failing.group=.guests-[^ ]* [12]"));
         Assert.Matches("Letter of entity .ann. in group guests-.*: IOException: the office is", (await Cli("outbox effects")).Output);
         var first = await Cli("outbox effects --limit 1 --json");
         Assert.Contains("raise --limit", first.Error);

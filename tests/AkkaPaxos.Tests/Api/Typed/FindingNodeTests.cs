@@ -40,6 +40,7 @@ public sealed class FindingNodeTests : GroupsTestBase
     public async Task Scans_and_watches_continue_after_a_failover()
     {
         ActorSystem[] nodes = [.. Enumerable.Range(1, 3).Select(n => Start(n, 3, Entities<FailingAccount>()))];
+        foreach (var node in nodes) Paxos.GetAll(node);
         var first = Replicated.GetEntities<Account>(nodes[0], "g");
         Assert.Empty(await All(first.ListAsync()));
         string[] ids = [.. Enumerable.Range(100, 600).Select(n => $"{n}")];
