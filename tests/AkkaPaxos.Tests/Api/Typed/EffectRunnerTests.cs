@@ -97,6 +97,20 @@ public sealed class EffectRunnerTests
     }
 
     [Fact]
+    public async Task An_effect_does_not_run_again_while_its_group_refuses_writes()
+    {
+        Emit("a", 1);
+        var refusals = 3;
+        _group.BeforeSubmit = _ =>
+        {
+            if (refusals-- > 0) throw new AkkaPaxos.Node.OverloadedException("busy");
+        };
+        await PollAsync();
+        Assert.Single(_attempts);
+        Assert.Equal([1], _answers);
+    }
+
+    [Fact]
     public async Task A_clock_that_was_ahead_does_not_postpone_a_retry()
     {
         Emit("a", 1);

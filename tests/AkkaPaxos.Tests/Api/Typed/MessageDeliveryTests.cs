@@ -233,9 +233,42 @@ public sealed class MessageDeliveryTests
         var ahead = new Sender([], receiverVersion: 2).Contract;
         Assert.Contains("receiverVersion: 1", ahead.Outbox.WhyUndeliverable([ahead, box]));
         Assert.NotEqual(sender.HashAt(1), ahead.HashAt(1));
+    }
+
+    [WireName("Note")]
+    public sealed record RenamedNote(int Amount, string Text) : ICommand;
+
+    private sealed class RenamingSender : Open
+    {
+        public RenamingSender() => Sends<Box, RenamedNote>();
+    }
+
+    [Fact]
+    public async Task A_release_that_would_drop_or_misread_a_pending_message_is_refused()
+    {
+        Run(context => context.Send<Box>("a", new Note(1)));
+        foreach (var release in (Open[])[new Open(), new RenamingSender()])
+            Assert.StartsWith("the state has a pending message Note to Box",
+                Assert.Throws<UnsupportedVersionException>(() => _sender.Driver.RestoredInto(release)).Message);
+        await _sender.DeliverAsync();
+        _sender.Driver.RestoredInto(new RenamingSender());
+    }
+
+    [Fact]
+    public async Task A_message_does_not_fix_an_outdated_number_of_groups_in_an_empty_receiver()
+    {
         Send(1);
-        Assert.Contains("undelivered messages to Box",
-            Assert.Throws<UnsupportedVersionException>(() => _sender.Driver.RestoredInto(new Open())).Message);
+        await InterceptAsync();
+        Add(new Box(_received));
+        await _sender.DeliverAsync();
+        Assert.Equal((0, 1), (_box.Driver.Machine.Store.Groups, _sender.Backlog));
+    }
+
+    [Fact]
+    public void A_compensation_has_room_in_the_backlog_that_has_stopped_its_long_chain()
+    {
+        Assert.True(OutboxLimits.IsFull(OutboxLimits.Backlog, 0, new() { Hops = 11, Envelope = new() }));
+        Assert.False(OutboxLimits.IsFull(OutboxLimits.Backlog, 0, new() { Hops = 11, FailureOf = new() }));
     }
 
     private LocalOutbox Add(ReplicatedStateMachine machine)

@@ -11,6 +11,7 @@ namespace AkkaPaxos.Typed;
 internal sealed class Courier(IOutboxHost host, Action wake)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxRetryInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
@@ -39,12 +40,14 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         {
             _busy.Add(batch.Channel);
             // One message is enough to find out whether a receiver is back.
-            _ = RunAsync(batch, _stalledSince.ContainsKey(batch.Channel) ? 1 : batch.Messages.Count);
+            var isStalled = _stalledSince.TryGetValue(batch.Channel, out var since);
+            var pause = Math.Clamp(isStalled ? (host.Waiter.Now - since).Ticks / 8 : 0, RetryInterval.Ticks, MaxRetryInterval.Ticks);
+            _ = RunAsync(batch, isStalled ? 1 : batch.Messages.Count, new TimeSpan(pause));
         }
         await ReleaseExpiredAsync(view.MessageTotals.Holds).ConfigureAwait(false);
     }
 
-    private async Task RunAsync(Batch batch, int count)
+    private async Task RunAsync(Batch batch, int count, TimeSpan pauseAfterFailure)
     {
         try
         {
@@ -53,7 +56,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         }
         catch (Exception e)
         {
-            await host.Waiter.Delay(RetryInterval, CancellationToken.None).ConfigureAwait(false);
+            await host.Waiter.Delay(pauseAfterFailure, CancellationToken.None).ConfigureAwait(false);
             _finished.Enqueue((batch.Channel, null, e.Message));
         }
         wake();
@@ -70,6 +73,9 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     // The session puts concurrent calls into one request, and usually into one slot. Those that overtake others are refused and sent again.
     private async Task<Settlement> DeliverAsync(Batch batch, int count)
     {
+        // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
+        if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
+            throw new CommandRefusedException(WhyNotTaken(new Reply { Groups = groups }, batch));
         var settled = batch.State.Settled;
         var replies = await Task.WhenAll(batch.Messages.Take(count).Select((message, index) =>
         {

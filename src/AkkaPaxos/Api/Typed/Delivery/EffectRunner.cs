@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Event;
+using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
@@ -57,7 +58,8 @@ internal sealed class EffectRunner(
             try
             {
                 var answer = await AttemptAsync(effect, stopping).ConfigureAwait(false);
-                await CompleteAsync(effect, answer, version, span?.Id ?? effect.TraceParent).ConfigureAwait(false);
+                await RepeatUntilAnsweredAsync(() => CompleteAsync(effect, answer, version, span?.Id ?? effect.TraceParent), stopping)
+                    .ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -89,6 +91,23 @@ internal sealed class EffectRunner(
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             throw new TimeoutException($"its handler did not finish within {Timeout.TotalSeconds} s");
+        }
+    }
+
+    // An effect that has succeeded must not run again only because its group takes no writes for a while.
+    private async Task RepeatUntilAnsweredAsync(Func<Task> submit, CancellationToken stopping)
+    {
+        while (true)
+        {
+            try
+            {
+                await submit().ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (e is OverloadedException or DeadlineExceededException or OutcomeUnknownException)
+            {
+                await host.Waiter.Delay(MinBackoff, stopping).ConfigureAwait(false);
+            }
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class NodeOutboxHost(
 
     public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
     {
-        var target = to is null ? group : GroupOf(to, call.Groups);
+        var target = to is null ? group : GroupOf(to);
         var answer = await WithDeadlineAsync(target, deadline => target.Submit(call.ToByteArray(), deadline)).ConfigureAwait(false);
         return Reply.Parser.ParseFrom(answer.Span);
     }
@@ -35,14 +35,14 @@ internal sealed class NodeOutboxHost(
         return Reply.Parser.ParseFrom(answer.Span).Outbox ?? new() { MessageTotals = new(), EffectTotals = new() };
     }
 
-    public async Task<int> CountGroupsAsync(string receiver) => Find(receiver) is (var first, { } entities)
-        ? await WithDeadlineAsync(first, deadline => entities.CountAsync(deadline).AsTask()).ConfigureAwait(false) : 0;
+    public async Task<int> CountGroupsAsync(string receiver) => Find(receiver) is not (var first, { } entities) ? 0
+        : entities.AgreedCount > 0 ? await entities.CountAsync(stopping).ConfigureAwait(false)
+        : await WithDeadlineAsync(first, deadline => entities.CountAsync(deadline).AsTask()).ConfigureAwait(false);
 
-    private Paxos GroupOf(ChannelId channel, int groups)
+    private Paxos GroupOf(ChannelId channel)
     {
         var (first, entities) = Find(channel.Receiver);
-        return entities is null ? first
-            : entities.Groups.ElementAtOrDefault(channel.Group) ?? throw new EntitiesSpreadOtherwiseException(entities.Differs(groups));
+        return entities?.Groups[channel.Group] ?? first;
     }
 
     private (Paxos First, PaxosEntities? Entities) Find(string receiver) => receivers[receiver].Count() == 1 ? receivers[receiver].First()

@@ -71,9 +71,10 @@ internal sealed class Executor
     }
 
     /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
-    public string? WhyUnreadable() => Outbox.Messages.WhyUnreadable() ?? _formats.WhyUnreadable(
+    public string? WhyUnreadable() => _formats.WhyUnreadable(
         Timers.Pending().Select(timer => (Contract.CommandSubject(timer.Name), "a timer with "))
             .Concat(Outbox.Messages.Compensations().Select(pending => (Contract.CommandSubject(pending.Call.Name), "the onFailure ")))
+            .Concat(Outbox.Messages.Subjects().Select(subject => (subject, "a pending ")))
             .Concat(Outbox.Effects.Names().Select(name => (OutboxContract.EffectSubject(name), "a pending "))));
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
@@ -172,7 +173,7 @@ internal sealed class Executor
     private bool IsOutdated(Handler handler, Proto.Call call)
     {
         var isOutdated = false;
-        if (Transaction.Rules.Verifies && _contract.Codec.IsJson)
+        if ((Transaction.Rules.Verifies || call.Envelope is not null) && _contract.Codec.IsJson)
             Attempt(Transaction.At, at => isOutdated = OutdatedCommands.Includes(handler, call, at));
         return isOutdated;
     }

@@ -4,12 +4,14 @@ namespace AkkaPaxos.Typed;
 /// <param name="Receiver">The receiver's class.</param>
 /// <param name="IsToEntity">Whether that is a <see cref="ReplicatedEntity"/>.</param>
 /// <param name="Command">The command's class.</param>
-/// <param name="Versions">The sender's versions that have it.</param>
+/// <param name="Format">Its format at each of the sender's versions.</param>
 /// <param name="ReceiverVersion">The version at which it is encoded; null for the group's own, if a class sends to itself.</param>
 /// <param name="Encode">Serializes a command.</param>
 internal sealed record MessageType(
-    Type Receiver, bool IsToEntity, Type Command, VersionRange Versions, int? ReceiverVersion, Func<object, CodecRules, byte[]> Encode)
+    Type Receiver, bool IsToEntity, Type Command, Format Format, int? ReceiverVersion, Func<object, CodecRules, byte[]> Encode)
 {
+    public VersionRange Versions => Format.Versions;
+
     public string ReceiverName { get; } = WireNameAttribute.Of(Receiver);
 
     public string Name { get; } = WireNameAttribute.Of(Command);
@@ -34,23 +36,25 @@ internal sealed class OutboxContract(Contract contract)
 
     public static string EffectSubject(string name) => $"effect {name}";
 
+    public string MessageSubject(string name, string receiver, int receiverVersion) =>
+        $"message {name} to {receiver}{(receiver == contract.Name ? "" : $" at its version {receiverVersion}")}";
+
     public void AddMessage<TCommand>(Type receiver, bool isToEntity, VersionRange versions, int receiverVersion)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(receiverVersion);
         var (command, codec) = (RequireConcrete(typeof(TCommand)), contract.Codec);
-        var isOwn = WireNameAttribute.Of(receiver) == WireNameAttribute.Of(contract.Machine);
+        var isOwn = WireNameAttribute.Of(receiver) == contract.Name;
         if (isOwn) versions = Overlap(versions, VersionRange.Of(command));
-        var added = new MessageType(receiver, isToEntity, command, versions, isOwn ? null : receiverVersion,
-            (message, rules) => codec.Encode((TCommand)message, rules));
-        var subject = $"message {added.Name} to {added.ReceiverName}";
+        var subject = MessageSubject(WireNameAttribute.Of(command), WireNameAttribute.Of(receiver), receiverVersion);
         if (versions.Since < 1 || IsEmpty(versions))
             throw new ArgumentException($"{subject} exists in no version: since must be at least 1, and below until");
         if (_messages.Exists(other => other.Receiver == receiver && other.Command == command
             && !IsEmpty(Overlap(other.Versions, versions))))
             throw new ArgumentException($"{contract.Machine} declares {subject} twice; separate them with since and until");
-        contract.AddFormat(new(isOwn ? subject : $"{subject} at its version {receiverVersion}", versions,
-            at => codec.Describe(command, added.ReceiverVersion ?? at), _ => []));
-        _messages.Add(added);
+        int? encodedAt = isOwn ? null : receiverVersion;
+        var format = contract.AddFormat(
+            new(subject, versions, at => codec.Describe(command, encodedAt ?? at), at => codec.Details(command, encodedAt ?? at)));
+        _messages.Add(new(receiver, isToEntity, command, format, encodedAt, (message, rules) => codec.Encode((TCommand)message, rules)));
 
         static VersionRange Overlap(VersionRange a, VersionRange b) => new(Math.Max(a.Since, b.Since), Math.Min(a.Until, b.Until));
 

@@ -20,7 +20,7 @@ internal static class OutboxLimits
     /// </remarks>
     public static bool IsFull(long count, long bytes, Proto.Call? cause)
     {
-        var percent = HasCaller(cause) ? 100L : cause?.Hops > LongChain ? 50 : 1000;
+        var percent = HasCaller(cause) ? 100L : cause is { Hops: > LongChain, FailureOf: null } ? 50 : 1000;
         return 100 * count >= percent * Backlog || 100 * bytes >= percent * BacklogBytes;
     }
 

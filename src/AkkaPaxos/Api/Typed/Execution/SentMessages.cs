@@ -36,7 +36,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         if (type.IsToEntity != entity.Length > 0)
             throw new ArgumentException($"{receiver.Name} is {(type.IsToEntity ? "an entity; pass its id" : "not an entity; pass no id")}");
         Keys.Text(entity); // refuses an id that the wire format would change
-        if (cause?.Hops >= OutboxLimits.MaxHops)
+        // The last message of a chain can still be compensated.
+        if (cause?.Hops >= OutboxLimits.MaxHops + (cause?.FailureOf is null ? 0 : 1))
             throw new InvalidOperationException($"message {type.Name} would extend a chain of {OutboxLimits.MaxHops} messages; check for "
                 + "handlers that answer each other without end, or continue from a timer");
         var version = type.ReceiverVersion ?? at.Version;
@@ -63,6 +64,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         var state = StateOf(channel);
         if (OutboxLimits.IsFull(state.Sent - state.Settled, state.Bytes, cause))
             throw OutboxLimits.Full($"messages to {type.ReceiverName}", state.Sent - state.Settled, state.Bytes);
+        formats.Record(type.Format);
         Append(channel, state, message);
     }
 
@@ -166,11 +168,12 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
                     yield return (call, command => Rewrite(channel, row.Key, new(message) { OnFailure = Defer(command) }));
     }
 
-    /// <summary>Why this release would never deliver some stored messages; null if it would.</summary>
-    public string? WhyUnreadable() => ChannelsInUse().Select(used => used.Id.Receiver)
-        .FirstOrDefault(receiver => contract.Outbox.Messages.All(type => type.ReceiverName != receiver)) is not { } unknown ? null
-        : $"the state has undelivered messages to {unknown}, to which this release of {contract.Machine} sends nothing; the data is "
-            + "intact, so deploy a release that keeps the declaration, and keep the old name of a class with [WireName]";
+    /// <summary>The subject of each pending message's format.</summary>
+    public IEnumerable<string> Subjects() =>
+        from channel in ChannelsInUse()
+        from row in store.Below(Keys.Join(Keys.Messages, channel.Key))
+        let call = StoredMessage.Parser.ParseFrom(row.Value.Span).Call
+        select contract.Outbox.MessageSubject(call.Name, channel.Id.Receiver, call.Version);
 
     private Call Defer(ICommand onFailure)
     {
