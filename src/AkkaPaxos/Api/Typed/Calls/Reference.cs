@@ -33,7 +33,7 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 
     public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
         StreamedReads.WatchAsync(codec.Query(query), defaultTimeout, RouteAsync, VerifyRoute, cancellationToken)
-            .Select(codec.Result<TResult>);
+            .Decode(codec.Result<TResult>, cancellationToken);
 
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
 
@@ -125,11 +125,12 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     }
 
     public IAsyncEnumerable<string> ListAsync(string prefix, CancellationToken cancellationToken) =>
-        ScanAsync(new Proto.Call(), prefix, cancellationToken).Select(entry => entry.Entity);
+        ScanAsync(new Proto.Call(), prefix, cancellationToken).Decode(entry => entry.Entity, cancellationToken);
 
     public IAsyncEnumerable<(string Id, TResult Result)> QueryAllAsync<TResult>(
         IQuery<TResult> query, string prefix, CancellationToken cancellationToken) =>
-        ScanAsync(codec.Query(query), prefix, cancellationToken).Select(entry => (entry.Entity, ResultOf<TResult>(entry)));
+        ScanAsync(codec.Query(query), prefix, cancellationToken)
+            .Decode(entry => (entry.Entity, ResultOf<TResult>(entry)), cancellationToken);
 
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(int group, long fromSlot, CancellationToken cancellationToken)
     {

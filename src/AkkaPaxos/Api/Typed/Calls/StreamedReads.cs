@@ -66,6 +66,13 @@ internal static class StreamedReads
         }
     }
 
+    /// <summary>Like LINQ's Select, which the native compiler fails to compile in a generic interface method.</summary>
+    public static async IAsyncEnumerable<TResult> Decode<T, TResult>(
+        this IAsyncEnumerable<T> source, Func<T, TResult> decode, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await foreach (var item in source.WithCancellation(cancellationToken).ConfigureAwait(false)) yield return decode(item);
+    }
+
     // The long poll is only a hint. A partitioned replica sees no change, so a read follows even if the poll times out.
     private static async Task WaitForChangeAsync(Paxos group, Proto.Call call, CancellationToken cancellationToken)
     {
