@@ -68,7 +68,8 @@ public sealed class StateTransferTests
     private static void Transfer(Interruption interruption, bool hasFiles, int atChunk)
     {
         var sent = _sent = [];
-        var cluster = SimulatedCluster.Start(1, 3, new SimulationSettings
+        // With this seed, no snapshot is being written when the transfer starts, and the client keeps writing after each interruption.
+        var cluster = SimulatedCluster.Start(2, 3, new SimulationSettings
         {
             HasFiles = hasFiles,
             Checker = typeof(ChunkRecorder),

@@ -87,7 +87,7 @@ internal sealed partial class MemberCluster
 
     // A node keeps a stale disk until all its groups are served, which a group that has removed it never reports. Its status tells the
     // operator to restart it without that group.
-    private void DropFormerGroups() => Faults.After(TimeSpan.FromSeconds(20), () =>
+    private void DropFormerGroups() => Faults.After(TimeSpan.FromSeconds(5), () =>
     {
         foreach (var node in Members.Where(n => _groups.Exists(g => g.Observer.IsMember(n.Name) && g.Observer.IsRolledBack(n.Name))))
         {
@@ -95,6 +95,7 @@ internal sealed partial class MemberCluster
             former.ForEach(group => Dismiss(group, node.Name));
             if (former.Count > 0) Redeploy(node);
         }
+        DropFormerGroups();
     });
 
     protected override void OnRefused(SimulatedProcess process, string group, NodeFailedException why)
