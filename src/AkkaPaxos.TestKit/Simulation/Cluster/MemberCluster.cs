@@ -201,7 +201,8 @@ internal sealed partial class MemberCluster : ClusterWorld
             RunTo(Now + _protocol.LeaderTimeout);
         if (Leader() is not { } stalled) return;
         var members = Observer.Members;
-        HashSet<NodeId> healthy = [.. members.Voters.Where(voter => $"n{voter}" != stalled)];
+        // A node keeps a stale disk, and does not vote, while another of its groups has no majority.
+        HashSet<NodeId> healthy = [.. members.Voters.Where(voter => $"n{voter}" != stalled && !Observer.IsRolledBack($"n{voter}"))];
         if (!members.Phase1.IsMetBy(healthy) || !members.Phase2.IsMetBy(healthy)
             || healthy.All(voter => ProtocolOf(First, voter.Value).LeaderPriority == 0)) return;
         // The probe needs the seconds, because it retries at random nodes.
