@@ -1,5 +1,4 @@
-using System.IO.Hashing;
-using System.Text;
+using AkkaPaxos.Node;
 using AkkaPaxos.Typed;
 
 namespace AkkaPaxos.TestKit;
@@ -38,11 +37,10 @@ public sealed class ApplicationState
         return Keys.ReadText(ref key);
     }
 
-    // The hash is that of PaxosEntities.GroupOf.
     internal LocalReplica ReplicaOf(Type type, string entityId)
     {
         var groups = GroupsOf(type, entityId.Length > 0);
-        return groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(entityId)) % (ulong)groups.Length)];
+        return groups[PaxosEntities.GroupIndexOf(entityId, groups.Length)];
     }
 
     private LocalReplica[] GroupsOf(Type type, bool isEntity) => [.. _groups[_application.Classes[_application.IndexOf(type, isEntity)]]];

@@ -83,8 +83,11 @@ public sealed class PaxosEntities
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
         var count = await CountAsync(cancellation).ConfigureAwait(false);
-        return _groups[(int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)count)];
+        return _groups[GroupIndexOf(id, count)];
     }
+
+    /// <summary>The index of an entity's group. Stored entities and messages depend on it, so it must never change.</summary>
+    internal static int GroupIndexOf(string id, int count) => (int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(id)) % (ulong)count);
 
     /// <summary>The number of groups according to the logs.</summary>
     internal async ValueTask<int> CountAsync(CancellationToken cancellation)

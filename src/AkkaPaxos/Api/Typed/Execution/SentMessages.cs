@@ -1,5 +1,4 @@
-using System.IO.Hashing;
-using System.Text;
+using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 
@@ -215,9 +214,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         return (key, StoredMessage.Parser.ParseFrom(store.Find(key).Span));
     }
 
-    // The hash is that of PaxosEntities.GroupOf.
     private byte[] ChannelTo(string receiver, string entity) => KeyOf(receiver, RouteTo(receiver) is not { } route ? Unrouted
-        : (int)(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(entity)) % (ulong)Math.Max(1, route.Groups)));
+        : PaxosEntities.GroupIndexOf(entity, Math.Max(1, route.Groups)));
 
     private Route? RouteTo(string receiver) =>
         store.Find(Keys.Join(Keys.Routes, Keys.Text(receiver))) is { IsEmpty: false } row ? Route.Parser.ParseFrom(row.Span) : null;
