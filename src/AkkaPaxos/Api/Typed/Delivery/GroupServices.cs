@@ -32,21 +32,15 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     public void Connect(NodeExtension node)
     {
         if (!Contract.Outbox.IsUsed) return;
-        var classes = node.AllGroups.Where(group => group.Upkeep is GroupServices)
-            .DistinctBy(group => group.Settings.PartOf ?? group.Settings.Group).ToList();
+        var outboxes = (NodeOutboxes)(node.Node.Outboxes ??= new NodeOutboxes(node.AllGroups, node.Entities));
         var handlers = node.Node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
         // All groups of a set of entities have the same class.
-        if (classes.Contains(_group)
-            && (Contract.Outbox.WhyUndeliverable(classes.ConvertAll(ContractOf)) ?? handlers.WhyIncomplete(Contract)) is { } why)
+        if (outboxes.Receivers[Contract.Name].Any(receiver => receiver.First == _group)
+            && (Contract.Outbox.WhyUndeliverable(outboxes.Contracts) ?? handlers.WhyIncomplete(Contract)) is { } why)
             throw new ConfigurationException(why);
-        var receivers = classes.ToLookup(group => ContractOf(group).Name,
-            group => (group, group.Settings.PartOf is { } set ? node.Entities[set] : null));
-        Outbox = new NodeOutboxHost(_group, receivers, _loops.Stopping);
+        Outbox = new NodeOutboxHost(_group, outboxes.Receivers, _loops.Stopping);
         new OutboxService(_group, _loops).Start(Outbox, Contract, handlers);
         _loops.Repeat(WatchStatusAsync);
-        node.Node.Outboxes ??= new NodeOutboxes(node.AllGroups);
-
-        static Contract ContractOf(Paxos group) => ((GroupServices)group.Upkeep!).Contract;
     }
 
     // A query wakes an idle group, so the status is read after each change, and not when it is needed.

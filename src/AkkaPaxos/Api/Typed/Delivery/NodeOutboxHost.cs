@@ -7,7 +7,7 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>Reaches a group and its receivers through the node's sessions, within <c>akkapaxos.call-timeout</c>.</summary>
 /// <param name="group">The group.</param>
-/// <param name="receivers">For each class by its name: its only group, or its entities.</param>
+/// <param name="receivers">See <see cref="NodeOutboxes.Receivers"/>.</param>
 /// <param name="stopping">Cancels all calls.</param>
 internal sealed class NodeOutboxHost(
     Paxos group, ILookup<string, (Paxos First, PaxosEntities? Entities)> receivers, CancellationToken stopping) : IOutboxHost

@@ -9,14 +9,25 @@ internal sealed class NodeOutboxes : INodeOutboxes
     private readonly OrderedDictionary<string, GroupServices> _groups = [];
     private readonly ILookup<string, string> _groupsByClass;
 
-    public NodeOutboxes(IEnumerable<Paxos> groups)
+    public NodeOutboxes(IReadOnlyList<Paxos> groups, IReadOnlyDictionary<string, PaxosEntities> entities)
     {
         foreach (var group in groups)
             if (group.Upkeep is GroupServices services) _groups.Add(group.Settings.Group, services);
         _groupsByClass = _groups.ToLookup(entry => entry.Value.Contract.Name, entry => entry.Key);
         ConnectedGroups = MessageGraph.Connect([.. _groups.Select(entry =>
             (entry.Key, entry.Value.Contract.Name, entry.Value.Contract.Outbox.Messages.Select(message => message.ReceiverName)))]);
+        var classes = groups.Where(group => group.Upkeep is GroupServices)
+            .DistinctBy(group => group.Settings.PartOf ?? group.Settings.Group).ToList();
+        Contracts = classes.ConvertAll(group => _groups[group.Settings.Group].Contract);
+        Receivers = classes.ToLookup(group => _groups[group.Settings.Group].Contract.Name,
+            group => (group, group.Settings.PartOf is { } set ? entities[set] : null));
     }
+
+    /// <summary>One for each typed state machine and each set of entities.</summary>
+    public List<Contract> Contracts { get; }
+
+    /// <summary>For each class by its name: its only group, or its entities.</summary>
+    public ILookup<string, (Paxos First, PaxosEntities? Entities)> Receivers { get; }
 
     public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; }
 

@@ -30,7 +30,7 @@ public sealed class PaxosOutbox
 
     /// <summary>The outboxes of the groups that an actor system's node is configured with.</summary>
     public static PaxosOutbox Get(ActorSystem system) =>
-        new(NodeExtension.Of(system).Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([]));
+        new(NodeExtension.Of(system).Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], NodeExtension.Of(system).Entities));
 
     /// <summary>Reads each group that declares messages or effects. One that fails has a <see cref="OutboxStatus.Problem"/>.</summary>
     public async Task<IReadOnlyList<OutboxStatus>> GetStatusAsync(CancellationToken cancellationToken = default) =>
