@@ -42,7 +42,7 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
             }
             catch (KvException e) when (!hasChanged && caller.AuthRevision != 0 && e.Message == OldAuthority)
             {
-                // Users or roles have changed since the user was identified, and nothing was done: the call is made again.
+                // Users or roles have changed since the user was identified, and nothing was done: the call is retried.
             }
             catch (KvException e) when (KvErrors.AfterExecution(op, e.Message) is { } dropped)
             {
@@ -111,7 +111,7 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
         }
     }
 
-    // A token that was not used for some minutes ends. Only calls that a node answers need one.
+    // A token that was not used for some minutes expires. Only calls that a node answers need one.
     private async Task AuthenticateAgain(Caller caller, CancellationToken cancel)
     {
         try

@@ -216,7 +216,7 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, 
     /// <inheritdoc/>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
-        if (!_history.IsEnabled) _keys.BeginHistory(Revision + 1); // nobody reads the history, and nodes may have more or less of it
+        if (!_history.IsEnabled) _keys.BeginHistory(Revision + 1); // the history is unused, and its length may differ between nodes
         var keys = _keys.Freeze();
         var first = new Snapshot
         {

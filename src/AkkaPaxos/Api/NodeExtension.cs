@@ -66,7 +66,7 @@ internal sealed class NodeExtension : IExtension
     /// <inheritdoc cref="NodeRuntime.Groups"/>
     public IReadOnlyList<Paxos> Groups => [.. AllGroups.Where(group => group.Runtime.IsHeld)];
 
-    /// <summary>The entities of each name that stands for several groups.</summary>
+    /// <summary>The sets of entities, by their name in <c>akkapaxos.groups</c>.</summary>
     public IReadOnlyDictionary<string, PaxosEntities> Entities { get; }
 
     public Paxos DefaultGroup => _apis[Node.DefaultGroup];

@@ -4,18 +4,18 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>A node tells the other members, at its start and periodically, who it is and which members it knows.</summary>
+/// <summary>A node's identity and the members that it knows. It sends this to them at its start and periodically.</summary>
 /// <param name="From">The node's number.</param>
 /// <param name="Address">Its address.</param>
 /// <param name="Members">The members that it knows, by number.</param>
-/// <param name="Problem">What keeps it from its work, in one line; empty where nothing does.</param>
-/// <param name="Disk">What it says of its disk, which every node does.</param>
-/// <param name="ClientUrl">Where it serves clients; empty where it does not say.</param>
+/// <param name="Problem">Its problem, in one line; empty if it has none.</param>
+/// <param name="Disk">The state of its disk, which every node reports.</param>
+/// <param name="ClientUrl">Where it serves clients; empty if not reported.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Members, string Problem,
     DiskClaim? Disk = null, string ClientUrl = "") : IPaxosMessage
 {
-    /// <summary>Whether it reads values with a <see cref="Stamp"/>; release a534204 says nothing of it.</summary>
+    /// <summary>Whether it reads values with a <see cref="Stamp"/>; release a534204 does not report this.</summary>
     public bool ReadsStamps { get; init; }
 
     /// <summary>The highest protocol version that it supports; null if its release does not report one.</summary>
@@ -27,7 +27,7 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
     /// <summary>Its priority as a leader.</summary>
     public int LeaderPriority { get; init; } = 1;
 
-    /// <summary>The name of its state machine's class; empty where it does not say.</summary>
+    /// <summary>The name of its state machine's class; empty if not reported.</summary>
     public string StateMachine { get; init; } = "";
 
     /// <summary>The client URLs of the members that it does not reach.</summary>
@@ -52,18 +52,18 @@ public sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
 /// <summary>Asks the node for its <see cref="DiskMemory"/>. It replies once the disk has been read.</summary>
 internal sealed record GetDisk : INodeMessage;
 
-/// <summary>Asks the introduction which nodes are reachable; answered with <see cref="Seen"/>.</summary>
+/// <summary>Asks the handshake actor which nodes are reachable; answered with <see cref="Seen"/>.</summary>
 internal sealed record GetSeen : INodeMessage;
 
 /// <summary>The nodes that are reachable, this one among them.</summary>
 /// <param name="Nodes">The nodes.</param>
-/// <param name="Problems">What keeps some of the other nodes from their work, as they say.</param>
-/// <param name="ClientUrls">Where nodes serve clients, as they last said, even if they are unreachable now.</param>
+/// <param name="Problems">The problems that other nodes report.</param>
+/// <param name="ClientUrls">Where nodes serve clients, as last reported, even if they are unreachable now.</param>
 internal sealed record Seen(IReadOnlyList<NodeId> Nodes, IReadOnlyDictionary<NodeId, string> Problems,
     IReadOnlyDictionary<NodeId, string> ClientUrls) : INodeMessage;
 
-/// <summary>The node tells its introduction what to say to the other members.</summary>
-/// <param name="Text">What keeps the node from its work, in one line; null where nothing does.</param>
+/// <summary>To the handshake actor: what to report to the other members.</summary>
+/// <param name="Text">The node's problem, in one line; null if it has none.</param>
 /// <param name="IsDiskSound">Whether the node has read all that its roles need from its disk.</param>
-/// <param name="ClientUrl">Where the node serves clients; empty where that is not known.</param>
+/// <param name="ClientUrl">Where the node serves clients; empty if unknown.</param>
 internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientUrl = "") : INodeMessage;

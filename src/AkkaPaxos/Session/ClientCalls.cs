@@ -27,7 +27,7 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>The actor's tick at which it was last sent.</summary>
     public long SentAt { get; set; }
 
-    /// <summary>A read's number; 0 where it has none yet.</summary>
+    /// <summary>A read's number; 0 if it has none yet.</summary>
     public long ReadId { get; set; }
 
     /// <summary>The replica to which it was last sent.</summary>
@@ -147,7 +147,7 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
             + $"and {operation.Length} more would exceed the limit of {settings.WaitingBytes}");
     }
 
-    // A cancelled command goes on, as it may have been sent. A cancelled read needs no answer.
+    // A cancelled command stays pending, as it may have been sent. A cancelled read needs no answer.
     private void Cancel(object? state, CancellationToken token)
     {
         var call = (ClientCall)state!;
@@ -168,7 +168,7 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     /// <summary>A call waits once more, as it was not executed.</summary>
     public void Back(ClientCall call) => _room.Take(call.Operation.Length);
 
-    /// <summary>A call waits no more: it is sent, or nobody wants it any longer.</summary>
+    /// <summary>A call has stopped waiting: it was sent or abandoned.</summary>
     public void Left(ClientCall call) => _room.Return(call.Operation.Length);
 
     /// <summary>To be called by the actor before it takes what waits, so that a call which comes later signals again.</summary>

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Node;
 /// <param name="session">The session's actor, which receives the replies.</param>
 internal sealed class ClientReads(IActorRef session)
 {
-    // A read that replicas keep refusing waits for its timeout, so that it does not circle among them.
+    // A read that replicas keep refusing waits for its timeout, so that it does not bounce between them.
     private const int PromptRetries = 2;
 
     private long _lastId;

@@ -25,7 +25,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
 
     // The session counts its timeout in ticks; this many make up RetryAfter.
     private const int TicksToRetry = 4;
-    private const int BytesPerTimeout = 1 << 20; // for each so many bytes in flight the session waits as long again
+    private const int BytesPerTimeout = 1 << 20; // each MiB in flight adds one timeout to the wait for a reply
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
     private const int MaxRefusals = 10;
 

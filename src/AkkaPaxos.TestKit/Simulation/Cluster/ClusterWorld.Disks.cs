@@ -77,7 +77,7 @@ internal abstract partial class ClusterWorld
     public override TimeSpan SyncDelay(SimulatedNode node) => HangOf(node) ?? Settings.SyncDelay ?? TimeSpan.FromMicroseconds(
         _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));
 
-    // A snapshot's writer works beside its snapshotter, for seconds where the state is a single part. So others get turns meanwhile.
+    // A snapshot's writer runs concurrently, for seconds if the state is a single part. So other actors get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
         path.Contains("/writer-", StringComparison.Ordinal)
             ? Settings.SnapshotDelay * _disks.NextDouble() : BlockOf(path);
@@ -92,7 +92,7 @@ internal abstract partial class ClusterWorld
         return true;
     }
 
-    // A role hears of a failed write only when the sync would have been done, so its errors may come a little later.
+    // A role is notified of a failed write only when the sync would have been done, so its errors may come a little later.
     private bool HasJustFailed(SimulatedNode node) =>
         _failedAt.TryGetValue(node.Name, out var at) && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero);
 

@@ -132,11 +132,11 @@ internal abstract partial class ClusterWorld
                 if (ElectsEarly) ReportLost(Node($"n{leader}"), share: 1, ref chance);
                 break;
             case 0: // two sides
-                // The bits of this number say which nodes are on this side: never none, and never all.
+                // The bits of this number select the nodes on this side: never none, and never all.
                 var bits = 1 + chance.Next((1 << Members.Count) - 2);
                 cuts = LinksOf(all.Where((_, i) => (bits & (1 << i)) != 0).ToList());
                 break;
-            case 1: // one node hears nothing, or is not heard
+            case 1: // one node loses all incoming or all outgoing messages
                 var one = Someone(ref chance).Name;
                 var deaf = chance.Next(2) == 0;
                 cuts = [.. all.Where(n => n != one).Select(n => deaf ? (n, one) : (one, n))];

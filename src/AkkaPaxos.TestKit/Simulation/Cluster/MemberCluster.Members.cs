@@ -75,7 +75,7 @@ internal sealed partial class MemberCluster
 
     protected override bool MayStart(string node) => !GroupsOf(node).Any() || GroupsRunBy(node).Any();
 
-    // Once all faults have ended, nodes without introductions tell each other their configurations too. Otherwise nobody might ever lead:
+    // Once all faults have ended, nodes without handshakes send each other their configurations too. Otherwise no node might ever lead:
     // the only node that has executed a change may have lost the decisions and its vote, while the new voters do not know of the change.
     private void IntroduceMembers() => Faults.After(Introduction.Interval, () =>
     {

@@ -32,9 +32,9 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     private SimulatedGroup NewGroup(int number, int size)
     {
-        List<int> founders = [.. Enumerable.Range(number - 1, Settings.GroupSize ?? size).Select(i => 1 + i % size)];
-        var founding = MultiPaxosNode.Founding(founders.Order(), _protocol.Window, Settings.Quorums, id => Disk($"n{id}"));
-        return new SimulatedGroup(number, founding, _size > size ? [.. founders.Union(Enumerable.Range(1, _size))] : founders,
+        List<int> initialIds = [.. Enumerable.Range(number - 1, Settings.GroupSize ?? size).Select(i => 1 + i % size)];
+        var founding = MultiPaxosNode.Founding(initialIds.Order(), _protocol.Window, Settings.Quorums, id => Disk($"n{id}"));
+        return new SimulatedGroup(number, founding, _size > size ? [.. initialIds.Union(Enumerable.Range(1, _size))] : initialIds,
             new ClusterObserver(() => Driver.Now, founding, Disk, HasHandshakes, Settings.Checker)
             {
                 Exempt = Settings.Exempt,
@@ -61,7 +61,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     private ClusterObserver ObserverOf(string persistenceId) => _groups.Count > 1 && persistenceId.Split('-') is [_, var group, ..]
         ? _byName.GetValueOrDefault(group, First).Observer : Observer;
 
-    /// <summary>The clients' history where no order explains it; null otherwise.</summary>
+    /// <summary>The clients' history if no order explains it; null otherwise.</summary>
     public HistoryReport? Unexplained { get; private set; }
 
     public long DeadLetters { get; private set; }
@@ -82,7 +82,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         clients.Start();
         ScheduleFaults();
         ScheduleMemberFaults();
-        Driver.RunReady(); // every role has to exist before anybody tells it something
+        Driver.RunReady(); // every role has to exist before it is sent a message
     }
 
     private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
@@ -162,7 +162,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         && Settings is { StateMachine: null, Clients: > 0 } && g.Clients.Begun < Settings.Operations
         && g.Clients.Written + g.Clients.Read < count && ClientSettings(g).Think < TickSource.IdleAfter);
 
-    /// <summary>A group that has not answered all clients, or whose replicas are not at one slot; null where there is none.</summary>
+    /// <summary>A group that has not answered all clients, or whose replicas are not at one slot; null if there is none.</summary>
     public SimulatedGroup? Unquiet() => _groups.Find(group => !IsQuiet(group));
 
     private bool IsQuiet(SimulatedGroup group)

@@ -25,7 +25,7 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
     public QuorumSystem Quorums => quorums;
 
     /// <summary>The next step, given this node's disk and the latest claims of the other nodes.</summary>
-    /// <returns>A message to the disk; null where this node has nothing to do, or has to wait.</returns>
+    /// <returns>A message to the disk; null if this node has nothing to do, or has to wait.</returns>
     public INodeMessage? Next(DiskMemory memory, IReadOnlyDictionary<NodeId, DiskClaim> claims)
     {
         if (memory is { Own: null } or { Unfit: not null } or { IsMember: true }) return null;
@@ -33,10 +33,10 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
             return claims.Values.Any(c => c.Stage == DiskStage.Member && recorded.Equals(c.Founding))
                 || Others.All(m => HasRecorded(m.Id, recorded, claims)) ? new Found() : null;
 
-        // Another node may have heard the last empty disk sooner, and its configuration is as good.
+        // Another node may have received the last empty disk's claim sooner, and its configuration is as good.
         if (claims.Values.FirstOrDefault(c => c.Stage == DiskStage.Recorded && Fits(c.Founding, memory.Own.Disk))
             is { Founding: { } offered }) return new RecordFounding(offered);
-        // A member's disk proves that there is a cluster which this node belongs to, also where that member is none of those in the file.
+        // A member's disk proves that there is a cluster which this node belongs to, even if that member is not in the settings.
         if (claims.Values.Any(c => c.Stage == DiskStage.Member)) return null;
         if (!Others.All(m => claims.TryGetValue(m.Id, out var claim)
             && claim.Stage == DiskStage.Empty && claim.Window == window && claim.Quorums.Equals(quorums))) return null;
@@ -45,7 +45,7 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
             window: window, quorums: quorums));
     }
 
-    /// <summary>What stops the bootstrap until an operator does something, and what to do, in one line; null where nothing does.</summary>
+    /// <summary>What stops the bootstrap until an operator does something, and what to do, in one line; null if nothing does.</summary>
     public string? Conflict(DiskMemory memory, IReadOnlyDictionary<NodeId, DiskClaim> claims)
     {
         if (memory.IsMember || memory.Own is not { } own) return null;

@@ -15,7 +15,7 @@ internal sealed class KnownStarts(NodeId self, Membership membership)
     private readonly SortedDictionary<NodeId, (DiskStart Start, SortedSet<NodeId> By)> _known = [];
     private DiskMemory _memory = DiskMemory.Empty;
 
-    /// <summary>Why other nodes know that this disk has forgotten something; null where none of them does.</summary>
+    /// <summary>Why other nodes know that this disk has forgotten something; null if none of them does.</summary>
     public string? Refuted { get; private set; }
 
     /// <summary>The latest starts that this node has on disk.</summary>
@@ -32,7 +32,7 @@ internal sealed class KnownStarts(NodeId self, Membership membership)
         foreach (var (node, start) in memory.Peers) Keep(node, start);
     }
 
-    /// <summary>Takes what a member of the same cluster says.</summary>
+    /// <summary>Records the claim of a member of the same cluster.</summary>
     /// <returns>The starts that are news, for this disk to record.</returns>
     public IReadOnlyList<RecordPeer> Heard(NodeId from, DiskClaim claim)
     {
@@ -50,7 +50,7 @@ internal sealed class KnownStarts(NodeId self, Membership membership)
 
     /// <summary>
     /// Checks whether another member remembers a later start of this disk, or another disk of this node. A copy from before the bootstrap
-    /// says that it is empty, and is compared too.
+    /// reports that it is empty, and is compared too.
     /// </summary>
     public void Compare(NodeId from, DiskClaim claim)
     {

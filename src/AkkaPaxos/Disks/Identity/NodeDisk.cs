@@ -27,7 +27,7 @@ internal sealed record Welcomed : INodeMessage;
 /// <summary>Asks the disk to record the latest members.</summary>
 internal sealed record RecordMembers(ConfigurationHistory Configurations) : INodeMessage;
 
-/// <summary>Tells the node that it must not run: no majority can acknowledge it, or its release or variant conflicts.</summary>
+/// <summary>Notifies the node that it must not run: no majority can acknowledge it, or its release or variant conflicts.</summary>
 internal sealed record TurnedAway(string Reason) : INodeMessage;
 
 /// <summary>

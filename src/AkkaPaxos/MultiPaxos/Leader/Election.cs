@@ -3,13 +3,13 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// The election of a leader, which PMMC 3 leaves open: whom a node hears, when it tries a ballot of its own, and via whom it reaches
-/// a leader that it cannot hear. Safety needs none of this, as acceptors judge ballots.
+/// The election of a leader, which PMMC 3 leaves open: which leader a node follows, when it tries a ballot of its own, and which node
+/// relays to a leader that it cannot reach. Safety needs none of this, as acceptors judge ballots.
 /// </summary>
 /// <remarks>
 /// An election is a function, as in OmniPaxos: it takes messages and ticks, and returns what the leader is to do. It knows no actor.
 /// <code>
-/// Watching --> Polling     it has heard nobody for a timeout
+/// Watching --> Polling     no heartbeat arrived for a timeout
 /// Polling  --> Scouting    a quorum of phase 1, itself among them, hears no leader
 /// Watching --> Scouting    the same before the timeout, if its leader is lost or the group is new, and it is next in the Succession
 /// Scouting --> Active      its ballot is adopted
@@ -288,7 +288,7 @@ internal sealed class Election
     {
         _polledAt = Ticks;
         LeaveIdle();
-        // The leader that this node hears polls, so no quorum answers it any more. Those who heard it must not all campaign at once.
+        // This node's leader is polling, so no quorum answers it any more. Its followers must not all campaign at once.
         if (_detector.HearsLeader && _detector.Heard.Leader == poll.From)
         {
             WaitFor(_detector.Timeout.NextPart());

@@ -2,10 +2,10 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>The polls of an <see cref="Election"/> (Raft's PreVote): whether a quorum hears no leader, or which node reaches one.</summary>
+/// <summary>The polls of an <see cref="Election"/> (Raft's PreVote): whether a quorum has no live leader, or which node has one.</summary>
 /// <remarks>
-/// That another node reaches a leader prevents no campaign; it only provides a route. Each answer reports how long ago any node heard that
-/// leader, and that age only grows as it is passed on. So all routes to a dead leader soon expire.
+/// That another node reaches a leader prevents no campaign; it only provides a route. Each answer reports the age of that leader's last
+/// heartbeat, and that age only grows as it is passed on. So all routes to a dead leader soon expire.
 /// <para>
 /// Answers may be lost, so a poll is repeated at every tick. Some leaders never answer: those of an earlier release, and those whose
 /// journal cannot be read. If no leader is known for long, it is enough that a quorum of acceptors answers for a timeout.
@@ -73,7 +73,7 @@ internal sealed class Poller(RoleContext context, ElectionSteps steps)
         return true;
     }
 
-    /// <summary>Whether a quorum of phase 1 for all slots from this one on, this node among them, hears no leader.</summary>
+    /// <summary>Whether a quorum of phase 1 for all slots from this one on, this node among them, has no live leader.</summary>
     public bool IsNobodyHeard(long fromSlot, long tick)
     {
         var silent = new HashSet<NodeId> { context.Self };
@@ -82,17 +82,17 @@ internal sealed class Poller(RoleContext context, ElectionSteps steps)
         return context.Membership.History.From(fromSlot).All(c => c.Phase1.IsMetBy(silent));
     }
 
-    /// <summary>Whether a node has answered that it hears no leader, and is not about to lead.</summary>
+    /// <summary>Whether a node has answered that it has no live leader, and is not about to lead.</summary>
     public bool HearsNobody(NodeId node) => _answers.TryGetValue(node, out var answer) && !answer.Result.IsHeard;
 
-    /// <summary>Whether any node hears an active leader.</summary>
+    /// <summary>Whether any node receives heartbeats from an active leader.</summary>
     public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result is { IsHeard: true, Age: not null });
 
     /// <summary>Whether the node has polled for three timeouts, and no node that answers knows of a leader.</summary>
     public bool IsStuck(long tick) =>
         tick - Since >= 3 * _timeoutTicks && Route(tick) is null && !_answers.Values.Any(a => IsFresh(a, tick) && a.Result.IsHeard);
 
-    /// <summary>The highest ballot whose leader others reach, which of them heard it last, and how long ago; or null.</summary>
+    /// <summary>The highest ballot whose leader others reach, which of them got its last heartbeat, and how long ago; or null.</summary>
     public (Ballot Ballot, NodeId Via, TimeSpan Age)? Route(long tick)
     {
         (Ballot Ballot, NodeId Via, TimeSpan Age)? best = null;

@@ -16,7 +16,7 @@ internal sealed record PeerLost(NodeId Node) : INodeMessage, Akka.Event.IDeadLet
 /// <remarks>
 /// A node tries to lead only if every node before it has declined. If one of those is silent, the election timeout takes over.
 /// <para>
-/// After <see cref="PeerLost"/> a follower polls at once and answers that it hears no leader, but keeps its timer and its route. So a wrong
+/// After <see cref="PeerLost"/> a follower polls at once and reports no live leader, but keeps its timer and its route. So a wrong
 /// hint costs one poll, and the next heartbeat undoes it.
 /// </para>
 /// </remarks>

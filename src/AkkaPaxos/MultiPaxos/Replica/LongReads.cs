@@ -51,7 +51,7 @@ internal sealed class LongReads
     }
 }
 
-/// <summary>The replica's child that answers long reads, one at a time, while the replica goes on executing.</summary>
+/// <summary>The replica's child that answers long reads, one at a time, while the replica keeps executing.</summary>
 internal sealed class LongReader : UntypedActor
 {
     /// <inheritdoc/>

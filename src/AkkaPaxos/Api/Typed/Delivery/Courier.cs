@@ -5,7 +5,7 @@ using AkkaPaxos.Typed.Proto;
 namespace AkkaPaxos.Typed;
 
 /// <summary>Delivers a group's <see cref="SentMessages"/>, with one batch in flight per channel. Channels are independent.</summary>
-/// <remarks>Safety rests on the groups' states alone, so a former leader's courier may still be running.</remarks>
+/// <remarks>Safety depends on the groups' states alone, so a former leader's courier may still be running.</remarks>
 /// <param name="host">The node.</param>
 /// <param name="wake">Requests the next <see cref="PollAsync"/>. Any thread may call it.</param>
 internal sealed class Courier(IOutboxHost host, Action wake)

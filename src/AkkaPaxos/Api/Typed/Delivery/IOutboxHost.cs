@@ -56,7 +56,7 @@ internal static class OutboxHosts
         Spans.Source.HasListeners() && ActivityContext.TryParse(traceParent, null, isRemote: true, out var parent)
             ? Spans.Source.StartActivity($"{kind} {name}", ActivityKind.Consumer, parent)?.SetTag("akkapaxos.entity", entity) : null;
 
-    /// <summary>Logs a call that has failed for good.</summary>
+    /// <summary>Logs a call that has failed permanently.</summary>
     public static void LogFailure(this IOutboxHost host, string what, string entity, Reply reply) =>
         host.Log.Error(reply.Status == Status.Threw ? Replies.ExceptionOf(reply) : null, "{0}",
             $"{host.Describe(what, entity)} failed and had no effect{(reply.Message.Length > 0 ? ": " : "")}{reply.Message}"
