@@ -31,7 +31,20 @@ public class PlacementTests(ITestOutputHelper output)
         await cluster.Holds(() => cluster.Node(1).Groups.Count == 0);
         await _load.Verify(cluster[1]);
         await _load.Verify(cluster[5]);
+        await VerifyRoutedWatchAndScan(cluster[1]);
         output.WriteLine(cluster.Describe());
+    }
+
+    private static async Task VerifyRoutedWatchAndScan(IHost router)
+    {
+        using var deadline = new CancellationTokenSource(PlacedCluster.Timeout);
+        var accounts = router.Services.GetRequiredService<IReplicatedEntities<Account>>();
+        await using var watch = accounts["watched"].WatchAsync(new GetDeposits(), deadline.Token).GetAsyncEnumerator();
+        Assert.Equal((true, 0), (await watch.MoveNextAsync(), watch.Current.Length));
+        var next = watch.MoveNextAsync().AsTask();
+        await accounts["watched"].SubmitAsync(new Deposit(1));
+        Assert.Equal((true, 1), (await next, watch.Current.Length));
+        Assert.Equal("watched", await accounts.ListAsync("watch").SingleAsync());
     }
 
     [Fact, Trait("Circle", "outer")]

@@ -65,6 +65,24 @@ public sealed class ConsistentBackupTests : PlacedTestBase
             Cluster("new", 1, Bank())[0]);
     }
 
+    [Fact]
+    public async Task A_placed_sender_is_frozen_before_the_first_byte_is_written()
+    {
+        var node = Start(Placed("old", 1, "placement.replicas = 1\n" + Bank("replicas = 1"))[0]);
+        await Settled(node);
+        await PursesOf(node)["a"].SubmitAsync(new Pay("b", 1));
+        var sender = await PaxosEntities.Get(node, "purses").GroupOf("a");
+        var slotAtFirstWrite = 0L;
+        using var file = new SlowStream(async () =>
+        {
+            if (slotAtFirstWrite == 0) slotAtFirstWrite = (await sender.Snapshot(Soon)).SlotOut;
+            await PursesOf(node)["a"].SubmitAsync(new Pay("b", 1));
+        });
+        var saved = await PaxosBackup.SaveAsync(node, file, null, Soon);
+        Assert.Empty(saved.Warnings);
+        Assert.InRange(saved.Groups.Single(group => group.Name == sender.Settings.Group).SlotOut, 2L, slotAtFirstWrite);
+    }
+
     private async Task SaveAndRestore(ActorSystem[] old, Config config)
     {
         var isPaying = true;
