@@ -220,22 +220,22 @@ public sealed class PaxosPlacement
     private async Task<ClusterMap> ReadForChangeAsync(Func<string, Exception> refuse, CancellationToken cancellationToken)
     {
         if (_placement.State is { Map: null } state) throw refuse($"this node has no placement yet: {state.Problem ?? "it is starting"}");
-        return await WithinAsync(ReadAsync, cancellationToken).ConfigureAwait(false)
-            ?? throw refuse($"nothing was changed, because the placement group {ClusterMap.PlacementGroup} did not answer within "
-                + $"{ChangeTimeout.TotalSeconds} s; start a majority of its nodes");
+        return await Deadline.RunAsync<ClusterMap>(ReadAsync, ChangeTimeout, () => throw refuse(
+            $"nothing was changed, because the placement group {ClusterMap.PlacementGroup} did not answer within "
+            + $"{ChangeTimeout.TotalSeconds} s; start a majority of its nodes"), cancellationToken).ConfigureAwait(false);
     }
 
     /// <returns>A version of the map that includes the change.</returns>
     private async Task<long> ChangeAsync(ClusterMap map, Placement.Proto.Change change, Func<string, Exception> refuse,
         CancellationToken cancellationToken)
     {
-        var changed = await WithinAsync(async cancel =>
+        var changed = await Deadline.RunAsync<ClusterMap?>(async cancel =>
         {
             var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { change } };
             var outcome = await _session.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
             if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal]) throw refuse(refusal);
             return await ReadAsync(cancel).ConfigureAwait(false);
-        }, cancellationToken).ConfigureAwait(false);
+        }, ChangeTimeout, () => null, cancellationToken).ConfigureAwait(false);
         return changed?.Version ?? throw new OutcomeUnknownException($"the placement group {ClusterMap.PlacementGroup} stopped answering, "
             + "and may still record the change; check the status, and try again");
     }
@@ -245,15 +245,5 @@ public sealed class PaxosPlacement
         var query = new Placement.Proto.Read { Since = -1 }.ToByteArray();
         var answer = await _session.Query(query, serializable: false, cancellationToken).ConfigureAwait(false);
         return Placement.Proto.Map.Parser.ParseFrom(answer.Span).ToMap();
-    }
-
-    /// <returns>Null after <see cref="ChangeTimeout"/>.</returns>
-    private static async Task<T?> WithinAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
-        where T : class
-    {
-        T? result = null;
-        await Deadline.TryAsync(async cancel => result = await call(cancel).ConfigureAwait(false), ChangeTimeout, cancellationToken)
-            .ConfigureAwait(false);
-        return result;
     }
 }

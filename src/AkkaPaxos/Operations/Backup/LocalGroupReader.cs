@@ -77,11 +77,11 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
 
     private async Task<T> WithDeadlineAsync<T>(Func<CancellationToken, Task<T>> call)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(group.Settings.CallTimeout);
         try
         {
-            return await call(deadline.Token).ConfigureAwait(false);
+            T result = default!;
+            if (await Deadline.TryAsync(async deadline => result = await call(deadline).ConfigureAwait(false), group.Settings.CallTimeout,
+                cancellationToken).ConfigureAwait(false)) return result;
         }
         catch (NodeFailedException e)
         {
@@ -90,10 +90,10 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            if (!deadline.IsCancellationRequested) throw Failure(e.Message);
-            var problem = (await group.Status(cancellationToken).ConfigureAwait(false)).Problem ?? "the node is catching up or overloaded";
-            throw Failure($"no answer within {group.Settings.CallTimeout.TotalSeconds:0.###} s (akkapaxos.call-timeout): {problem}");
+            throw Failure(e.Message);
         }
+        var problem = (await group.Status(cancellationToken).ConfigureAwait(false)).Problem ?? "the node is catching up or overloaded";
+        throw Failure($"no answer within {group.Settings.CallTimeout.TotalSeconds:0.###} s (akkapaxos.call-timeout): {problem}");
     }
 
     private BackupException Failure(string why) => new($"node {group.Settings.NodeId} cannot back up group {group.Settings.Group}: {why}");

@@ -100,27 +100,31 @@ internal static class StreamedReads
         string subject, TimeSpan timeout, Func<CancellationToken, Task<T>> read, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
-        string? refusal = null;
-        while (true)
+        var reason = "check that a majority of the nodes is running and reachable";
+        try
         {
-            try
+            return await Deadline.RunAsync<T>(ReadUntilAdmittedAsync, timeout, () => throw new DeadlineExceededException(
+                $"{subject} got no answer within {timeout.TotalSeconds:0.###} s; {reason}", isOutcomeUnknown: false), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new NodeFailedException($"{subject} failed because the node has stopped: {e.Message}");
+        }
+
+        async Task<T> ReadUntilAdmittedAsync(CancellationToken deadline)
+        {
+            for (; ; await Task.Delay(RetryInterval, deadline).ConfigureAwait(false))
             {
-                if (refusal is not null) await Task.Delay(RetryInterval, deadline.Token).ConfigureAwait(false);
-                return await read(deadline.Token).ConfigureAwait(false);
-            }
-            catch (OverloadedException e) // also while the replica replays its log; the caller could not resume the stream
-            {
-                refusal = e.Message;
-            }
-            catch (OperationCanceledException e)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (!deadline.IsCancellationRequested)
-                    throw new NodeFailedException($"{subject} failed because the node has stopped: {e.Message}");
-                throw new DeadlineExceededException($"{subject} got no answer within {timeout.TotalSeconds:0.###} s; "
-                    + (refusal ?? "check that a majority of the nodes is running and reachable"), isOutcomeUnknown: false);
+                try
+                {
+                    return await read(deadline).ConfigureAwait(false);
+                }
+                catch (OverloadedException e) // also while the replica replays its log; the caller could not resume the stream
+                {
+                    reason = e.Message;
+                }
             }
         }
     }

@@ -48,18 +48,8 @@ internal sealed class NodeOutboxHost(
     private (Paxos First, PaxosEntities? Entities) Find(string receiver) => receivers[receiver].Count() == 1 ? receivers[receiver].First()
         : throw new CommandRefusedException($"this node does not run {receiver} exactly once; deploy a release that does");
 
-    private async Task<T> WithDeadlineAsync<T>(Paxos target, Func<CancellationToken, Task<T>> call)
-    {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        deadline.CancelAfter(target.Settings.CallTimeout);
-        try
-        {
-            return await call(deadline.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested && !stopping.IsCancellationRequested)
-        {
-            throw new DeadlineExceededException($"group {target.Settings.Group} did not answer within "
-                + $"{target.Settings.CallTimeout.TotalSeconds:0.###} s; check that a majority of its nodes is running and reachable", true);
-        }
-    }
+    private Task<T> WithDeadlineAsync<T>(Paxos target, Func<CancellationToken, Task<T>> call) =>
+        Deadline.RunAsync(call, target.Settings.CallTimeout, () => throw new DeadlineExceededException(
+            $"group {target.Settings.Group} did not answer within {target.Settings.CallTimeout.TotalSeconds:0.###} s; "
+            + "check that a majority of its nodes is running and reachable", isOutcomeUnknown: true), stopping);
 }
