@@ -75,7 +75,7 @@ public sealed class ConsistentBackupTests : PlacedTestBase
         var slotAtFirstWrite = 0L;
         using var file = new SlowStream(async () =>
         {
-            if (slotAtFirstWrite == 0) slotAtFirstWrite = (await sender.Snapshot(Soon)).SlotOut;
+            while (slotAtFirstWrite == 0) slotAtFirstWrite = (await sender.Runtime.AskReplica(Soon))?.SlotOut ?? 0;
             await PursesOf(node)["a"].SubmitAsync(new Pay("b", 1));
         });
         var saved = await PaxosBackup.SaveAsync(node, file, null, Soon);
