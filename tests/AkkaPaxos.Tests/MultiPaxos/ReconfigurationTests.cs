@@ -241,8 +241,22 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         var replica = StartLeading();
         Ticks(replica, (int)(TimeSpan.FromSeconds(silentSeconds) / Settings.ResendInterval));
         Ask(replica, Remove(3));
+        Assert.Empty(Proposed(replica));
+        Hear(replica, 2);
+        Ticks(replica, 25);
         if (isAllowed) Assert.Equal([1, 2], ExpectProposed().Configuration.Voters.Select(i => i.Value));
         else Assert.StartsWith("no majority would be left", Refusal());
+    }
+
+    [Fact]
+    public void A_change_that_depends_on_a_node_that_has_just_crashed_is_refused()
+    {
+        var replica = StartLeading();
+        Ticks(replica, (int)(TimeSpan.FromSeconds(1) / Settings.ResendInterval));
+        Ask(replica, Remove(3));
+        Ticks(replica, (int)(TimeSpan.FromSeconds(5) / Settings.ResendInterval));
+        Assert.Empty(Proposed(replica));
+        Assert.StartsWith("no majority would be left", Refusal());
     }
 
     [Fact]

@@ -67,7 +67,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
             var refusal = next is null ? new Reconfigured(invalid, null) : Objection(what, next);
             if (next is not null && refusal is null)
             {
-                mustWait = !what.Force && !next.HasQuorumsOf(Decided.Latest) && !IsOnDisk();
+                mustWait = !what.Force && !next.HasQuorumsOf(Decided.Latest) && !(IsOnDisk() && HasRecentQuorum(next, askedAt));
                 if (mustWait) continue;
                 _proposed = (asked, next);
                 return next;
@@ -82,6 +82,18 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     // The members of a quiescent group report only once the request has woken it, so a refusal may be premature.
     private bool AwaitsReports(TimeSpan askedAt) => context.Ticks.MayQuiesce && Clock.MonotonicClock - askedAt < WakeUpDelay
         && Decided.Latest.Ids.Any(node => node != context.Self && !IsHeard(node));
+
+    // A node that has just crashed still counts as reachable. The change waits until it reports again, or has been silent for too long.
+    private bool HasRecentQuorum(Configuration next, TimeSpan askedAt)
+    {
+        var since = askedAt - 2 * context.Settings.ProgressInterval;
+        var recent = Reachable(next).Where(node => node == context.Self || _heard[node].At >= since).ToHashSet();
+        return next.Phase1.IsMetBy(recent) && next.Phase2.IsMetBy(recent);
+    }
+
+    // A vote from another disk than the configuration names would not count.
+    private HashSet<NodeId> Reachable(Configuration next) =>
+        [context.Self, .. _heard.Keys.Where(node => IsHeard(node) && next.Counts(node, _heard[node].Progress.Disk))];
 
     // Only a forced change may stop the cluster, or do what cannot be taken back.
     private Reconfigured? Objection(Reconfigure what, Configuration next)
@@ -104,8 +116,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
             if (Behind(promoted) is var behind && behind > 2 * context.Settings.Window)
                 return Temporary($"node {promoted} is {behind} slots behind: it must catch up to be promoted");
         }
-        // A vote from another disk than the configuration names would not count.
-        HashSet<NodeId> heard = [context.Self, .. _heard.Keys.Where(n => IsHeard(n) && next.Counts(n, _heard[n].Progress.Disk))];
+        var heard = Reachable(next);
         return next.Phase1.IsMetBy(heard) && next.Phase2.IsMetBy(heard)
             ? null
             : Temporary($"no {next.Quorums.One} would be left: of voters {string.Join(", ", next.Voters)}, nothing is heard of "

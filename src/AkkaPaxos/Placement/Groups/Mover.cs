@@ -110,6 +110,8 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         var surplus = latest.Voters.Except(record.Target).OrderBy(node => node == context.Self).ToList();
         // The others would miss a leader that is removed for a whole timeout.
         var mustHandOver = surplus is [var first, ..] && first == context.Self && latest.Voters.Count > 1;
+        // A group that is short of voters grows first. A swap would leave its majority dependent on the new voter's disk.
+        var replaced = surplus.Where(node => node != context.Self).Take(latest.Voters.Count < record.Target.Count ? 0 : 1);
 
         if (learners.Except(record.Target).ToList() is [var unwanted, ..]) Ask(latest, [Remove(unwanted)]);
         else if (missing is [var added, ..])
@@ -119,7 +121,7 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         }
         else if (mustHandOver) TransferLeadership(latest.Voters.Except(view.Unreachable), replica);
         else if (learners is [var learner, ..])
-            Ask(latest, [new(MemberChangeKind.Promote, learner), .. surplus.Where(node => node != context.Self).Take(1).Select(Remove)]);
+            Ask(latest, [new(MemberChangeKind.Promote, learner), .. replaced.Select(Remove)]);
         else if (surplus is [var removed, ..]) Ask(latest, [Remove(removed)]);
         else if (record.Epoch == replica.Ballot.Epoch) TransferLeadership(latest.Voters.Intersect([record.NextLeader]), replica);
     }
