@@ -85,10 +85,13 @@ internal sealed class BackupFile : IStateSource, IDisposable
         path = FullPath(path);
         var building = $"{path}.part";
         var isOwn = false;
+        FileStream? exclusive = null;
         try
         {
             if (IsSpecialFile(path))
                 throw BackupException.Usage($"{path} is a device or a pipe: save to a file, which is read back and verified");
+            // An overlapping save could otherwise put its unfinished file in the place of the verified one.
+            exclusive = new($"{building}.lock", FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, 0, FileOptions.DeleteOnClose);
             File.Delete(building); // a leftover would keep its mode
             using (var stream = PrivateFiles.CreateNew(building))
             {
@@ -114,7 +117,8 @@ internal sealed class BackupFile : IStateSource, IDisposable
         }
         finally
         {
-            if (isOwn && File.Exists(building)) File.Delete(building);
+            using (exclusive)
+                if (isOwn && File.Exists(building)) File.Delete(building);
         }
     }
 

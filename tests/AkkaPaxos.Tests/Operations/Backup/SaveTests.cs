@@ -51,6 +51,20 @@ public sealed class SaveTests : GroupsTestBase
     }
 
     [Fact]
+    public async Task A_save_that_overlaps_another_fails_and_does_not_disturb_it()
+    {
+        var node = await StartWithWords();
+        var saved = await BackupFile.CreateAsync(File1, async file =>
+        {
+            var second = await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.SaveToFileAsync(node, File1, cancellationToken: Soon));
+            Assert.Contains("used by another process", second.Message);
+            await PaxosBackup.SaveAsync(node, file, ["a"], Soon);
+        }, Soon);
+        Assert.Equal(saved.Groups, (await PaxosBackup.InspectAsync(File1)).Groups);
+        Assert.False(File.Exists($"{File1}.part.lock"));
+    }
+
+    [Fact]
     public async Task A_failed_save_keeps_the_previous_file()
     {
         var node = await StartWithWords();
