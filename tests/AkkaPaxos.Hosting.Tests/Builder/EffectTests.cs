@@ -47,6 +47,8 @@ public sealed class EffectTests : BuilderTestBase
 
     public sealed class Printer(Paper paper) : IEffectHandler<Print>, IDisposable
     {
+        public bool StartedOnThreadPool { get; } = Thread.CurrentThread.IsThreadPoolThread;
+
         public bool IsDisposed { get; private set; }
 
         public Task<ICommand?> HandleAsync(Print effect, EffectContext context, CancellationToken cancellationToken)
@@ -90,6 +92,7 @@ public sealed class EffectTests : BuilderTestBase
         Assert.False(await outboxes[0].DiscardEffectAsync(failing));
         await TotalIs(hosts[1], 100);
 
+        Assert.DoesNotContain(_paper.Attempts, attempt => attempt.Printer.StartedOnThreadPool);
         Assert.Distinct(_paper.Attempts.Select(attempt => attempt.Printer));
         await Eventually.Holds(() => _paper.Attempts.All(attempt => attempt.Printer.IsDisposed));
     }

@@ -12,6 +12,8 @@ public sealed class EffectRunnerTests
 
     public sealed record Mailed(int Number) : ICommand;
 
+    public sealed record Unhandled : ICommand;
+
     private sealed class Customer : ReplicatedEntity
     {
         public Customer(List<int> answers, bool emits = true)
@@ -94,6 +96,15 @@ public sealed class EffectRunnerTests
         await PollAsync();
         Assert.Single(_attempts);
         Assert.Equal(new Calls.EffectTotals { Emitted = 1, FailedAnswers = 1 }, _group.Status.EffectTotals);
+    }
+
+    [Fact]
+    public async Task An_answer_without_a_handler_keeps_the_effect_for_a_corrected_release()
+    {
+        Emit("a", 1);
+        _handle = _ => Task.FromResult<ICommand?>(new Unhandled());
+        await PollAsync();
+        Assert.Contains(nameof(Unhandled), Assert.Single(await FailingAsync()).Error);
     }
 
     [Fact]

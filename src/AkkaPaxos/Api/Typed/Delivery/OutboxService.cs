@@ -7,6 +7,7 @@ namespace AkkaPaxos.Typed;
 internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly SemaphoreSlim HandlerThreads = new(256); // for the whole process
 
     private readonly WakeUp _messages = new();
     private readonly WakeUp _effects = new();
@@ -22,9 +23,23 @@ internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
         loops.Repeat(() => PollAsync(OutboxWork.Messages, _messages, courier.PollAsync));
         loops.Repeat(() => PollAsync(OutboxWork.Effects, _effects, () => runner.PollAsync(loops.Stopping)));
 
-        // A handler may block before its first await.
         Task<ICommand?> Handle(object effect, EffectContext context, CancellationToken cancellationToken) =>
-            Task.Run(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken);
+            StartOnOwnThreadAsync(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken).Unwrap();
+    }
+
+    // A handler may block before its first await. On the thread pool, a few of them would stall the whole node.
+    private static async Task<T> StartOnOwnThreadAsync<T>(Func<T> start, CancellationToken cancellationToken)
+    {
+        await HandlerThreads.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await Task.Factory.StartNew(start, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            HandlerThreads.Release();
+        }
     }
 
     // The subscription ends whenever the replica replaces its state.
