@@ -1,0 +1,37 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Tests;
+
+public sealed class MoverTests : ReplicaTestBase
+{
+    [Theory]
+    [InlineData(new[] { 1, 2, 4 }, "Promote 4, Remove 3")]
+    [InlineData(new[] { 1, 2, 4, 5, 6 }, "Promote 4")]
+    public void A_group_gives_up_a_voter_only_if_it_has_enough(int[] target, string expected)
+    {
+        var replica = StartReplica();
+        Lead(replica, 1);
+        var members = MemberChange.Apply(Membership.Latest,
+            [.. target.Skip(2).Select(id => new MemberChange(MemberChangeKind.Add, new(id), $"akka://n{id}"))], out _)!;
+        replica.Tell(new Decision(2, B(1), Value.Reconfiguration(members)), ActorRefs.NoSender);
+        var status = Sync(replica);
+        var record = new GroupRecord("a-1", "a")
+        {
+            Stage = GroupStage.Established,
+            Configuration = members.Version,
+            Target = [.. target.Select(id => new NodeId(id))],
+        };
+        var group = new PlacedGroup(record.Name, new GroupSet("a", 1, target.Length, "A", SetOrigin.Adopted));
+        group.OnDiskJudged(null, null);
+        group.Update(group.View with { Record = record }, isConfirmed: true);
+        var context = Node(1);
+
+        Sys.ActorOf(Props.Create(() => new Mover(context, group))).Tell(status, ActorRefs.NoSender);
+
+        var changes = Next<Reconfigure>(Peers.ReplicaProbe(1)).Changes;
+        Assert.Equal(expected, string.Join(", ", changes.Select(change => $"{change.Kind} {change.Node}")));
+    }
+}
