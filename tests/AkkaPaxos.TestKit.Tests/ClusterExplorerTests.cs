@@ -65,6 +65,15 @@ public sealed class ClusterExplorerTests
     }
 
     [Fact]
+    public void An_acceptor_that_stores_what_it_rejects_is_found()
+    {
+        var result = Explorer.Explore(Removal("mutant accepts-lower-ballot"), Settings);
+
+        Assert.StartsWith("A2: ", result.Violation);
+        Assert.Empty(ScenarioRun.Of(ScenarioFile.Parse("counterexample.scenario", result.Counterexample!)).Problems);
+    }
+
+    [Fact]
     public void Time_that_is_over_is_told()
     {
         var result = Explorer.Explore(Removal(), Settings with { Time = TimeSpan.Zero });

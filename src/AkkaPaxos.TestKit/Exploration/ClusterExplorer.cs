@@ -159,9 +159,11 @@ internal sealed class ClusterExplorer
             foreach (var message in _steps.Tables[role][state[role]].Sent)
             {
                 var to = _steps.ReceiverOf(message);
-                if (to < 0 || _past.Contains(message)
-                    || to % ClusterSteps.RolesOfNode == ClusterSteps.Acceptor || _messages[message].IsForChild) continue;
-                if (!IsIdle(_steps.Tables[to].Deliver(state[to], message), state[to])) Step(number, state, [message]);
+                if (to < 0 || _past.Contains(message) || _messages[message].IsForChild) continue;
+                var step = _steps.Tables[to].Deliver(state[to], message);
+                // Asking an acceptor at the last moment is sound only if no request makes it fail or break its promise.
+                if (to % ClusterSteps.RolesOfNode == ClusterSteps.Acceptor ? step.Violation is not null : !IsIdle(step, state[to]))
+                    Step(number, state, [message]);
             }
         for (var i = 0; i < _requests.Count; i++)
             if ((state[RequestsAt] & (1 << i)) != 0) Step(number, With(state, RequestsAt, -(1 << i)), [_requests[i]]);
