@@ -66,7 +66,7 @@ internal static class Program
         ConfigurationException or HoconFileException or JitBuild.JitRequiredException => new(e.Message, NodeCommand.CannotStart),
         IOException or HttpRequestException or SocketException or TimeoutException or UnauthorizedAccessException
             or InvalidOperationException or KvException or PaxosException or Akka.Actor.AskTimeoutException => new(e.Message),
-        AggregateException { InnerExceptions: [var only] } when Expected(only) is { } failure => failure,
+        AggregateException { InnerExceptions: [var first, ..] all } when all.All(inner => Expected(inner) is not null) => Expected(first),
         OutOfMemoryException => new("out of memory: run the command with as much memory as a node needs for this data"),
         _ when e.GetBaseException() is DllNotFoundException missing => new(
             "a native library cannot be loaded; if the single-file program unpacked it on a noexec mount, set "

@@ -45,4 +45,31 @@ public sealed class ExperimentKeysTests : IDisposable
 
         static double Messages(Experiment variant) => VirtualLoad.Of(3, variant, 1, reads: true, null, 0, 1).Messages;
     }
+
+    [Theory]
+    [InlineData("akkapaxos.window = 0", "akkapaxos.window: expected")]
+    [InlineData("include \"nosuch.conf\"", "requires every file that it includes")]
+    [InlineData("experiment.nodes = 100000", "expected at most 1000")]
+    [InlineData("akkapaxos.quorums = \"flexible(1, 1)\"", "must add up to more than 3")]
+    [InlineData("experiment.quorums { 3 = \"flexible(1, 1)\" }", "must add up to more than 3")]
+    public async Task Invalid_setting_exits_with_2(string setting, string message)
+    {
+        var (code, _, error) = await Tool.Run(WriteConf(setting), "--check", "--runs", "2");
+        Assert.Equal(2, code);
+        Assert.Contains(message, error);
+    }
+
+    [Fact]
+    public void Errors_of_parallel_runs_are_reported_as_one_unless_any_is_a_bug()
+    {
+        var invalid = new ConfigurationException("invalid");
+        Assert.Equal(2, Cli.Program.Expected(new AggregateException(invalid, invalid))!.ExitCode);
+        Assert.Null(Cli.Program.Expected(new AggregateException(invalid, new InvalidCastException())));
+    }
+
+    private string WriteConf(string setting)
+    {
+        File.WriteAllText($"{_folder}/a.conf", $"experiment {{ paper = none, about = a, nodes = 3, invariants = all }}\n{setting}");
+        return $"{_folder}/a.conf";
+    }
 }

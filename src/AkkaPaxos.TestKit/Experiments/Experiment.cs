@@ -19,6 +19,8 @@ namespace AkkaPaxos.TestKit.Experiments;
 /// </summary>
 public sealed partial class Experiment
 {
+    private const int MaxNodes = 1000;
+
     private static readonly string[] StandardRoles = [.. RoleRegistry.StandardNames, "proposer", "learner", "client"];
 
     private static readonly string[] Keys =
@@ -42,6 +44,7 @@ public sealed partial class Experiment
         foreach (var key in (string[])["paper", "about", "nodes", "invariants"])
             if (!_about.HasPath(key)) throw Invalid($"experiment.{key} is missing");
         Nodes = Number("nodes", 0, min: 1);
+        if (Nodes > MaxNodes) throw Invalid($"experiment.nodes: expected at most {MaxNodes}, found {Nodes}");
         ExplorationSettings = new ExplorationSettings
         {
             Drops = Number("explore.drops", 1),
@@ -153,15 +156,20 @@ public sealed partial class Experiment
     public static Experiment LoadEmbedded(Assembly assembly, string name) => new(ExperimentFiles.Embedded(assembly, name));
 
     /// <summary>Returns its quorums for a cluster size; null if it does not support that size.</summary>
-    public QuorumSystem? QuorumsOf(int nodes) =>
-        _quorumsBySize.TryGetValue(nodes, out var listed) ? listed
-        : (_quorumsBySize.Count == 0 || nodes == Nodes)
-            && _quorums.Against([.. Enumerable.Range(1, nodes).Select(id => new NodeId(id))]) is null ? _quorums : null;
+    /// <exception cref="ConfigurationException">The entry of <c>experiment.quorums</c> is invalid for that size.</exception>
+    public QuorumSystem? QuorumsOf(int nodes)
+    {
+        if (_quorumsBySize.TryGetValue(nodes, out var listed))
+            return WhyInvalid(listed, nodes) is { } why ? throw Invalid($"experiment.quorums.{nodes}: {why}") : listed;
+        return UsesDefaultQuorums(nodes) && WhyInvalid(_quorums, nodes) is null ? _quorums : null;
+    }
 
     /// <summary>Returns its quorums for a cluster size.</summary>
     /// <exception cref="ArgumentException">It does not support that size.</exception>
     public QuorumSystem RequireQuorums(int nodes) =>
-        QuorumsOf(nodes) ?? throw new ArgumentException($"{Name} has no quorums for {nodes} nodes: add them to experiment.quorums");
+        QuorumsOf(nodes) ?? throw new ArgumentException($"{Name} has no quorums for {nodes} nodes: "
+            + (UsesDefaultQuorums(nodes) ? $"{WhyInvalid(_quorums, nodes)}; change akkapaxos.quorums, or " : "")
+            + "add them to experiment.quorums");
 
     /// <summary>Returns the settings of real nodes, as <c>key=value</c>. The nodes must also load <see cref="Assemblies"/>.</summary>
     /// <exception cref="ArgumentException">It does not support that cluster size.</exception>
@@ -193,6 +201,11 @@ public sealed partial class Experiment
     public override string ToString() => Name;
 
     private ConfigurationException Invalid(string problem) => new($"{_file}: {problem}");
+
+    private bool UsesDefaultQuorums(int nodes) => _quorumsBySize.Count == 0 || nodes == Nodes;
+
+    private static string? WhyInvalid(QuorumSystem quorums, int nodes) =>
+        quorums.Against([.. Enumerable.Range(1, nodes).Select(id => new NodeId(id))]);
 
     private void RequireKnown(string section, IEnumerable<string> keys, string[] known)
     {

@@ -24,10 +24,13 @@ internal sealed record ExperimentFiles(string Conf, Config Config, ExperimentSce
 
     public static ExperimentFiles OnDisk(string conf)
     {
-        var config = HoconFile.Load(conf, []).Config;
+        var loaded = HoconFile.Load(conf, []);
+        // Without the included settings, plain Paxos would be checked under the variant's name.
+        if (loaded.Warnings.FirstOrDefault() is { } skipped)
+            throw new HoconFileException($"{skipped}; an experiment requires every file that it includes");
         var folder = Path.GetDirectoryName(conf) ?? "";
         var confs = FilesIn(folder, "*.conf").ToList();
-        return new(conf, config, Read(folder), Read(Path.Combine(folder, ExplorationsFolder)));
+        return new(conf, loaded.Config, Read(folder), Read(Path.Combine(folder, ExplorationsFolder)));
 
         ExperimentScenario[] Read(string from) =>
             [.. Own(conf, confs, FilesIn(from, "*.scenario")).Select(file => new ExperimentScenario(file, File.ReadAllText(file)))];

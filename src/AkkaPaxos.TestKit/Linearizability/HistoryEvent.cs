@@ -29,6 +29,9 @@ internal enum HistoryEventType
 internal sealed record HistoryEvent(
     int Line, string Process, HistoryEventType Type, string Function, string? Key, HistoryValue? Value, bool HasError)
 {
+    /// <summary>Whether the event is a map without the key :value, as opposed to one whose value is nil.</summary>
+    public bool LacksValueKey { get; private init; }
+
     /// <summary>The event that a map describes; null: it belongs to no client, like those of Jepsen's nemesis.</summary>
     /// <exception cref="HistoryFormatException">The map describes no event.</exception>
     public static HistoryEvent? Of(HistoryMap map, int line)
@@ -40,7 +43,10 @@ internal sealed record HistoryEvent(
         var isError = type is HistoryEventType.Fail or HistoryEventType.Info && (value is HistoryAtom or HistoryText);
         return new HistoryEvent(line, process, type, Name(map["f"]) ?? throw new HistoryFormatException(line, "missing :f"),
             Name(map["key"]), value,
-            isError || (map["error"] ?? map["exception"]) is not null);
+            isError || (map["error"] ?? map["exception"]) is not null)
+        {
+            LacksValueKey = value is null && !map.Entries.Any(e => e.Key == "value"),
+        };
     }
 
     /// <summary>
@@ -50,7 +56,7 @@ internal sealed record HistoryEvent(
     public static HistoryEvent? Of(HistoryList tuple, int line)
     {
         string[] names = ["process", "type", "f", "value", "error"];
-        return Of(new HistoryMap([.. names.Zip(tuple.Items, KeyValuePair.Create)]), line);
+        return Of(new HistoryMap([.. names.Zip(tuple.Items.Append(null), KeyValuePair.Create)]), line); // an omitted value is nil
     }
 
     /// <summary>The type that a name without its colon stands for.</summary>
@@ -84,13 +90,13 @@ internal abstract record HistoryValue
     /// <summary>The content of a string, and any other value as it is written; null for nil.</summary>
     public static string? Content(HistoryValue? value) => value switch { null => null, HistoryText text => text.Value, _ => Text(value) };
 
-    /// <summary>A value as EDN, for people to read.</summary>
+    /// <summary>A value as EDN, to display and to compare. The entries of a map are sorted.</summary>
     public static string Text(HistoryValue? value) => value switch
     {
         HistoryText text => $"\"{text.Value}\"",
         HistoryAtom atom => atom.Value,
         HistoryList list => $"[{string.Join(' ', list.Items.Select(Text))}]",
-        HistoryMap map => $"{{{string.Join(", ", map.Entries.Select(e => $":{e.Key} {Text(e.Value)}"))}}}",
+        HistoryMap map => $"{{{string.Join(", ", map.Entries.Select(e => $":{e.Key} {Text(e.Value)}").Order(StringComparer.Ordinal))}}}",
         _ => "nil",
     };
 }

@@ -32,6 +32,7 @@ internal static partial class HistoryFile
         private bool _isLog;
         private bool _isAfterCore; // the last unindented line is from the logger jepsen.core
         private bool _isInReport; // that line, or an indented one after it, has opened a map
+        private string? _heading; // the previous line, if it is from the logger jepsen.core
         private bool _inAll; // whether the reader is in the vector or array around all events
         private int _allFrom; // the line in which that begins
 
@@ -46,8 +47,9 @@ internal static partial class HistoryFile
                 if (events.Count > 0 && line.Contains("jepsen.core") && line.Contains("Running test"))
                     throw new HistoryFormatException(Line, "a second test starts here; check each test in a file of its own");
                 if (TrySkipReport(line)) Skipped++;
-                else if (!_inAll && EdnGrammar.UsualMap(line.Trim()) is { } map) Add(HistoryEvent.Of(map, Line));
+                else if (!_inAll && _heading is null && EdnGrammar.UsualMap(line.Trim()) is { } map) Add(HistoryEvent.Of(map, Line));
                 else Read(line);
+                if (!string.IsNullOrWhiteSpace(line)) _heading = _isLog && _isAfterCore && !_inAll ? line : null;
             }
             if (_inAll) throw new HistoryFormatException(_allFrom, "the vector or array that starts here is not closed");
         }
@@ -141,7 +143,9 @@ internal static partial class HistoryFile
                 value.Append(line, at, (end < 0 ? line.Length : end) - at);
                 if (end >= 0)
                 {
-                    AddValue(value.ToString(), begins);
+                    if (from == 0 && _heading is not null && JepsenReport.IsReport(_heading, value.ToString()))
+                        Skipped += Line - begins + 1;
+                    else AddValue(value.ToString(), begins);
                     return end;
                 }
                 value.Append('\n');

@@ -82,6 +82,7 @@ internal sealed class RegisterForm(bool hasCompareAndSet) : HistoryForm<Register
         switch (invocation.Function)
         {
             case "read": return new RegisterRead(name);
+            case "write" when invocation.LacksValueKey: throw Wrong(invocation, ":write has no :value; to write nil, use :value nil");
             case "write": return new RegisterWrite(Text(invocation.Value), name);
             case "cas" when hasCompareAndSet:
                 var (expected, value) = Pair(invocation);

@@ -342,4 +342,31 @@ public class HistoryFileTests
         static string? Read(string value) =>
             HistoryValue.Text(HistoryFile.Read(new StringReader($"[0 :invoke :write {value}]")).Events[0].Value);
     }
+
+    [Theory]
+    [InlineData("{:concurrency 5}", 1)]
+    [InlineData("{:db\n #object[a$b 0x1 \"}\"]\n :generator ({:type :invoke, :f :read})}", 1)]
+    [InlineData("{:index 0,\n :process 1, :type :invoke, :f :read}", 2)]
+    public void Unindented_test_and_result_maps_are_skipped_but_events_are_not(string map, int events)
+    {
+        var log = $"INFO jepsen.core: Running test:\n{map}\n0 :invoke :read nil\n"
+            + "INFO jepsen.core: Analysis complete\n{:op\n {:process 0, :type :ok, :f :read},\n :valid? false}";
+        Assert.Equal(events, HistoryFile.Read(new StringReader(log)).Events.Count);
+    }
+
+    [Theory]
+    [InlineData("{:a [\n0 :invoke :read nil\n ]}")]
+    [InlineData("{:concurrency 5")]
+    [InlineData("{:proces 0, :type :invoke, :f :read}")]
+    [InlineData("{:process 0, :type :invoke, :f :write, :val 1}")]
+    public void Damaged_test_map_or_misspelled_key_is_refused(string map) => Assert.Equal(2, Assert.Throws<HistoryFormatException>(
+        () => Check("register", "INFO jepsen.core: Running test:", map, "1 :invoke :read nil")).Line);
+
+    [Theory]
+    [InlineData("{:process 0, :type :invoke, :f :write, :value nil}", "nil")]
+    [InlineData("[0 :invoke :write]", "nil")]
+    [InlineData("[0 :invoke :write {:a 1 :b {:c 2 :d 3}}]", "{:b {:d 3 :c 2} :a 1}")]
+    [InlineData("""[0,"invoke","write",{"b":2,"a":1}]""", "{:a 1 :b 2}")]
+    public void Nil_and_maps_in_any_key_order_are_read_back(string write, string read) =>
+        Assert.Equal(Verdict.Ok, Check("register", write, "[0 :ok :write]", "[0 :invoke :read nil]", $"[0 :ok :read {read}]").Verdict);
 }

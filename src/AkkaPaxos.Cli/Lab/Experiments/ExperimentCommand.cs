@@ -29,15 +29,18 @@ internal sealed class ExperimentCommand(ExperimentOptions options, ParseResult p
                 options.Validate(parsed);
                 return await new ExperimentCommand(options, parsed, terminal).RunAsync(cancel);
             }
-            catch (Exception e) when (e.GetBaseException() is ArgumentException or IOException or TimeoutException
+            catch (Exception e) when (CauseOf(e) is ArgumentException or IOException or TimeoutException
                 or InvalidOperationException or HttpRequestException or TypeLoadException or ScenarioException)
             {
                 // Exit code 1 is reserved for a failed check.
-                throw new CliException((e is AggregateException ? e.GetBaseException() : e).Message, 2);
+                throw new CliException((e is AggregateException ? CauseOf(e) : e).Message, 2);
             }
         });
         return command;
     }
+
+    // Parallel runs each report the same mistake, and GetBaseException stops at an aggregate of several.
+    private static Exception CauseOf(Exception e) => e.InnerException is { } inner ? CauseOf(inner) : e;
 
     private async Task<int> RunAsync(CancellationToken cancel)
     {
