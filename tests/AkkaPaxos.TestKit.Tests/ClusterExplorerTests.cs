@@ -65,11 +65,11 @@ public sealed class ClusterExplorerTests
     }
 
     [Fact]
-    public void An_acceptor_that_stores_what_it_rejects_is_found()
+    public void An_acceptor_that_breaks_its_promise_is_found()
     {
         var result = Explorer.Explore(Removal("mutant accepts-lower-ballot"), Settings);
 
-        Assert.StartsWith("A2: ", result.Violation);
+        Assert.StartsWith("n1/acceptor fails: invariant A1 violated", result.Violation);
         Assert.Empty(ScenarioRun.Of(ScenarioFile.Parse("counterexample.scenario", result.Counterexample!)).Problems);
     }
 

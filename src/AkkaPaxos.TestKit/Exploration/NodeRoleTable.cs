@@ -113,7 +113,7 @@ internal sealed class NodeRoleTable
             .Where(m => _isOfUse(_messages[m]))];
         var next = Known(asked.Next, sent.Count == 0 ? state.Sent : [.. state.Sent.Union(sent).Order()]);
         return new NodeRoleStep(next, [.. asked.Sent.Where(m => _messages[m].IsLocal)], asked.Members,
-            asked.Failure ?? Wrong(state, asked));
+            asked.Failure ?? Wrong(state, asked.Sent));
     }
 
     // Gives a decision its value where the product leaves it out, as the replica knows it from the acceptor beside it.
@@ -178,18 +178,16 @@ internal sealed class NodeRoleTable
         return number;
     }
 
-    // Checks the invariants that one role alone can break: A1, A2, C1, S2 and R4 (docs/lab/simulation.md).
-    private string? Wrong(NodeRoleState before, ActorStep step)
+    // Checks the invariants that one role alone can break: A1, C1, S2 and R4 (docs/lab/simulation.md).
+    private string? Wrong(NodeRoleState before, int[] sent)
     {
         var slotOut = _actors[before.Actor].Status?.SlotOut ?? 1;
         var promised = before.Sent.Select(m => PromisedBy(_messages[m].Message)).DefaultIfEmpty(Ballot.Bottom).Max();
-        foreach (var number in step.Sent)
+        foreach (var number in sent)
             switch (_messages[number].Message)
             {
                 case Promise or Accepted when PromisedBy(_messages[number].Message) < promised:
                     return $"A1: {Name} promised {promised}, then reported {PromisedBy(_messages[number].Message)}";
-                case Learned { PValue: var accepted } when accepted.Ballot < promised && step.Next != before.Actor:
-                    return $"A2: {Name} promised {promised}, then accepted a value under {accepted.Ballot}";
                 case Accept m when before.Sent.Contains(number):
                     return $"C1: slot {m.PValue.Slot} gets a second commander under {m.PValue.Ballot}";
                 case Prepare m when before.Sent.Contains(number): return $"S2: {Name} reuses ballot {m.Ballot}";

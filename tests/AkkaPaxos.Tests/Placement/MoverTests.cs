@@ -28,10 +28,12 @@ public sealed class MoverTests : ReplicaTestBase
         group.OnDiskJudged(null, null);
         group.Update(group.View with { Record = record }, isConfirmed: true);
         var context = Node(1);
+        var asked = CreateTestProbe();
+        Peers.Put("replica", 1, asked.Ref);
 
         Sys.ActorOf(Props.Create(() => new Mover(context, group))).Tell(status, ActorRefs.NoSender);
 
-        var changes = Next<Reconfigure>(Peers.ReplicaProbe(1)).Changes;
+        var changes = Next<Reconfigure>(asked).Changes;
         Assert.Equal(expected, string.Join(", ", changes.Select(change => $"{change.Kind} {change.Node}")));
     }
 }
