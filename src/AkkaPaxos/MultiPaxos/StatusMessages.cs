@@ -45,6 +45,9 @@ public sealed record ReplicaStatus(
     /// <summary>Whether the application keeps its state in files of its own.</summary>
     internal bool HasFiles { get; init; }
 
+    /// <inheritdoc cref="StateMachine.IHostsEntities.GroupCount"/>
+    internal int EntityGroups { get; init; }
+
     /// <summary>Whether it may still get decisions from its own node's journal.</summary>
     internal bool IsRecalling { get; init; }
 

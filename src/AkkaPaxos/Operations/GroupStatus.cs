@@ -30,6 +30,7 @@ internal static class GroupStatus
         var problem = !group.IsHeld ? "this node does not hold the group"
             : roles is null ? "the node does not answer"
             : roles.Problem
+                ?? group.WhyEntitiesAreMissing(replica)
                 ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && settings.Roles.Contains("replica") ? "the replica does not answer"
                     : WhyUnled(settings, replica, reachable));
@@ -79,6 +80,13 @@ internal static class GroupStatus
                 || (replica is null && roles?.Roles.Any(r => r is { Name: "replica", IsRunning: true }) == true),
         };
     }
+
+    /// <summary>Null unless the group's entities are spread over more groups than this node is configured with.</summary>
+    public static string? WhyEntitiesAreMissing(this GroupRuntime group, ReplicaStatus? replica) =>
+        group.Settings.PartOf is { } set && replica is { EntityGroups: > 1 and var count }
+        && group.Node.Settings.Groups.Count(other => other.PartOf == set) is var configured && configured < count
+            ? $"the entities of {set} are spread over {count} groups, but this node has {configured}: restart it with {count} groups"
+            : null;
 
     // A leader believes that it leads until it is preempted, so the node also checks that a quorum is reachable. A node without a replica
     // still votes, and needs to know neither slots nor the leader.

@@ -45,7 +45,7 @@ public interface IEntity
 /// </para>
 /// </remarks>
 /// <typeparam name="T">The entity.</typeparam>
-public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, new()
+public abstract class EntityStateMachine<T> : IStateMachine, IHostsEntities where T : IEntity, new()
 {
     // So many entities, or bytes of them, are kept as objects; to make one of its bytes again takes some microseconds.
     private const int MostAwake = 10_000;
@@ -72,6 +72,8 @@ public abstract class EntityStateMachine<T> : IStateMachine where T : IEntity, n
 
     /// <inheritdoc/>
     public ulong Checksum => unchecked(_sum.Digest + (ulong)_groups);
+
+    int IHostsEntities.GroupCount => _groups;
 
     /// <summary>What the state machine knows beside the entities' states. It is set when other states take their place.</summary>
     private protected Proto.EntityTotals Totals
@@ -271,4 +273,11 @@ internal sealed class EntitiesInMemory : IEntityStates
     }
 
     public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => _states.ToImmutable();
+}
+
+/// <summary>A state machine that may have one share of a set of entities.</summary>
+internal interface IHostsEntities
+{
+    /// <summary>The number of groups that the entities are spread over; 0 until the first command fixes it.</summary>
+    int GroupCount { get; }
 }

@@ -89,6 +89,9 @@ public class ReplicatedState
     /// <summary>Whether the application keeps its state in files of its own.</summary>
     internal bool HasFiles => _files is not null;
 
+    /// <inheritdoc cref="IHostsEntities.GroupCount"/>
+    internal int EntityGroups => (_application as IHostsEntities)?.GroupCount ?? 0;
+
     /// <summary>The checksum of application, sessions and configurations together, which is equal for equal states (R3).</summary>
     public ulong Checksum => ChecksumWith(_application.Checksum);
 

@@ -85,6 +85,9 @@ public sealed class EntityTests : IDisposable
                 () => PaxosEntities.Get(other, "accounts").Submit("alice", Bytes("1"), patience.Token))).Message);
         Assert.Equal("akkapaxos.groups.orders.count is not set: specify the number of groups for the entities",
             Assert.ThrowsAny<ConfigurationException>(() => PaxosEntities.Get(other, "orders")).Message);
+        const string Missing = "spread over 3 groups, but this node has 2";
+        Assert.Contains(Missing, (await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.SaveAsync(other, Stream.Null))).Message);
+        await Paxos.Get(other, "accounts-1").Until(status => status.NotReady?.Contains(Missing) == true);
         await other.Terminate();
     }
 

@@ -14,7 +14,7 @@ namespace AkkaPaxos;
 /// and randomness from the <see cref="CommandContext"/>. A command that throws is rolled back. Handlers run with the invariant culture.
 /// </remarks>
 public abstract class ReplicatedStateMachine
-    : IVersionedStateMachine, IHasContract, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots, IExchangesMessages
+    : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots, IExchangesMessages
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -121,6 +121,8 @@ public abstract class ReplicatedStateMachine
     int IVersionedStateMachine.Version => Contract.Version;
 
     ulong IStateMachine.Checksum => Store.Checksum;
+
+    int IHostsEntities.GroupCount => Store.Groups;
 
     IEnumerable<string> IExchangesMessages.Receivers => Contract.Outbox.Messages.Select(message => message.ReceiverName);
 

@@ -15,6 +15,7 @@ internal sealed class ReplicaMonitor(
         Epoch = log.State.Epoch,
         Time = log.State.Time,
         HasFiles = log.State.HasFiles,
+        EntityGroups = log.State.EntityGroups,
         IsRecalling = isReplaying,
         Digest = log.Checksum.Digest,
         Doubt = log.Doubt,

@@ -31,6 +31,8 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
                 if (answer?.Results[0].Status == QueryStatus.Ok) return replica;
             }
         }).ConfigureAwait(false);
+        if (group.WhyEntitiesAreMissing(await group.AskReplica(cancellationToken).ConfigureAwait(false)) is { } missing)
+            throw Failure(missing);
     }
 
     public async Task FreezeAsync()
