@@ -93,6 +93,8 @@ public sealed class ApplicationSimulatorTests
 
         public ILoggingAdapter Log => host.Log;
 
+        public string TargetOf(string receiver) => host.TargetOf(receiver);
+
         public Task<int> CountGroupsAsync(string receiver) => host.CountGroupsAsync(receiver);
 
         public async Task<Reply> SubmitAsync(Call call, ChannelId? to)

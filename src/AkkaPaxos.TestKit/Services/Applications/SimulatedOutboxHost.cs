@@ -29,5 +29,7 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
     public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal) =>
         (await send(own, new() { OutboxQuery = query }, isLocal ? CallKind.SerializableRead : CallKind.Read).ConfigureAwait(false)).Outbox;
 
+    public string TargetOf(string receiver) => receiver;
+
     public Task<int> CountGroupsAsync(string receiver) => Task.FromResult(groups.First(group => group.Contract.Name == receiver).Count);
 }

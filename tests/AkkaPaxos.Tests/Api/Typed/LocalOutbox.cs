@@ -20,7 +20,7 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public long Backlog => Status.Batches.Sum(batch => batch.State.Sent - batch.State.Settled);
 
-    public string Group => name;
+    public string Group { get; set; } = name;
 
     public Waiter Waiter => this;
 
@@ -28,7 +28,7 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     DateTimeOffset IOutboxHost.Now => Driver.At.Time;
 
-    public ILoggingAdapter Log => NoLogger.Instance;
+    public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
 
     public CancellationTokenSource LastTimeout { get; private set; } = new();
 
@@ -45,6 +45,8 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public Task<Calls.OutboxView> QueryAsync(Calls.OutboxQuery query, bool isLocal) =>
         Task.FromResult(Driver.Parse(Driver.Raw.Query(new Calls.Call { OutboxQuery = query }.ToByteArray(), Driver.At)).Outbox);
+
+    public string TargetOf(string receiver) => GroupsOf(receiver)[0].Group;
 
     public Task<int> CountGroupsAsync(string receiver) =>
         Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));

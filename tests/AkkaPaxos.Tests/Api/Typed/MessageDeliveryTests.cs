@@ -1,3 +1,4 @@
+using Akka.Event;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.Typed;
 using Google.Protobuf;
@@ -35,6 +36,21 @@ public sealed class MessageDeliveryTests
         }
 
         public int Echoes { get; private set; }
+    }
+
+    private sealed class CountingLog() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
+    {
+        public int Lines { get; private set; }
+
+        public override bool IsDebugEnabled => false;
+
+        public override bool IsInfoEnabled => false;
+
+        public override bool IsWarningEnabled => false;
+
+        public override bool IsErrorEnabled => true;
+
+        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) => Lines++;
     }
 
     private readonly List<LocalOutbox> _service = [];
@@ -94,6 +110,31 @@ public sealed class MessageDeliveryTests
         await _sender.DeliverAsync();
         Assert.Equal([2], _received);
         Assert.Equal((0, 1), (_sender.Backlog, _sender.Status.MessageTotals.Failed));
+    }
+
+    [Fact]
+    public async Task Messages_wait_while_their_receiver_runs_under_another_name()
+    {
+        Send(1);
+        await _sender.DeliverAsync();
+        Send(2);
+        var name = _box.Group;
+        _box.Group = "typo";
+        await _sender.DeliverAsync();
+        Assert.Equal([1], _received);
+        _box.Group = name;
+        await _sender.DeliverAsync();
+        Assert.Equal([1, 2], _received);
+    }
+
+    [Fact]
+    public async Task Many_failures_are_all_counted_and_only_the_first_are_logged()
+    {
+        var log = new CountingLog();
+        _sender.Log = log;
+        for (var i = 0; i < 150; i++) Run(context => context.Send<Box>("a", new Note(-1)));
+        await _sender.DeliverAsync();
+        Assert.Equal((150, 101), (_sender.Status.MessageTotals.Failed, log.Lines));
     }
 
     [Fact]

@@ -15,6 +15,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
+    private readonly FailureLog _failures = new(host);
     private readonly List<ChannelId> _busy = [];
     private readonly Dictionary<ChannelId, TimeSpan> _stalledSince = [];
     private readonly ConcurrentQueue<(ChannelId Channel, Settlement? Settlement, string? Problem)> _finished = [];
@@ -67,12 +68,17 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     {
         var groups = await host.CountGroupsAsync(receiver).ConfigureAwait(false);
         var route = new Route { Receiver = receiver, Groups = groups, Source = $"{host.Group}@{host.Now.ToUnixTimeMilliseconds():x}" };
+        route.Target = host.TargetOf(receiver);
         await host.ChangeAsync(new() { Route = route }).ConfigureAwait(false);
     }
 
     // The session puts concurrent calls into one request, and usually into one slot. Those that overtake others are refused and sent again.
     private async Task<Settlement> DeliverAsync(Batch batch, int count)
     {
+        // Groups with another name are new and empty, so their messages would be lost when the name is corrected.
+        if (batch.Route.Target.Length > 0 && host.TargetOf(batch.Channel.Receiver) is var target && target != batch.Route.Target)
+            throw new CommandRefusedException($"its data is stored as {batch.Route.Target}, but this node runs it as {target}; "
+                + "restore the former name");
         // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
         if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
             throw new CommandRefusedException(WhyNotTaken(new Reply { Groups = groups }, batch));
@@ -97,7 +103,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
             if (reply.Receipt == Receipt.Done) continue;
             settlement.Failed.Add(settlement.Through.Sequence);
             if (message.OnFailure is not null) compensations.Add(CompensateAsync(message, settlement.Through));
-            else if (!message.IsCompensated) host.LogFailure(Describe(message, batch.Channel), message.Sender, reply);
+            else if (!message.IsCompensated) _failures.Write(Describe(message, batch.Channel), message.Sender, reply);
         }
         await Task.WhenAll(compensations).ConfigureAwait(false);
         return settlement;
@@ -107,7 +113,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     {
         var call = new Call(message.OnFailure) { FailureOf = id, Hops = message.Call.Hops, TraceParent = message.Call.TraceParent };
         if (await host.ExecuteAsync("onFailure", call).ConfigureAwait(false) is { Receipt: Receipt.Failed } reply)
-            host.LogFailure($"onFailure command {call.Name} for {Describe(message, id.Channel)}", message.Sender, reply);
+            _failures.Write($"onFailure command {call.Name} for {Describe(message, id.Channel)}", message.Sender, reply);
     }
 
     // A backup may have died, or the state may be the backup's own.

@@ -20,6 +20,7 @@ internal sealed class EffectRunner(
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
 
+    private readonly FailureLog _failures = new(host);
     private readonly List<StoredEffect> _running = [];
     private readonly ConcurrentQueue<long> _finished = [];
 
@@ -122,7 +123,7 @@ internal sealed class EffectRunner(
         (call.AnswerTo, call.Version, call.TraceParent) = (effect.Sequence, version, traceParent);
         var reply = await host.ExecuteAsync("answer", call).ConfigureAwait(false);
         if (reply.Receipt == Receipt.NotTaken) throw Replies.ExceptionOf(reply);
-        if (reply.Receipt == Receipt.Failed) host.LogFailure($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply);
+        if (reply.Receipt == Receipt.Failed) _failures.Write($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply);
     }
 
     private async Task PostponeAsync(StoredEffect effect, Exception failure)

@@ -28,6 +28,9 @@ internal interface IOutboxHost
 
     /// <summary>The number of groups that a class's entities are spread over; 0 if it has no entities.</summary>
     Task<int> CountGroupsAsync(string receiver);
+
+    /// <summary>The name of a class's group or set of groups; empty for this group's own, which a restore may rename.</summary>
+    string TargetOf(string receiver);
 }
 
 internal static class OutboxHosts
@@ -55,12 +58,6 @@ internal static class OutboxHosts
     public static Activity? StartSpan(string kind, string name, string entity, string traceParent) =>
         Spans.Source.HasListeners() && ActivityContext.TryParse(traceParent, null, isRemote: true, out var parent)
             ? Spans.Source.StartActivity($"{kind} {name}", ActivityKind.Consumer, parent)?.SetTag("akkapaxos.entity", entity) : null;
-
-    /// <summary>Logs a call that has failed permanently.</summary>
-    public static void LogFailure(this IOutboxHost host, string what, string entity, Reply reply) =>
-        host.Log.Error(reply.Status == Status.Threw ? Replies.ExceptionOf(reply) : null, "{0}",
-            $"{host.Describe(what, entity)} failed and had no effect{(reply.Message.Length > 0 ? ": " : "")}{reply.Message}"
-                .ReplaceLineEndings(" "));
 
     public static string Describe(this IOutboxHost host, string what, string entity) =>
         $"in group {host.Group}, {what}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")}";

@@ -39,6 +39,10 @@ internal sealed class NodeOutboxHost(
         : entities.AgreedCount > 0 ? await entities.CountAsync(stopping).ConfigureAwait(false)
         : await WithDeadlineAsync(first, deadline => entities.CountAsync(deadline).AsTask()).ConfigureAwait(false);
 
+    public string TargetOf(string receiver) => NameOf(Find(receiver).First) is var name && name == NameOf(group) ? "" : name;
+
+    private static string NameOf(Paxos paxos) => paxos.Settings.PartOf ?? paxos.Settings.Group;
+
     private Paxos GroupOf(ChannelId channel)
     {
         var (first, entities) = Find(channel.Receiver);
