@@ -14,7 +14,8 @@ namespace AkkaPaxos;
 /// and randomness from the <see cref="CommandContext"/>. A command that throws is rolled back. Handlers run with the invariant culture.
 /// </remarks>
 public abstract class ReplicatedStateMachine
-    : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots, IExchangesMessages
+    : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
+        IExchangesMessages
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
