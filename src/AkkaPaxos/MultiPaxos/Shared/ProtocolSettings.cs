@@ -44,6 +44,7 @@ public sealed record ProtocolSettings
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
         VerifyReplay = section.Switch("verify-replay");
         VerifyValues = section.Switch("verify-values");
+        AllowRenamedReceivers = section.Switch("allow-renamed-receivers");
         StopAt = StopPoint.Read(section);
         Sessions = section.Whole("sessions");
         Trace = section.Whole("trace-slots", min: 0) > 0;
@@ -142,6 +143,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Whether the typed calls and upgrades that this node submits fail if a value would not read back as written.</summary>
     internal bool VerifyValues { get; init; }
+
+    /// <summary>Whether messages follow a receiver whose groups have another name than before.</summary>
+    internal bool AllowRenamedReceivers { get; init; }
 
     /// <summary>The operations that a replica must not start.</summary>
     internal IReadOnlyList<StopPoint> StopAt { get; init; }

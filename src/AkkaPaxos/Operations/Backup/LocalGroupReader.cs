@@ -28,11 +28,10 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
                 group.ThrowIfStopped();
                 var replica = group.Replica;
                 var answer = await group.Ask<QueryResponse>(replica, probe, deadline).ConfigureAwait(false);
-                if (answer?.Results[0].Status == QueryStatus.Ok) return replica;
+                if (answer?.Results[0].Status == QueryStatus.Ok && await group.AskReplica(deadline).ConfigureAwait(false) is { } status)
+                    return group.WhyEntitiesAreMissing(status) is { } missing ? throw Failure(missing) : replica;
             }
         }).ConfigureAwait(false);
-        if (group.WhyEntitiesAreMissing(await group.AskReplica(cancellationToken).ConfigureAwait(false)) is { } missing)
-            throw Failure(missing);
     }
 
     public async Task FreezeAsync()

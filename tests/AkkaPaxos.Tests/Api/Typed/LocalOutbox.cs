@@ -52,9 +52,9 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
         Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));
 
     /// <summary>Runs a new courier, as after a failover.</summary>
-    public async Task DeliverAsync(int polls = 6)
+    public async Task DeliverAsync(int polls = 6, bool allowRenamed = false)
     {
-        var courier = new Courier(this, () => { });
+        var courier = new Courier(this, () => { }) { AllowsRenamedReceivers = allowRenamed };
         for (var i = 0; i < polls; i++) await courier.PollAsync();
     }
 

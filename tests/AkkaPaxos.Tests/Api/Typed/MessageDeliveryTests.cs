@@ -128,6 +128,18 @@ public sealed class MessageDeliveryTests
     }
 
     [Fact]
+    public async Task A_rename_that_was_allowed_once_is_recorded()
+    {
+        foreach (var (number, name) in new[] { (1, "old"), (2, "new"), (3, "new") })
+        {
+            _box.Group = name;
+            Send(number);
+            await _sender.DeliverAsync(allowRenamed: number == 2);
+        }
+        Assert.Equal([1, 2, 3], _received);
+    }
+
+    [Fact]
     public async Task Many_failures_are_all_counted_and_only_the_first_are_logged()
     {
         var log = new CountingLog();

@@ -22,6 +22,9 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     private Dictionary<string, TimeSpan> _heldSince = [];
     private TimeSpan _nextWarning;
 
+    /// <summary>The setting <c>akkapaxos.allow-renamed-receivers</c>.</summary>
+    public bool AllowsRenamedReceivers { get; init; }
+
     /// <summary>Settles the finished batches, and starts new ones. Call it regularly while there is work, one call at a time.</summary>
     public async Task PollAsync()
     {
@@ -77,8 +80,12 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     {
         // Groups with another name are new and empty, so their messages would be lost when the name is corrected.
         if (batch.Route.Target.Length > 0 && host.TargetOf(batch.Channel.Receiver) is var target && target != batch.Route.Target)
-            throw new CommandRefusedException($"its data is stored as {batch.Route.Target}, but this node runs it as {target}; "
-                + "restore the former name");
+        {
+            if (!AllowsRenamedReceivers)
+                throw new CommandRefusedException($"earlier ones went to {batch.Route.Target}, but this node runs it as {target}; correct "
+                    + "that name, or set akkapaxos.allow-renamed-receivers = on if it is right");
+            await host.ChangeAsync(new() { Route = new(batch.Route) { Target = target } }).ConfigureAwait(false);
+        }
         // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
         if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
             throw new CommandRefusedException(WhyNotTaken(new Reply { Groups = groups }, batch));

@@ -7,6 +7,7 @@ namespace AkkaPaxos.Typed;
 internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ThreadTimeout = TimeSpan.FromSeconds(30);
     private static readonly SemaphoreSlim HandlerThreads = new(256); // for the whole process
 
     private readonly WakeUp _messages = new();
@@ -17,7 +18,7 @@ internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
 
     public void Start(IOutboxHost host, Contract contract, EffectSetup handlers)
     {
-        var courier = new Courier(host, _messages.Signal);
+        var courier = new Courier(host, _messages.Signal) { AllowsRenamedReceivers = group.Settings.Protocol.AllowRenamedReceivers };
         var runner = new EffectRunner(host, contract, Handle, _effects.Signal) { VerifiesValues = group.Settings.Protocol.VerifyValues };
         loops.Repeat(WatchAsync);
         loops.Repeat(() => PollAsync(OutboxWork.Messages, _messages, courier.PollAsync));
@@ -30,7 +31,8 @@ internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
     // A handler may block before its first await. On the thread pool, a few of them would stall the whole node.
     private static async Task<T> StartOnOwnThreadAsync<T>(Func<T> start, CancellationToken cancellationToken)
     {
-        await HandlerThreads.WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (!await HandlerThreads.WaitAsync(ThreadTimeout, cancellationToken).ConfigureAwait(false))
+            throw new TimeoutException("other handlers block all threads for effects; make their I/O asynchronous, or give it a timeout");
         try
         {
             return await Task.Factory.StartNew(start, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)

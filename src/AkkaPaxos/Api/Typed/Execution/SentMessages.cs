@@ -70,7 +70,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     /// <summary>Records the first route to a class, and moves the messages that have waited for it to their channels.</summary>
     public bool AddRoute(Route route)
     {
-        if (RouteTo(route.Receiver) is not null) return true;
+        // A later route may change only the target, after a rename.
+        if (RouteTo(route.Receiver) is { } known && (known.Source, known.Groups) != (route.Source, route.Groups)) return true;
         transaction.Replace(Keys.Join(Keys.Routes, Keys.Text(route.Receiver)), route.ToByteArray());
         var waiting = KeyOf(route.Receiver, Unrouted);
         foreach (var row in store.Below(Keys.Join(Keys.Messages, waiting)))
