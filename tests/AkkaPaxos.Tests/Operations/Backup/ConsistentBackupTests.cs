@@ -68,7 +68,7 @@ public sealed class ConsistentBackupTests : PlacedTestBase
     [Fact]
     public async Task A_placed_sender_is_frozen_before_the_first_byte_is_written()
     {
-        var node = Start(Placed("old", 1, "placement.replicas = 1\n" + Bank("replicas = 1"))[0]);
+        var node = Start(Placed("old", 1, "placement.replicas = 1, join-cluster = on\n" + Bank("replicas = 1"))[0]);
         await Settled(node);
         await PursesOf(node)["a"].SubmitAsync(new Pay("b", 1));
         var sender = await PaxosEntities.Get(node, "purses").GroupOf("a");
