@@ -16,6 +16,8 @@ internal sealed record Readiness(NodeStatus Status, string? ReadFailure = null)
         // Health checks would otherwise wake all of a node's groups every few seconds. A quiescent group has a leader and nothing to catch
         // up on, and wakes within 1.5 s if a member falls silent.
         if (group.Ticks.IsQuiescent && group.Node.Groups.Count > 1) return new(status);
-        return new(status, await group.ProbeRead(cancellationToken).ConfigureAwait(false));
+        // The replica may learn the number of groups only while it catches up for the read.
+        return new(status, await group.ProbeRead(cancellationToken).ConfigureAwait(false)
+            ?? group.WhyEntitiesAreMissing(await group.AskReplica(cancellationToken).ConfigureAwait(false)));
     }
 }
