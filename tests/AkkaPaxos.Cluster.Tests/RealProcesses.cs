@@ -101,6 +101,7 @@ public abstract class RealProcesses : IDisposable
             var peer = JsonNode.Parse(await by.Http.GetStringAsync("/status"))!["peers"]!.AsArray()
                 .Single(p => (int)p!["node"]! == node.Id)!;
             return own["problem"] is null && !$"{own["notReady"]}".Contains("membership change", StringComparison.Ordinal)
+                && !$"{own["notReady"]}".Contains("is a learner", StringComparison.Ordinal) // the peer may learn of the promotion first
                 && (bool)peer["votes"]! && $"{peer["disk"]}" == $"{own["disk"]}";
         }
         catch (HttpRequestException)
