@@ -35,6 +35,9 @@ public sealed class Membership
     /// <summary>Raised after a new configuration is learned, on the caller's thread.</summary>
     public event Action? Learned;
 
+    /// <summary>Called after anything that may have changed <see cref="Members"/>, on the caller's thread.</summary>
+    internal Action? Changed { get; set; }
+
     /// <summary>The history before the first slot.</summary>
     public ConfigurationHistory Founding => _founding;
 
@@ -108,6 +111,7 @@ public sealed class Membership
             _founding = new ConfigurationHistory(founding);
             if (Latest.Version == 0) _history = _founding;
         }
+        Changed?.Invoke();
     }
 
     /// <summary>Adds the configurations that the replica has read from the log.</summary>
@@ -120,6 +124,7 @@ public sealed class Membership
             if (ReferenceEquals(known, _history)) return false;
             _history = known;
         }
+        Changed?.Invoke();
         Learned?.Invoke();
         return true;
     }

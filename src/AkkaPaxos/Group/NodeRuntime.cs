@@ -117,9 +117,12 @@ internal abstract class NodeRuntime
 
     private IEnumerable<IActorRef> OtherMonitors()
     {
-        HashSet<NodeId> found = [Settings.NodeId];
-        foreach (var group in Groups)
+        var remaining = Settings.Members.Select(member => member.Id).Where(id => id != Settings.NodeId).ToHashSet();
+        foreach (var group in AllGroups.Where(group => group.IsHeld))
+        {
             foreach (var member in group.Settings.Membership.Members)
-                if (found.Add(member.Id)) yield return group.Peers.Find(member.Id, PeerMonitor.Name);
+                if (remaining.Remove(member.Id)) yield return group.Peers.Find(member.Id, PeerMonitor.Name);
+            if (remaining.Count == 0) yield break;
+        }
     }
 }

@@ -7,12 +7,16 @@ namespace AkkaPaxos.Node;
 /// <remarks>The shared values are copied once. <see cref="PaxosSettings"/> refuses a group that overrides a node-wide key.</remarks>
 internal sealed class NodeSettings
 {
+    private readonly Lock _lock = new();
+    private IReadOnlyList<Member>? _members; // cached, because even an idle node needs them several times a second
+
     /// <param name="groups">The settings of each group; at least one.</param>
     public NodeSettings(IReadOnlyList<PaxosSettings> groups)
     {
         var any = groups[0];
         (Groups, NodeId, Address, JoinCluster) = (groups, any.NodeId, any.Address, any.JoinCluster);
         (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
+        foreach (var group in groups) group.Membership.Changed += InvalidateMembers;
     }
 
     public IReadOnlyList<PaxosSettings> Groups { get; }
@@ -33,11 +37,22 @@ internal sealed class NodeSettings
     public LinkSettings Links => Groups.MaxBy(group => group.Protocol.UnderWayBytes)!.Links;
 
     /// <summary>The current members of all groups, each node once.</summary>
-    public IReadOnlyList<Member> Members => [.. Groups.SelectMany(group => group.Membership.Members).DistinctBy(member => member.Id)];
+    public IReadOnlyList<Member> Members
+    {
+        get
+        {
+            lock (_lock) return _members ??= [.. Groups.SelectMany(group => group.Membership.Members).DistinctBy(member => member.Id)];
+        }
+    }
 
     /// <summary>The hosts of all members, this node's first.</summary>
     public string[] Hosts => RemotingAddress.Hosts(Address, Members.Select(member => member.Address));
 
     /// <summary>Whether every group would rejoin with an empty disk. They share the disk, so it is replaced for all or none.</summary>
     public bool Recovers => Groups.All(group => group.Recovers);
+
+    private void InvalidateMembers()
+    {
+        lock (_lock) _members = null;
+    }
 }

@@ -240,7 +240,11 @@ public sealed class PaxosSettings
     public Membership Membership { get; private set; }
 
     /// <summary>Returns to the configured members. Those that a lost disk listed may belong to another cluster.</summary>
-    internal void ResetMembership() => Membership = new Membership(_configuredMembers);
+    internal void ResetMembership()
+    {
+        Membership = new Membership(_configuredMembers) { Changed = Membership.Changed };
+        Membership.Changed?.Invoke();
+    }
 
     /// <summary>Replaces the configured members with those that the placement has given the group.</summary>
     internal void UseMembers(IEnumerable<Member> members) => _configuredMembers = new(members, window: _configuredMembers.Window);
@@ -253,7 +257,7 @@ public sealed class PaxosSettings
         (copy.Placed, copy.Group, copy.NodeId, copy.Address) = (placed, group, self.Id, self.Address);
         (copy._configuredMembers, copy.Protocol) = (members, protocol);
         if (roles is not null) (copy.Roles, copy.Registry) = ([.. roles.Select(role => role.Name)], new RoleRegistry(roles));
-        copy.ResetMembership();
+        copy.Membership = new Membership(members);
         return copy;
     }
 

@@ -48,6 +48,24 @@ public sealed class NodeGroupsTests : GroupsTestBase
         Assert.ThrowsAny<ConfigurationException>(() => Read($"akkapaxos.{setting.Replace("MACHINE", Machine)}")).Message);
 
     [Fact]
+    public void The_members_of_a_node_follow_every_change_in_any_group()
+    {
+        var node = new NodeSettings(Read($$"""akkapaxos { {{Machine}}, groups.orders { {{Machine}} } }"""));
+        var group = node.Groups[1];
+        string Ids() => string.Join(" ", node.Members.Select(member => member.Id.Value));
+        Configuration With(int id, long version) =>
+            new([.. group.Membership.Members, new Member(new NodeId(id), $"akka.tcp://a@h:{id}")], version);
+        Assert.Same(node.Members, node.Members);
+
+        group.Membership.Learn(group.Membership.History.Decided(1, With(3, version: 1)));
+        Assert.Equal("1 2 3", Ids());
+        group.ResetMembership();
+        Assert.Equal("1 2", Ids());
+        group.Membership.Found(With(4, version: 0));
+        Assert.Equal("1 2 4", Ids());
+    }
+
+    [Fact]
     public void A_mistyped_key_of_a_group_is_named_with_the_nearest()
     {
         var file = HoconFile.Load(null, new Dictionary<string, string>(), ["akkapaxos.groups.orders.windw=3"]);
