@@ -13,8 +13,9 @@ internal sealed class GroupPresence(NodeSettings settings)
 
     private readonly ConcurrentDictionary<string, IReadOnlyList<NodeId>> _reachable = [];
     private readonly Dictionary<(string Group, NodeId Member), int> _roundsMissing = [];
+    private bool _hasNewReports;
 
-    public void Report(string group, IReadOnlyList<NodeId> reachable) => _reachable[group] = reachable;
+    public void Report(string group, IReadOnlyList<NodeId> reachable) => (_reachable[group], _hasNewReports) = (reachable, true);
 
     /// <summary>A group that has the node as a member, preferably one in which it is reachable. Any thread may call this.</summary>
     /// <remarks>It takes the first such group, because nodes of earlier releases receive <see cref="ClusterView"/> only there.</remarks>
@@ -28,6 +29,9 @@ internal sealed class GroupPresence(NodeSettings settings)
     /// <returns>The members that have now been missing from some groups for long enough to report it, each with those groups.</returns>
     public IReadOnlyList<(NodeId Member, List<string> Groups)> EndRound()
     {
+        // Quiescent groups do not report, and a change of the members wakes its group.
+        if (!_hasNewReports && _roundsMissing.Count == 0) return [];
+        _hasNewReports = false;
         List<(NodeId, List<string>)> missing = [];
         foreach (var member in _reachable.Values.SelectMany(nodes => nodes).Distinct())
         {

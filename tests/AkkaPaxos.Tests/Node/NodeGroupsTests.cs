@@ -16,6 +16,19 @@ public sealed class NodeGroupsTests : GroupsTestBase
         """));
 
     [Fact]
+    public void A_missing_member_is_reported_once_even_if_no_group_reports_again()
+    {
+        var presence = new GroupPresence(new NodeSettings(Read($$"""akkapaxos { {{Machine}}, groups.orders { {{Machine}} } }""")));
+        presence.Report("default", [new NodeId(1), new NodeId(2)]);
+        Assert.Empty(presence.EndRound());
+
+        presence.Report("orders", [new NodeId(2)]);
+
+        var (member, groups) = Assert.Single(Enumerable.Range(0, 10).SelectMany(_ => presence.EndRound()).ToList());
+        Assert.Equal((1, "orders"), (member.Value, Assert.Single(groups)));
+    }
+
+    [Fact]
     public void A_group_takes_what_it_does_not_have_from_the_node()
     {
         var groups = Read($$"""
