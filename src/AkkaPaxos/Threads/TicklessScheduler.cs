@@ -12,7 +12,8 @@ namespace AkkaPaxos.Threads;
 /// </summary>
 /// <remarks>
 /// Timers whose period is a whole number of seconds, such as Akka.Cluster's, repeat on whole seconds of <see cref="MonotonicClock"/>, so
-/// that they share a wake-up. A repeating timer skips the periods that it has missed.
+/// that they share a wake-up. A repeating timer skips the periods that it has missed. Delays of a minute or more end on the next
+/// tenth of a second, so that the ticks of quiescent groups share wake-ups too.
 /// <para>
 /// Timers that are due together fire in small batches, each after the thread pool has reached the previous one. So the ticks and timeouts
 /// of a thousand groups slow down together on an overloaded node. Otherwise they would crowd out the messages that they wait for.
@@ -25,6 +26,8 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
     private const int BatchSize = 16;
     // Timers must also fire while the pool's threads are blocked.
     private static readonly TimeSpan MaxWaitForPool = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LongDelayResolution = TimeSpan.FromMilliseconds(100);
 
     private sealed record Entry(Action Run, TimeSpan Interval, ICancelable? Cancelable)
     {
@@ -101,7 +104,7 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     private void Add(TimeSpan delay, TimeSpan interval, Action run, ICancelable? cancelable)
     {
-        var (entry, due) = (new Entry(run, interval, cancelable), After(MonotonicClock, delay));
+        var (entry, due) = (new Entry(run, interval, cancelable), FirstDue(MonotonicClock, delay));
         lock (_entries)
         {
             // Akka's own actors expect this exception during termination.
@@ -183,12 +186,17 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
         _sleepsUntil = TimeSpan.Zero;
     }
 
+    internal static TimeSpan FirstDue(TimeSpan now, TimeSpan delay) =>
+        delay < LongDelay ? After(now, delay) : RoundUp(After(now, delay), LongDelayResolution);
+
     private static TimeSpan NextDue(TimeSpan due, TimeSpan interval, TimeSpan now)
     {
         var next = After(After(due, interval) > now ? due : now, interval);
-        var toWholeSecond = (TimeSpan.TicksPerSecond - (next.Ticks % TimeSpan.TicksPerSecond)) % TimeSpan.TicksPerSecond;
-        return interval.Ticks % TimeSpan.TicksPerSecond == 0 ? After(next, new TimeSpan(toWholeSecond)) : next;
+        return interval.Ticks % TimeSpan.TicksPerSecond == 0 ? RoundUp(next, TimeSpan.FromSeconds(1)) : next;
     }
+
+    private static TimeSpan RoundUp(TimeSpan time, TimeSpan unit) =>
+        After(time, new TimeSpan((unit.Ticks - (time.Ticks % unit.Ticks)) % unit.Ticks));
 
     private static TimeSpan After(TimeSpan time, TimeSpan delay) => delay > TimeSpan.MaxValue - time ? TimeSpan.MaxValue : time + delay;
 }

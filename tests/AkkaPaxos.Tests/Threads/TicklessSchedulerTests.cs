@@ -17,6 +17,13 @@ public sealed class TicklessSchedulerTests : IDisposable
 
     private string Next() => _fired.TryTake(out var name, TimeSpan.FromSeconds(30)) ? name : "nothing";
 
+    [Theory]
+    [InlineData(1, 59_000, 59_001)]
+    [InlineData(1, 120_000, 120_100)]
+    [InlineData(100, 120_000, 120_100)]
+    public void Only_long_delays_are_rounded_up(long nowMs, long delayMs, long dueMs) => Assert.Equal(
+        TimeSpan.FromMilliseconds(dueMs), TicklessScheduler.FirstDue(TimeSpan.FromMilliseconds(nowMs), TimeSpan.FromMilliseconds(delayMs)));
+
     [Fact]
     public void A_new_timer_interrupts_a_long_sleep_and_is_never_early()
     {
