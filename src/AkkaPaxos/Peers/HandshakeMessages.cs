@@ -41,6 +41,9 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 
     /// <summary>Its clock and globalization mode; null if it reports none.</summary>
     internal MachineReport? Machine { get; init; }
+
+    /// <summary>Whether a quiescent group sent it in reply to another hello, so that it needs no reply itself.</summary>
+    internal bool IsReply { get; init; }
 }
 
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>

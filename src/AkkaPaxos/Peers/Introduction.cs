@@ -149,8 +149,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             case Hello hello:
                 Answer(hello);
-                // The answer to this node's own hello comes too soon to cause another.
-                if (_isQuiescent && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2) SendHello();
+                // Earlier releases do not mark their replies, but those usually come too soon to cause another.
+                if (_isQuiescent && !hello.IsReply && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2)
+                    SendHello(isReply: true);
                 break;
             case Refused refused:
                 if (_refusedBy.TryAdd(refused.From, refused.Reason))
@@ -209,7 +210,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             .ToDictionary(node => node, node => _problems[node]), _clientUrls.Known);
     }
 
-    private void SendHello()
+    private void SendHello(bool isReply = false)
     {
         _sentHelloAt = Context.System.Scheduler.MonotonicClock;
         var hello = new Hello(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "",
@@ -223,6 +224,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Release = _releases?.Own,
             Skips = _skips?.Own,
             Machine = _machines?.Own,
+            IsReply = isReply,
         };
         foreach (var member in Others.Select(m => m.Id).Concat(Reachable().Where(_settings.Membership.IsRemoved)))
             _others(member).Tell(hello, Self);

@@ -27,7 +27,7 @@ internal sealed class NodeCodecs : ICodecs
                 AbsentClientUrls = { m.AbsentClientUrls.Select(ToProto) }, ProtocolVersion = (int?)m.Version ?? 0,
                 Release = m.Release is { } release ? ToProto(release) : null,
                 Skips = m.Skips is { } skips ? ToProto(skips) : null,
-                ClockTicks = m.Machine?.Time.UtcTicks ?? 0, HasIcu = m.Machine?.HasIcu ?? false,
+                ClockTicks = m.Machine?.Time.UtcTicks ?? 0, HasIcu = m.Machine?.HasIcu ?? false, IsReply = m.IsReply,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
@@ -39,6 +39,7 @@ internal sealed class NodeCodecs : ICodecs
                 Skips = p.Skips is { } skips ? ToSkipReport(skips) : null,
                 Machine = p.ClockTicks > 0 && p.ClockTicks <= DateTime.MaxValue.Ticks
                     ? new(new DateTimeOffset(p.ClockTicks, TimeSpan.Zero), p.HasIcu) : null,
+                IsReply = p.IsReply,
             }),
         Codec.Of<Welcome, Proto.Welcome>("Welcome/1", m => new() { From = m.From.Value }, p => new(new(p.From))),
         Codec.Of<Refused, Proto.Refused>("Refused/1",

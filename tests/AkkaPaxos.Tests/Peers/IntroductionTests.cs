@@ -16,6 +16,7 @@ public sealed class IntroductionTests : RoleTestBase
     private readonly TickSource _ticks = new();
     private readonly PeerFence _fence = new();
     private readonly LivePeers _live = new(_ => { });
+    private volatile IActorRef? _allPeers; // if set, it receives the hellos
 
     public IntroductionTests()
         : base(virtualTime: true)
@@ -30,7 +31,7 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence,
+                _settings, id => _allPeers ?? new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence,
                 livePeers: _live));
         ExpectMsg<GetDisk>(InTime);
     }
@@ -109,6 +110,32 @@ public sealed class IntroductionTests : RoleTestBase
         _live.Add(new NodeId(5), incarnation: 1);
         Assert.False(MayQuiesceAfterHellosFrom(2, 3, 4));
         Assert.True(MayQuiesceAfterHellosFrom(2, 3, 4, 5));
+    }
+
+    [Fact]
+    public void A_quiescent_group_replies_to_a_hello_but_not_to_a_late_reply()
+    {
+        int[] others = [2, 3, 4, 5];
+        _introduction.Tell(Founded);
+        _introduction.Tell(new OwnProblem(null, IsDiskSound: true));
+        foreach (var node in others) _live.Add(new NodeId(node), incarnation: 1);
+        for (var round = 0; round < 16; round++)
+        {
+            if (round == 13) _ticks.Suspend();
+            foreach (var node in others) Hello(node, Claim(node, DiskStage.Member, Known(1, node)));
+            Told();
+        }
+        var peers = CreateTestProbe();
+        _allPeers = peers.Ref;
+        var hello = new Hello(
+            new NodeId(2), "akka.tcp://a@10.0.0.2:4053", _settings.Membership.Members, "", Claim(2, DiskStage.Member, Known(1, 2)));
+
+        _introduction.Tell(hello with { IsReply = true }, TestActor);
+        Handled(_introduction);
+        Assert.False(peers.HasMessages);
+
+        _introduction.Tell(hello, TestActor);
+        Assert.True(peers.ExpectMsg<Hello>(InTime).IsReply);
     }
 
     [Fact]

@@ -175,6 +175,10 @@ public class WireTests : RoleTestBase
     public void Every_sample_goes_there_and_back() => Assert.All(Samples, sample => Assert.Equal(Show(sample), Show(ThereAndBack(sample))));
 
     [Fact]
+    public void A_hello_stays_marked_as_a_reply() =>
+        Assert.True(Assert.IsType<Hello>(ThereAndBack(new Hello(new NodeId(1), "a", [], "") { IsReply = true })).IsReply);
+
+    [Fact]
     public void A_hello_of_a_release_that_knows_no_disks_is_read_and_one_of_ours_has_all_that_it_knows()
     {
         var serializer = new PaxosSerializer((ExtendedActorSystem)Sys);
