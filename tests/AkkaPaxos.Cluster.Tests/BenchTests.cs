@@ -91,6 +91,8 @@ public class BenchTests : RealProcesses
     [Theory]
     [InlineData("--rows idle,get --seconds 0.5", "idle,get-1,get-64,get-256 for 0.5")]
     [InlineData("--rows put-1m", "put-1m for 1.5")]
+    [InlineData("--rows real-put", "real-put for 1.5")]
+    [InlineData("--rows real", "real-put,real-put-1000-connections,real-get,real-update,real-steady,real-check-perf for 1.5")]
     [InlineData("--rows put-2", "--rows: put-2 is not a list of rows")]
     [InlineData("--seconds NaN", "--seconds: NaN is not a number from 0.1 to 3600")]
     public async Task Scorecard_options_select_rows_or_are_rejected(string line, string expected)
@@ -118,6 +120,26 @@ public class BenchTests : RealProcesses
         Assert.Equal(5, figures.Count);
         Assert.All(figures, figure => Assert.True(figure > 0, output.ToString()));
     }
+
+    [Trait("Circle", "outer")]
+    [FactWithClientv3]
+    public async Task Scorecard_measures_workloads_of_the_Go_client()
+    {
+        var output = new StringWriter();
+        var options = new ScorecardOptions(["real-get", "real-update", "real-steady"], ["jit"], 1, 0.1, 0, 1, 1, null, Folder);
+        Assert.True(await Scorecard.Run(options, output, TextWriter.Null, default) == 0, output.ToString());
+        var rows = output.ToString().Split('\n').Where(line => line.StartsWith("| ", StringComparison.Ordinal)).Skip(1)
+            .Select(line => line.Split('|')).ToList();
+        Assert.Equal(5 + 5 + 4, rows.Count); // a steady load has no requests/s
+        Assert.All(rows, cells => Assert.Matches("(higher|lower) is better", cells[1]));
+        Assert.All(rows, cells => Assert.True(double.Parse(cells[2], CultureInfo.InvariantCulture) > 0, output.ToString()));
+    }
+
+    [Theory]
+    [InlineData("PASS: Throughput is 14000 writes/s\nPASS", 14000.0, 0L, "")]
+    [InlineData("FAIL: ERROR(busy (a)) -> 3\nFAIL: ERROR(b) -> 4\nFAIL: Throughput too low: 900 writes/s\nFAIL", 900.0, 7L, "busy (a)")]
+    public void Check_perf_reports_throughput_and_failed_requests(string output, double perSecond, long failed, string firstError) =>
+        Assert.Equal((perSecond, failed, firstError), CheckPerf.Parse(new ToolRun(1, output, "")));
 
     [Fact]
     public void A_soak_names_what_has_grown_and_takes_no_wait_for_other_programs_for_it()

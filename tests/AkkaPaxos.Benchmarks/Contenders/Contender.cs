@@ -95,6 +95,13 @@ internal abstract class Contender : IAsyncDisposable
         return p.WorkingSet64;
     });
 
+    /// <summary>The most resident memory that any node has had since its start, in bytes.</summary>
+    public long PeakResidentBytes() => _processes.Max(p =>
+    {
+        p.Refresh();
+        return p.PeakWorkingSet64;
+    });
+
     /// <summary>Sends a signal, such as <c>STOP</c>, to all nodes.</summary>
     public void Signal(string name)
     {
@@ -110,7 +117,7 @@ internal abstract class Contender : IAsyncDisposable
     }
 
     /// <summary>The CPU time that the nodes have used so far.</summary>
-    protected TimeSpan Cpu() => _processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + ProcessClock.Read(p));
+    public TimeSpan Cpu() => _processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + ProcessClock.Read(p));
 
     public virtual ValueTask DisposeAsync()
     {

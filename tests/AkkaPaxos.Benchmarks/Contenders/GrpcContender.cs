@@ -24,6 +24,9 @@ internal abstract class GrpcContender : ClientContender
     /// <summary>Where the one that leads serves.</summary>
     protected string Leader => _nodes[_target].Url;
 
+    /// <summary>The URLs of all nodes, separated by commas.</summary>
+    public string Endpoints => string.Join(',', _nodes.Select(node => node.Url));
+
     /// <summary>A client of the leader.</summary>
     public KVClient Kv => _clients[_target][0];
 

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Benchmarks;
 /// <c>scripts/bench etcd</c>: the native and the JIT build compared with etcd, and the figures of groups and embedded nodes. Only one
 /// cluster runs at a time. In each round the systems take turns on new clusters, and each round begins with a different system.
 /// </summary>
-internal sealed class Scorecard
+internal sealed partial class Scorecard
 {
     private const string Native = "native", Jit = "jit", Etcd = "etcd", DotNext = "dotnext";
     private const string Store = "AkkaPaxos.Kv.KvStateMachine, AkkaPaxos.Kv"; // the only state machine in the native build
@@ -20,7 +20,7 @@ internal sealed class Scorecard
     private readonly ScorecardOptions _options;
     private readonly TextWriter _progress;
     private readonly CancellationToken _cancel;
-    private readonly ScoreTable _withEtcd, _withoutEtcd = new((Jit, DotNext));
+    private readonly ScoreTable _withEtcd, _realClients, _withoutEtcd = new((Jit, DotNext));
     private readonly SortedSet<string> _durability = [];
     private readonly List<string> _problems = [];
 
@@ -38,7 +38,8 @@ internal sealed class Scorecard
     private Scorecard(ScorecardOptions options, string? other, TextWriter progress, CancellationToken cancel)
     {
         (_options, _progress, _cancel) = (options, progress, cancel);
-        _withEtcd = other is null ? new((Native, Etcd), (Jit, Etcd)) : new((Native, Etcd), (Jit, Etcd), (Jit, other));
+        (string, string)[] ratios = other is null ? [(Native, Etcd), (Jit, Etcd)] : [(Native, Etcd), (Jit, Etcd), (Jit, other)];
+        (_withEtcd, _realClients) = (new ScoreTable(ratios), new ScoreTable(ratios));
     }
 
     /// <summary>Measures, and prints the tables even if it is interrupted.</summary>
@@ -51,8 +52,11 @@ internal sealed class Scorecard
         if (systems.Distinct().Count() < systems.Length) throw new CliException($"--against: rename the directory {other!.Name}", 2);
         if (options.Only.Except(systems).FirstOrDefault() is { } unknown)
             throw new CliException($"--only: unknown system {unknown}; expected one of {string.Join(", ", systems)}", 2);
-        if ((H2Load.Missing ?? (options.Runs(Etcd) ? EtcdContender.Entry.Missing : null)) is { } missing)
-            throw new CliException(missing, 2);
+        var needsGo = options.Has(GoLoadRow.All.Select(row => row.Name));
+        var needsH2Load = options.Has(LoadRow.All.Select(row => row.Name)) || options.Has("first-puts", "idle", "failover");
+        var missing = (needsH2Load ? H2Load.Missing : null) ?? (needsGo ? GoLoad.Missing : null)
+            ?? (options.Runs(Etcd) ? EtcdContender.Entry.Missing : null);
+        if (missing is not null) throw new CliException(missing, 2);
 
         var servers = new List<Server>();
         if (options.Runs(Native) && options.Rows.Except(["groups", "embedded"]).Any())
@@ -66,6 +70,8 @@ internal sealed class Scorecard
         try
         {
             await card.MeasureServers(servers);
+            if (needsGo) await card.MeasureGoLoads(servers);
+            if (options.Has(CheckPerf.Row)) await card.MeasureCheckPerf(servers);
             if (options.Has("restart")) await card.MeasureRestarts(servers);
             if (options.Has("groups") && options.Runs(Jit)) await card.MeasureGroups();
             if (options.Has("idle-groups"))
@@ -84,6 +90,7 @@ internal sealed class Scorecard
         output.WriteLine($"{Nodes} nodes and the client share {Environment.ProcessorCount} cores. Figures are medians of the rounds; "
             + "ratios are taken within each round, with their range in parentheses.");
         _withEtcd.Print(systems, output);
+        _realClients.Print(systems, output);
         _withoutEtcd.Print(systems, output);
         output.WriteLine();
         foreach (var line in _durability.Concat(_problems)) output.WriteLine($"- {line}");

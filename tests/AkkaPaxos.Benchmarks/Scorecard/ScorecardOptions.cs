@@ -7,9 +7,13 @@ namespace AkkaPaxos.Benchmarks;
 internal sealed record ScorecardOptions(
     string[] Rows, string[] Only, int Rounds, double Seconds, double WarmUp, int Keys, int Groups, string? Against, string Directory)
 {
+    /// <summary>The default of <c>--seconds</c>.</summary>
+    public const double DefaultSeconds = 1.5;
+
     private static readonly string[] AllRows =
     [
         "start", "first-puts", "idle", .. LoadRow.All.Select(row => row.Name), "failover", "restart", "groups", "idle-groups", "embedded",
+        .. GoLoadRow.All.Select(row => row.Name), CheckPerf.Row,
     ];
 
     /// <summary>Whether any of these rows is selected.</summary>
@@ -21,12 +25,13 @@ internal sealed record ScorecardOptions(
     /// <summary>Adds the command.</summary>
     public static void AddTo(Command root, Func<ScorecardOptions, CancellationToken, Task<int>> run)
     {
-        var rows = Options.List("--rows", $"Rows to measure; put and get select all of their kind: {string.Join(", ", AllRows)}.", null);
+        var rows = Options.List("--rows",
+            $"Rows to measure; put, get and real select all of their kind: {string.Join(", ", AllRows)}.", null);
         rows.Validators.Add(r => Options.Each(r, rows, name => Select(name).Any(), "a list of rows"));
         var only = Options.List("--only", "Systems to run: native, jit, etcd, dotnext, or the name that --against prints.", null);
         var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
-        var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 80 times for idle groups.",
-            1.5, 0.1);
+        var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 80 times for idle groups. "
+            + "The Go client's workloads take 8 to 30 s by default, and change in proportion.", DefaultSeconds, 0.1);
         var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Embedded nodes warm up, and idle "
             + "nodes settle, twice as long.", 5, 0);
         var keys = Options.Number("--keys", "Number of keys in the restart row.", 1_000_000, 1, 10_000_000);
@@ -58,7 +63,7 @@ internal sealed record ScorecardOptions(
     }
 
     private static IEnumerable<string> Select(string name) =>
-        AllRows.Where(row => row == name || (name is "put" or "get" && row.StartsWith($"{name}-", StringComparison.Ordinal)));
+        AllRows.Where(row => row == name || (name is "put" or "get" or "real" && row.StartsWith($"{name}-", StringComparison.Ordinal)));
 
     private static Option<double> Duration(string name, string description, double value, double min) => new(name)
     {
