@@ -85,11 +85,28 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public void Keys_stay_in_order_while_the_common_prefixes_of_leaves_grow_and_shrink()
+    {
+        var random = new Random(7);
+        string[] parts = ["\0", "a", "b", "/registry/", "/registry/pods/default/"];
+        string Key() => "k" + string.Concat(random.GetItems(parts, random.Next(8)));
+        for (var round = 0; round < 100; round++)
+        {
+            for (var i = 0; i < 200; i++) Set(Key());
+            _index.Freeze();
+            var prefix = Key() + parts[round % parts.Length];
+            Remove(prefix, prefix + "z");
+            Agrees(Key(), Key());
+            Agrees("", "\0");
+        }
+    }
+
+    [Fact]
     public void A_frozen_copy_does_not_change()
     {
         Set("a");
         var frozen = _index.Freeze();
-        Assert.Throws<InvalidOperationException>(() => frozen.Add(new KeyValue { Key = ByteString.CopyFromUtf8("b") }, 1));
+        Assert.Throws<InvalidOperationException>(() => frozen.Add(new(new KeyValue { Key = ByteString.CopyFromUtf8("b") }, 1)));
         Assert.Throws<InvalidOperationException>(() => frozen.Remove(Range("a", "")));
         Assert.Single(frozen.All());
     }
@@ -97,11 +114,11 @@ public sealed class KeyIndexTests
     private void Set(string key)
     {
         var (kv, digest) = (new KeyValue { Key = ByteString.CopyFromUtf8(key) }, ++_digests);
-        if (_index.Find(kv.Key) is not { } known) _index.Add(kv, digest);
+        if (_index.Find(kv.Key) is not { } known) _index.Add(new(kv, digest));
         else
         {
             Assert.Equal(_model[key].Digest, known.Digest);
-            _index.Own(known).Write(kv, digest);
+            _index[_index.IdOf(kv.Key)] = known.Append(kv, digest);
         }
         _model[key] = (kv, digest);
     }

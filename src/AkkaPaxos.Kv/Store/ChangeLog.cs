@@ -9,7 +9,7 @@ internal sealed class ChangeLog
     /// <summary>How many changes share an array.</summary>
     public const int ChunkSize = 1024;
 
-    private readonly record struct Change(KeyValue Kv, ulong Sum);
+    private readonly record struct Change(KeyValue Kv, ulong Sum, int KeyId);
 
     private readonly List<Change[]> _chunks;
     private int _start; // of the first change in the first chunk
@@ -25,6 +25,9 @@ internal sealed class ChangeLog
 
     /// <summary>The change at a place.</summary>
     public KeyValue this[int index] => At(index).Kv;
+
+    /// <summary>The id that the key had after a change; <see cref="KeyIndex.NoId"/> for a deletion.</summary>
+    public int KeyIdAt(int index) => At(index).KeyId;
 
     private ref readonly Change At(int index) => ref _chunks[(_start + index) / ChunkSize][(_start + index) % ChunkSize];
 
@@ -52,12 +55,12 @@ internal sealed class ChangeLog
     }
 
     /// <summary>Adds the latest change.</summary>
-    public void Add(KeyValue kv, ulong digest)
+    public void Add(KeyValue kv, ulong digest, int keyId)
     {
         var sum = SumBefore(Count) + digest;
         var at = _start + Count++;
         if (at == _chunks.Count * ChunkSize) _chunks.Add(new Change[ChunkSize]);
-        _chunks[^1][at % ChunkSize] = new(kv, sum);
+        _chunks[^1][at % ChunkSize] = new(kv, sum, keyId);
     }
 
     /// <summary>The place of the first change at <paramref name="revision"/> or later.</summary>

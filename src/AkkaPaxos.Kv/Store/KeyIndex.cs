@@ -3,39 +3,48 @@ using Google.Protobuf;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// Keys in the order of their bytes: sorted arrays of up to <see cref="Full"/> items in a sorted list, and a dictionary beside them. A
-/// search for a range is two binary searches, and its count adds up the arrays' lengths; no collection of the base library counts a range
-/// without walking it. A lookup in the dictionary takes a tenth of a search, which fetches a key from memory for each comparison. A frozen
-/// copy shares arrays and items, which are copied before they change: so a copy of a million keys takes some microseconds.
+/// Keys in the order of their bytes: a sorted list of leaves for ranges, and a hash set for single keys. Counting a range adds up the
+/// leaves' sizes, which no collection of the base library can do.
 /// </summary>
+/// <remarks>
+/// Both hold ids of a <see cref="KeyTable"/> instead of references. So the garbage collector does not scan them, and overwriting a key
+/// changes neither. A frozen copy shares the leaves, which are copied before they change.
+/// </remarks>
 internal sealed class KeyIndex
 {
-    private const int Full = 256;
+    /// <summary>The id of a key that is not in the index.</summary>
+    public const int NoId = -1;
 
-    private sealed class Leaf
-    {
-        public readonly VersionedKey[] Items = new VersionedKey[Full];
-        public int Count;
-        public int Epoch; // the index's when the leaf was made: in a later epoch a frozen copy shares the leaf
-        public VersionedKey First => Items[0];
-    }
+    private const int Full = KeyLeaf.Capacity;
 
-    // Never holds an empty leaf.
-    private readonly List<Leaf> _leaves;
-    private readonly Dictionary<ByteString, VersionedKey>? _byKey; // a frozen copy has none
-    private int _epoch; // grows by one with each frozen copy
-    private bool _isUnordered; // the items are only in the dictionary, and there are no leaves
+    private readonly KeyTable _table;
+    private readonly List<KeyLeaf> _leaves; // none is empty
+    private readonly HashSet<int>? _ids; // null in a frozen copy
+    private readonly HashSet<int>.AlternateLookup<ReadOnlySpan<byte>> _byKey;
+    private int _epoch; // the number of frozen copies so far
+    private bool _isUnordered; // there are no leaves until EnsureOrder
 
     /// <summary>An index without items.</summary>
-    public KeyIndex() => (_leaves, _byKey) = ([], new(ByteComparer.Instance));
-
-    private KeyIndex(KeyIndex of)
+    public KeyIndex()
     {
-        _leaves = [.. of._leaves];
-        Count = of.Count;
+        (_table, _leaves) = (new(), []);
+        _ids = new(_table);
+        _byKey = _ids.GetAlternateLookup<ReadOnlySpan<byte>>();
     }
 
-    /// <summary>A copy of the index as it is now, to be read on any thread while this index goes on to change.</summary>
+    private KeyIndex(KeyIndex of) => (_table, _leaves, Count) = (of._table.Freeze(), [.. of._leaves], of.Count);
+
+    /// <summary>How many items there are.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>The item with an id. A new value must have the same key.</summary>
+    public VersionedKey this[int id]
+    {
+        get => _table[id];
+        set => _table.Set(id, _ids is null ? throw Frozen() : value);
+    }
+
+    /// <summary>Returns a copy that any thread may read while this index changes.</summary>
     public KeyIndex Freeze()
     {
         EnsureOrder();
@@ -56,108 +65,75 @@ internal sealed class KeyIndex
     public void EnsureOrder()
     {
         if (!_isUnordered) return;
-        var sorted = KeySort.Sorted([.. Live.Values]);
-        for (var at = 0; at < sorted.Length; at += Full)
+        int[] ids = [.. _ids!];
+        KeySort.Sort(_table, ids);
+        for (var at = 0; at < ids.Length; at += Full)
         {
-            var leaf = new Leaf { Count = Math.Min(Full, sorted.Length - at), Epoch = _epoch };
-            Array.Copy(sorted, at, leaf.Items, 0, leaf.Count);
-            _leaves.Add(leaf);
+            _leaves.Add(new KeyLeaf(_epoch));
+            _leaves[^1].Insert(0, ids.AsSpan(at, Math.Min(Full, ids.Length - at)), _table);
         }
         _isUnordered = false;
     }
 
-    /// <summary>A leaf that may be changed: a copy, where a frozen copy shares the leaf.</summary>
-    private Leaf Own(int index)
+    /// <summary>The id of a key, or <see cref="NoId"/>.</summary>
+    public int IdOf(ByteString key)
     {
-        var leaf = _leaves[index];
-        if (leaf.Epoch == _epoch) return leaf;
-        var copy = new Leaf { Count = leaf.Count, Epoch = _epoch };
-        Array.Copy(leaf.Items, copy.Items, leaf.Count);
-        return _leaves[index] = copy;
+        if (_ids is not null) return _byKey.TryGetValue(key.Span, out var id) ? id : NoId;
+        var (leaf, index) = Seek(key.Span);
+        return leaf < _leaves.Count && _leaves[leaf].Ids[index] is var next && _table.Equals(key.Span, next) ? next : NoId;
     }
-
-    /// <summary>How many items there are.</summary>
-    public int Count { get; private set; }
-
-    private Dictionary<ByteString, VersionedKey> Live =>
-        _byKey ?? throw new InvalidOperationException("a frozen index cannot be modified");
 
     /// <summary>The item of <paramref name="key"/>, or null.</summary>
-    public VersionedKey? Find(ByteString key)
-    {
-        if (_byKey is not null) return _byKey.TryGetValue(key, out var item) ? item : null;
-        var at = Seek(key.Span);
-        return IsAt(at, key.Span) ? _leaves[at.Leaf].Items[at.Index] : null;
-    }
+    public VersionedKey? Find(ByteString key) => IdOf(key) is var id and not NoId ? _table[id] : null;
 
-    /// <summary>Adds a key that the index does not have.</summary>
-    /// <param name="kv">Key, value and revisions.</param>
-    /// <param name="digest">The version's part of the store's checksum.</param>
-    /// <param name="before">The key's earlier versions, from another index; null where there are none.</param>
-    public void Add(KeyValue kv, ulong digest, VersionedKey? before = null) =>
-        Add(before is null ? new VersionedKey(_epoch, kv, digest) : before.Next(_epoch, kv, digest));
-
-    /// <summary>An item of this index that may be changed: a copy, where a frozen copy shares the item.</summary>
-    public VersionedKey Own(VersionedKey item)
+    /// <summary>Adds a key that the index does not have, and returns its id.</summary>
+    public int Add(in VersionedKey item)
     {
-        if (item.Epoch == _epoch) return item;
-        var at = Seek(item.Kv.Key.Span);
-        return Own(at.Leaf).Items[at.Index] = Live[item.Kv.Key] = item.Copy(_epoch);
-    }
-
-    private void Add(VersionedKey item)
-    {
-        Live.Add(item.Kv.Key, item);
+        if (_ids is null) throw Frozen();
+        var id = _table.Add(item);
+        _ids.Add(id);
         Count++;
-        if (_isUnordered) return;
+        if (_isUnordered) return id;
         var at = Seek(item.Kv.Key.Span);
-        if (_leaves.Count == 0) _leaves.Add(new Leaf { Epoch = _epoch });
+        if (_leaves.Count == 0) _leaves.Add(new KeyLeaf(_epoch));
         // A key between two leaves goes to the end of the lower one.
         if (at.Index == 0 && at.Leaf > 0) at = (at.Leaf - 1, _leaves[at.Leaf - 1].Count);
-        var leaf = Own(at.Leaf);
+        var leaf = Writable(at.Leaf);
         if (leaf.Count == Full)
         {
-            // Keys that only grow (a log, a queue) fill their leaves: the last leaf is left as it is and a new one started.
+            // Ascending keys, as in a queue, leave full leaves behind.
             var kept = at.Index == Full && at.Leaf == _leaves.Count - 1 ? Full : Full / 2;
-            var upper = Split(at.Leaf, kept);
+            var upper = leaf.CopyFrom(kept, _epoch, _table);
+            leaf.Remove(kept, Full, _table);
+            _leaves.Insert(at.Leaf + 1, upper);
             if (at.Index > kept || kept == Full) (leaf, at.Index) = (upper, at.Index - kept);
         }
-        Array.Copy(leaf.Items, at.Index, leaf.Items, at.Index + 1, leaf.Count - at.Index);
-        leaf.Items[at.Index] = item;
-        leaf.Count++;
+        leaf.Insert(at.Index, [id], _table);
+        return id;
     }
 
     /// <summary>Removes every item in <paramref name="range"/>.</summary>
     /// <returns>The removed items, by key.</returns>
     public List<VersionedKey> Remove(KeyRange range)
     {
-        List<VersionedKey> removed = [];
-        var live = Live;
-        if (_isUnordered && range.IsPoint)
+        if (_ids is null) throw Frozen();
+        if (range.IsPoint)
         {
-            if (live.Remove(range.Start, out var only)) removed.Add(only);
-            Count -= removed.Count;
-            return removed;
+            if (IdOf(range.Start) is not (var id and not NoId)) return [];
+            if (_isUnordered) return [Release(id)];
         }
+        List<VersionedKey> removed = [];
         var at = Seek(range.Start.Span);
         var first = at.Leaf;
-        while (at.Leaf < _leaves.Count)
+        for (; at.Leaf < _leaves.Count; at = (at.Leaf + 1, 0))
         {
-            var leaf = _leaves[at.Leaf];
-            var end = at.Index;
-            while (end < leaf.Count && range.Contains(leaf.Items[end].Kv.Key)) removed.Add(leaf.Items[end++]);
+            var (leaf, end) = (Writable(at.Leaf), at.Index);
+            while (end < leaf.Count && range.Contains(_table.KeyOf(leaf.Ids[end]))) removed.Add(Release(leaf.Ids[end++]));
             var stopsHere = end < leaf.Count;
-            if (end > at.Index) leaf = Own(at.Leaf);
-            Array.Copy(leaf.Items, end, leaf.Items, at.Index, leaf.Count - end);
-            var left = leaf.Count - (end - at.Index);
-            Array.Clear(leaf.Items, left, leaf.Count - left);
-            leaf.Count = left;
+            leaf.Remove(at.Index, end, _table);
             if (stopsHere) break;
-            at = (at.Leaf + 1, 0);
         }
-        foreach (var item in removed) live.Remove(item.Kv.Key);
-        if (removed.Count > 0) Tidy(Math.Max(0, first - 1), Math.Min(_leaves.Count, at.Leaf + 2));
-        Count -= removed.Count;
+        if (removed.Count > 0) MergeSmallLeaves(Math.Max(0, first - 1), Math.Min(_leaves.Count, at.Leaf + 2));
         return removed;
     }
 
@@ -174,8 +150,9 @@ internal sealed class KeyIndex
             var leaf = _leaves[at.Leaf];
             for (var i = at.Index; i < leaf.Count; i++)
             {
-                if (!range.Contains(leaf.Items[i].Kv.Key)) yield break;
-                yield return leaf.Items[i];
+                var item = _table[leaf.Ids[i]];
+                if (!range.Contains(item.Kv.Key)) yield break;
+                yield return item;
             }
         }
     }
@@ -196,8 +173,9 @@ internal sealed class KeyIndex
             var leaf = _leaves[i];
             for (var j = (i == end.Leaf ? end.Index : leaf.Count) - 1; j >= 0; j--)
             {
-                if (!range.Contains(leaf.Items[j].Kv.Key)) yield break;
-                yield return leaf.Items[j];
+                var item = _table[leaf.Ids[j]];
+                if (!range.Contains(item.Kv.Key)) yield break;
+                yield return item;
             }
         }
     }
@@ -206,23 +184,14 @@ internal sealed class KeyIndex
     public IEnumerable<VersionedKey> All()
     {
         EnsureOrder();
-        return _leaves.SelectMany(leaf => leaf.Items.Take(leaf.Count));
-    }
-
-    /// <summary>All items of a frozen copy, by key. The copy releases them as it goes, and must not be used afterwards.</summary>
-    public IEnumerable<VersionedKey> Drain()
-    {
-        for (var i = 0; i < _leaves.Count; i++)
-        {
-            (var leaf, _leaves[i]) = (_leaves[i], null!);
-            for (var j = 0; j < leaf.Count; j++) yield return leaf.Items[j];
-        }
+        foreach (var leaf in _leaves)
+            for (var i = 0; i < leaf.Count; i++) yield return _table[leaf.Ids[i]];
     }
 
     /// <summary>How many items are in <paramref name="range"/>.</summary>
     public int CountIn(KeyRange range)
     {
-        if (range.IsPoint) return Find(range.Start) is null ? 0 : 1;
+        if (range.IsPoint) return IdOf(range.Start) == NoId ? 0 : 1;
         var from = Seek(range.Start.Span);
         var to = range.IsOpen ? (_leaves.Count, 0) : Seek(range.End);
         if (to.CompareTo(from) <= 0) return 0;
@@ -231,7 +200,7 @@ internal sealed class KeyIndex
         return count;
     }
 
-    /// <summary>The place of the lowest item that is not below <paramref name="key"/>; behind the last leaf where there is none.</summary>
+    /// <summary>The position of the lowest item that is not below <paramref name="key"/>; after the last leaf if there is none.</summary>
     private (int Leaf, int Index) Seek(ReadOnlySpan<byte> key)
     {
         EnsureOrder();
@@ -239,54 +208,39 @@ internal sealed class KeyIndex
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (Compare(_leaves[middle].First, key) <= 0) low = middle + 1;
+            if (_leaves[middle].First.SequenceCompareTo(key) <= 0) low = middle + 1;
             else high = middle;
         }
         if (low == 0) return (0, 0);
         var leaf = _leaves[low - 1];
-        int index = 0, end = leaf.Count;
-        while (index < end)
-        {
-            var middle = (index + end) / 2;
-            if (Compare(leaf.Items[middle], key) < 0) index = middle + 1;
-            else end = middle;
-        }
+        var index = leaf.Seek(key, _table);
         return index < leaf.Count ? (low - 1, index) : (low, 0);
     }
 
-    private bool IsAt((int Leaf, int Index) at, ReadOnlySpan<byte> key) =>
-        at.Leaf < _leaves.Count && at.Index < _leaves[at.Leaf].Count && Compare(_leaves[at.Leaf].Items[at.Index], key) == 0;
+    private KeyLeaf Writable(int index) =>
+        _leaves[index] is var leaf && leaf.Epoch == _epoch ? leaf : _leaves[index] = leaf.CopyFrom(0, _epoch, _table);
 
-    private static int Compare(VersionedKey item, ReadOnlySpan<byte> key) => item.Kv.Key.Span.SequenceCompareTo(key);
-
-    private Leaf Split(int index, int kept)
+    // The hash set goes first, because it reads the key from the table.
+    private VersionedKey Release(int id)
     {
-        var (lower, upper) = (Own(index), new Leaf { Epoch = _epoch });
-        upper.Count = lower.Count - kept;
-        Array.Copy(lower.Items, kept, upper.Items, 0, upper.Count);
-        Array.Clear(lower.Items, kept, upper.Count);
-        lower.Count = kept;
-        _leaves.Insert(index + 1, upper);
-        return upper;
+        _ids!.Remove(id);
+        Count--;
+        return _table.Remove(id);
     }
 
-    /// <summary>Drops empty leaves and joins small neighbors among some leaves.</summary>
-    private void Tidy(int from, int to)
+    private void MergeSmallLeaves(int from, int to)
     {
         var kept = from;
         for (var i = from; i < to; i++)
         {
             var leaf = _leaves[i];
             if (leaf.Count == 0) continue;
-            if (kept > from && _leaves[kept - 1].Count + leaf.Count <= Full / 2)
-            {
-                var lower = Own(kept - 1);
-                Array.Copy(leaf.Items, 0, lower.Items, lower.Count, leaf.Count);
-                lower.Count += leaf.Count;
-                continue;
-            }
-            _leaves[kept++] = leaf;
+            if (kept > from && _leaves[kept - 1].Count is var lower && lower + leaf.Count <= Full / 2)
+                Writable(kept - 1).Insert(lower, leaf.Ids, _table);
+            else _leaves[kept++] = leaf;
         }
         _leaves.RemoveRange(kept, to - kept);
     }
+
+    private static InvalidOperationException Frozen() => new("a frozen index cannot be modified");
 }

@@ -16,8 +16,8 @@ internal sealed class Keyspace
 
     private const int DigestedAtOnce = 1024;
 
-    private readonly KeyIndex _present;
-    private readonly KeyIndex _gone;
+    private KeyIndex _present;
+    private KeyIndex _gone;
     private readonly ChangeLog _changes;
     private readonly XxHash3 _hash = new();
     private byte[]? _digested;
@@ -67,18 +67,19 @@ internal sealed class Keyspace
     public KeyValue? Put(KeyValue kv)
     {
         var digest = DigestOf(kv);
-        var known = _present.Find(kv.Key);
-        var replaced = known?.Kv;
-        if (known is not null)
+        var id = _present.IdOf(kv.Key);
+        KeyValue? replaced = null;
+        if (id == KeyIndex.NoId) id = _present.Add(Take(_gone, kv.Key)?.Append(kv, digest) ?? new(kv, digest));
+        else
         {
+            var known = _present[id];
             Passed(known);
-            _present.Own(known).Write(kv, digest);
+            (replaced, _present[id]) = (known.Kv, known.Append(kv, digest));
         }
-        else _present.Add(kv, digest, Take(_gone, kv.Key));
         Digest += digest;
         Size += SizeOf(kv);
         SizeOfPresent += SizeOf(kv);
-        Note(kv, digest);
+        Note(kv, digest, id);
         return replaced;
     }
 
@@ -99,8 +100,8 @@ internal sealed class Keyspace
     {
         var digest = DigestOf(deletion);
         Size += SizeOf(deletion);
-        _gone.Add(deletion, digest, before);
-        Note(deletion, digest);
+        _gone.Add(before?.Append(deletion, digest) ?? new(deletion, digest));
+        Note(deletion, digest, KeyIndex.NoId);
     }
 
     private void Passed(VersionedKey item)
@@ -109,13 +110,13 @@ internal sealed class Keyspace
         SizeOfPresent -= SizeOf(item.Kv);
     }
 
-    private void Note(KeyValue change, ulong digest)
+    private void Note(KeyValue change, ulong digest, int keyId)
     {
-        if (change.ModRevision >= Compacted) _changes.Add(change, digest);
+        if (change.ModRevision >= Compacted) _changes.Add(change, digest, keyId);
     }
 
     private static VersionedKey? Take(KeyIndex from, ByteString key) =>
-        from.Count == 0 ? null : from.Remove(new KeyRange(key, ByteString.Empty)).SingleOrDefault();
+        from.Count > 0 && from.Remove(new KeyRange(key, ByteString.Empty)) is [var item] ? item : null;
 
     // Compaction ---------------------------------------------------------------------------------------------------------
 
@@ -150,9 +151,10 @@ internal sealed class Keyspace
 
     private void Forget(ByteString key)
     {
-        var (index, item) = (_present, _present.Find(key));
-        if (item is null) (index, item) = (_gone, _gone.Find(key));
-        if (item is null) return; // an earlier change of the same key was its last
+        var (index, id) = (_present, _present.IdOf(key));
+        if (id == KeyIndex.NoId) (index, id) = (_gone, _gone.IdOf(key));
+        if (id == KeyIndex.NoId) return; // an earlier change of the same key was its last
+        var item = index[id];
         var unseen = item.Unseen(Compacted);
         foreach (var kv in item.Past[..unseen]) Size -= SizeOf(kv);
         if (index == _gone && item.Kv.ModRevision < Compacted)
@@ -160,7 +162,7 @@ internal sealed class Keyspace
             Size -= SizeOf(item.Kv);
             Take(_gone, key);
         }
-        else if (unseen > 0) index.Own(item).Forget(unseen);
+        else if (unseen > 0) index[id] = item.Without(unseen);
     }
 
     /// <summary>What a version adds to <see cref="Size"/>.</summary>
@@ -259,29 +261,27 @@ internal sealed class Keyspace
     public IEnumerable<(KeyValue Kv, bool IsPresent)> Drain()
     {
         var first = _changes.From(Compacted);
-        var isPresent = LatestAmongChanges(first);
-        foreach (var item in Merge(_present.Drain(), _gone.Drain()))
-            if (item.At(Compacted) is { } kv && kv.ModRevision < Compacted)
-                yield return (kv, ReferenceEquals(kv, item.Kv));
-        foreach (var (i, kv) in _changes.Drain().Index().Skip(first)) yield return (kv, isPresent[i]);
+        var (older, isLatest) = (VersionsBeforeChanges(), LatestAmongChanges(first));
+        (_present, _gone) = (new(), new());
+        while (older.TryDequeue(out var version)) yield return version;
+        foreach (var (i, kv) in _changes.Drain().Index().Skip(first)) yield return (kv, isLatest[i]);
     }
 
-    // Searching a frozen index is slow, so only changes from revisions that may have an overwritten version are looked up.
+    private Queue<(KeyValue Kv, bool IsPresent)> VersionsBeforeChanges()
+    {
+        if (Compacted <= 0) return [];
+        var versions = new Queue<(KeyValue, bool)>(_present.Count + _gone.Count);
+        foreach (var item in Merge(_present.All(), _gone.All()))
+            if (item.At(Compacted) is { } kv && kv.ModRevision < Compacted) versions.Enqueue((kv, ReferenceEquals(kv, item.Kv)));
+        return versions;
+    }
+
     private BitArray LatestAmongChanges(int first)
     {
-        var (isLatest, mayBeOverwritten) = (new BitArray(_changes.Count), new BitArray(_changes.Count + 1));
-        if (first == _changes.Count) return isLatest;
-        mayBeOverwritten[BitOf(Math.Max(0, Compacted))] = true; // its overwritten versions may have been forgotten
-        foreach (var item in _present.All().Concat(_gone.All()))
-            foreach (var kv in item.Past) mayBeOverwritten[BitOf(kv.ModRevision)] = true;
+        var isLatest = new BitArray(_changes.Count);
         for (var i = first; i < _changes.Count; i++)
-        {
-            var kv = _changes[i];
-            isLatest[i] = mayBeOverwritten[BitOf(kv.ModRevision)] ? ReferenceEquals(kv, Find(kv.Key)) : !VersionedKey.IsDeletion(kv);
-        }
+            isLatest[i] = _changes.KeyIdAt(i) is var id and not KeyIndex.NoId && ReferenceEquals(_changes[i], _present[id].Kv);
         return isLatest;
-
-        int BitOf(long revision) => (int)((ulong)revision % (ulong)mayBeOverwritten.Length);
     }
 
     /// <summary>The sum of the digests of the changes before <see cref="Compacted"/>.</summary>

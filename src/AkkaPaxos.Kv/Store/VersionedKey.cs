@@ -6,48 +6,34 @@ namespace AkkaPaxos.Kv;
 /// A key with all of its versions since the last compaction. A <see cref="KeyValue"/> here never changes, so that responses can carry it.
 /// One with version 0 is a deletion, and has only the key and the revision, as with etcd.
 /// </summary>
-internal sealed class VersionedKey
+internal readonly struct VersionedKey
 {
     // Oldest first. Copies share the array, and each has a count of its own. Only the latest copy writes, behind the counts of all others.
-    private KeyValue[]? _past;
-    private int _pastCount;
+    private readonly KeyValue[]? _past;
+    private readonly int _pastCount;
 
     /// <summary>A key with one version.</summary>
-    /// <param name="epoch">The index's epoch: in a later epoch a frozen copy shares this object.</param>
-    /// <param name="kv">Key, value and revisions.</param>
-    /// <param name="digest">The version's part of the store's checksum.</param>
-    public VersionedKey(int epoch, KeyValue kv, ulong digest) => (Epoch, Kv, Digest) = (epoch, kv, digest);
+    public VersionedKey(KeyValue kv, ulong digest) => (Kv, Digest) = (kv, digest);
 
-    /// <summary>The index's epoch when this object was made.</summary>
-    public int Epoch { get; }
+    private VersionedKey(KeyValue kv, ulong digest, KeyValue[]? past, int pastCount) : this(kv, digest) =>
+        (_past, _pastCount) = (past, pastCount);
 
     /// <summary>The latest version.</summary>
-    public KeyValue Kv { get; private set; }
+    public KeyValue Kv { get; }
 
     /// <summary>The latest version's part of the store's checksum.</summary>
-    public ulong Digest { get; private set; }
+    public ulong Digest { get; }
 
     /// <summary>The versions before the latest one, the oldest first.</summary>
     public ReadOnlySpan<KeyValue> Past => _past.AsSpan(0, _pastCount);
 
-    /// <summary>A copy for another epoch.</summary>
-    public VersionedKey Copy(int epoch) => new(epoch, Kv, Digest) { _past = _past, _pastCount = _pastCount };
-
-    /// <summary>A copy with another version, for another index.</summary>
-    public VersionedKey Next(int epoch, KeyValue kv, ulong digest)
+    /// <summary>Returns the key with one more version. Call it only on the latest copy.</summary>
+    public VersionedKey Append(KeyValue kv, ulong digest)
     {
-        var next = Copy(epoch);
-        next.Write(kv, digest);
-        return next;
-    }
-
-    /// <summary>Adds a version.</summary>
-    public void Write(KeyValue kv, ulong digest)
-    {
-        if (_past is null) _past = new KeyValue[2];
-        else if (_pastCount == _past.Length) Array.Resize(ref _past, 2 * _pastCount);
-        _past[_pastCount++] = Kv;
-        (Kv, Digest) = (kv, digest);
+        var past = _past ?? new KeyValue[2];
+        if (_pastCount == past.Length) Array.Resize(ref past, 2 * _pastCount);
+        past[_pastCount] = Kv;
+        return new(kv, digest, past, _pastCount + 1);
     }
 
     /// <summary>The key as it was after a revision; null where it did not exist then.</summary>
@@ -67,13 +53,8 @@ internal sealed class VersionedKey
         return last < 0 ? 0 : IsDeletion(_past![last]) && _past[last].ModRevision < revision ? last + 1 : last;
     }
 
-    /// <summary>Forgets the oldest versions.</summary>
-    public void Forget(int count)
-    {
-        // The array may be shared with a copy.
-        _past = count == _pastCount ? null : _past![count.._pastCount];
-        _pastCount -= count;
-    }
+    /// <summary>Returns the key without its oldest versions.</summary>
+    public VersionedKey Without(int count) => new(Kv, Digest, count == _pastCount ? null : _past![count.._pastCount], _pastCount - count);
 
     private int LastUpTo(long revision)
     {
