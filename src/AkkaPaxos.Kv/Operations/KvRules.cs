@@ -45,7 +45,7 @@ public static class KvRules
     public static bool Writes(RequestOp request) => request.RequestCase switch
     {
         RequestOp.RequestOneofCase.RequestPut or RequestOp.RequestOneofCase.RequestDeleteRange => true,
-        RequestOp.RequestOneofCase.RequestTxn => request.RequestTxn.Success.Any(Writes) || request.RequestTxn.Failure.Any(Writes),
+        RequestOp.RequestOneofCase.RequestTxn => HasWrite(request.RequestTxn.Success) || HasWrite(request.RequestTxn.Failure),
         _ => false,
     };
 
@@ -53,7 +53,7 @@ public static class KvRules
     public static bool Writes(Operation operation) => operation.RequestCase switch
     {
         Operation.RequestOneofCase.None or Operation.RequestOneofCase.Range or >= Operation.RequestOneofCase.Events => false,
-        Operation.RequestOneofCase.Txn => operation.Txn.Success.Any(Writes) || operation.Txn.Failure.Any(Writes),
+        Operation.RequestOneofCase.Txn => HasWrite(operation.Txn.Success) || HasWrite(operation.Txn.Failure),
         Operation.RequestOneofCase.Alarm => operation.Alarm.Action != AlarmRequest.Types.AlarmAction.Get,
         _ => true,
     };
@@ -86,17 +86,32 @@ public static class KvRules
     {
         var ops = Math.Max(txn.Compare.Count, Math.Max(txn.Success.Count, txn.Failure.Count));
         if (ops > maxOps) return KvErrors.TooManyOps();
-        if (txn.Compare.Any(c => c.Key.IsEmpty)) return KvErrors.EmptyKey();
-        foreach (var op in txn.Success.Concat(txn.Failure))
-            if (Check(op, maxOps - ops, isNested: true) is { } error) return error;
+        for (var i = 0; i < txn.Compare.Count; i++)
+            if (txn.Compare[i].Key.IsEmpty) return KvErrors.EmptyKey();
+        return Check(txn.Success, maxOps - ops) ?? Check(txn.Failure, maxOps - ops);
+    }
+
+    // Every replica runs these loops for every transaction, and a RepeatedField allocates its enumerator.
+    private static bool HasWrite(RepeatedField<RequestOp> branch)
+    {
+        for (var i = 0; i < branch.Count; i++)
+            if (Writes(branch[i])) return true;
+        return false;
+    }
+
+    private static Error? Check(RepeatedField<RequestOp> branch, int maxOps)
+    {
+        for (var i = 0; i < branch.Count; i++)
+            if (Check(branch[i], maxOps, isNested: true) is { } error) return error;
         return null;
     }
 
     /// <summary>
     /// Refuses a transaction that could write a key twice: it has one revision, so a key can have only one new version.
     /// </summary>
-    private static Error? CheckOverlap(TxnRequest txn) =>
-        Writes(txn.Success) is null || Writes(txn.Failure) is null ? KvErrors.DuplicateKey() : null;
+    private static Error? CheckOverlap(TxnRequest txn) => Overlaps(txn.Success) || Overlaps(txn.Failure) ? KvErrors.DuplicateKey() : null;
+
+    private static bool Overlaps(RepeatedField<RequestOp> branch) => branch is not ([] or [{ RequestTxn: null }]) && Writes(branch) is null;
 
     private sealed record Written(HashSet<ByteString> Puts, List<KeyRange> Deletes)
     {

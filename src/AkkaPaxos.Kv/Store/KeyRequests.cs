@@ -115,7 +115,7 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
         keyspace.Put(new KeyValue
         {
             Key = old?.Key ?? put.Key,
-            Value = put.IgnoreValue ? old!.Value : put.Value,
+            Value = put.IgnoreValue ? SharedValues.Detached(old!.Value) : put.Value,
             CreateRevision = old?.CreateRevision ?? history.Now,
             ModRevision = history.Now,
             Version = (old?.Version ?? 0) + 1,
@@ -146,9 +146,12 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     /// <summary>Makes all compares before the first write, also those of nested transactions.</summary>
     private Planned Plan(TxnRequest txn)
     {
-        var succeeded = txn.Compare.All(Holds);
-        var ops = succeeded ? txn.Success : txn.Failure;
-        return new Planned(succeeded, ops, [.. ops.Where(IsTxn).Select(op => Plan(op.RequestTxn))]);
+        var succeeded = true;
+        for (var i = 0; succeeded && i < txn.Compare.Count; i++) succeeded = Holds(txn.Compare[i]);
+        var planned = new Planned(succeeded, succeeded ? txn.Success : txn.Failure, []);
+        for (var i = 0; i < planned.Ops.Count; i++)
+            if (planned.Ops[i].RequestTxn is { } inner) planned.Inner.Add(Plan(inner));
+        return planned;
     }
 
     private static bool IsTxn(RequestOp op) => op.RequestCase == RequestOp.RequestOneofCase.RequestTxn;
@@ -171,6 +174,7 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
 
     private bool Holds(Compare compare)
     {
+        if (compare.RangeEnd.IsEmpty && keyspace.Find(compare.Key) is { } only) return compare.Holds(only);
         var any = false;
         foreach (var kv in keyspace.In(new KeyRange(compare.Key, compare.RangeEnd)))
         {
@@ -190,8 +194,8 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private static Error? Check(Planned planned, Func<RequestOp, Error?> check)
     {
         var inner = 0;
-        foreach (var op in planned.Ops)
-            if ((IsTxn(op) ? Check(planned.Inner[inner++], check) : check(op)) is { } error)
+        for (var i = 0; i < planned.Ops.Count; i++)
+            if ((IsTxn(planned.Ops[i]) ? Check(planned.Inner[inner++], check) : check(planned.Ops[i])) is { } error)
                 return error;
         return null;
     }

@@ -15,10 +15,12 @@ internal sealed class Keyspace
     public const int Overhead = 200;
 
     private const int DigestedAtOnce = 1024;
+    private const long EvacuatedBytesPerChange = 512;
 
     private KeyIndex _present;
     private KeyIndex _gone;
     private readonly ChangeLog _changes;
+    private readonly SharedValues _values = new();
     private readonly XxHash3 _hash = new();
     private byte[]? _digested;
     // How many of the compacted changes Tidy has looked at.
@@ -79,6 +81,7 @@ internal sealed class Keyspace
         Digest += digest;
         Size += SizeOf(kv);
         SizeOfPresent += SizeOf(kv);
+        _values.Add(kv);
         Note(kv, digest, id);
         return replaced;
     }
@@ -139,7 +142,13 @@ internal sealed class Keyspace
     /// <param name="changes">How many changes to look at, at most.</param>
     public void Tidy(int changes)
     {
-        if (_isTidy) return;
+        if (!_isTidy) ForgetCompacted(changes);
+        // This comes last, because the rest of a compaction often empties a slab that it has made sparse.
+        if (_isTidy) _values.EvacuateSparse(changes * EvacuatedBytesPerChange);
+    }
+
+    private void ForgetCompacted(int changes)
+    {
         // A version is forgotten if a later one is compacted, too, or if it is a deletion. Both are among the compacted changes.
         while (changes-- > 0 && !(_isTidy = _tidied == _changes.Count || _changes[_tidied].ModRevision > Compacted))
             Forget(_changes[_tidied++].Key);
@@ -156,7 +165,11 @@ internal sealed class Keyspace
         if (id == KeyIndex.NoId) return; // an earlier change of the same key was its last
         var item = index[id];
         var unseen = item.Unseen(Compacted);
-        foreach (var kv in item.Past[..unseen]) Size -= SizeOf(kv);
+        foreach (var kv in item.Past[..unseen])
+        {
+            Size -= SizeOf(kv);
+            _values.Remove(kv);
+        }
         if (index == _gone && item.Kv.ModRevision < Compacted)
         {
             Size -= SizeOf(item.Kv);

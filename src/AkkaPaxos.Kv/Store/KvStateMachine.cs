@@ -12,7 +12,8 @@ namespace AkkaPaxos.Kv;
 /// records its create revision, last modified revision and number of writes. Clients can read a key at any revision since the last
 /// compaction.
 /// </summary>
-public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, IReadsInOneStep, ITestedSnapshots, IWithUpkeep
+public sealed class KvStateMachine
+    : IStateMachine, IHasRevision, ILoadsInBulk, IReadsInOneStep, IRetainsOperations, ITestedSnapshots, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;
@@ -59,9 +60,8 @@ public sealed class KvStateMachine : IStateMachine, IHasRevision, ILoadsInBulk, 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, parsed: null);
 
-    // Replicas call this overload, with bytes that never change.
-    ReadOnlyMemory<byte> IStateMachine.Apply(ReadOnlyMemory<byte> operation, AppliedAt at) =>
-        Apply(operation, LargePut.TryDecode(operation));
+    ReadOnlyMemory<byte> IRetainsOperations.ApplyAndRetain(ReadOnlyMemory<byte> operation) =>
+        Apply(operation, SharingParser.TryDecode(operation));
 
     private ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, Operation? parsed)
     {

@@ -41,9 +41,10 @@ public class ReplicatedState
         GroupVersion = new GroupVersion(application);
         Change(founding);
         _sessions = new Sessions(sessions);
+        var retaining = application as IRetainsOperations;
         _apply = operation =>
         {
-            var answer = application.Apply(operation, _at);
+            var answer = retaining?.ApplyAndRetain(operation) ?? application.Apply(operation, _at);
             _answers = Mix(_answers, WasLastRejected ? 0 : XxHash3.HashToUInt64(answer.Span));
             return answer;
         };
