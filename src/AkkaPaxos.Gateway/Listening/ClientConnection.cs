@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Grpc.Core;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway;
@@ -52,6 +53,7 @@ internal sealed class ClientConnection : DefaultConnectionContext
             useSynchronizationContext: false));
         Transport = new DataBeforeEnd(_input.Reader, _output.Writer);
         Features.Set(this);
+        Features.Set<IMemoryPoolFeature>(BlockPool.Instance);
         Receiving = Receive();
         _sending = Send();
     }

@@ -1,4 +1,5 @@
 using AkkaPaxos.Kv;
+using Google.Protobuf.Collections;
 using Grpc.Core;
 
 namespace AkkaPaxos.Gateway;
@@ -27,5 +28,12 @@ internal sealed class TxnLimits(int maxOps, IKvBackend backend)
     }
 
     private static int DepthOf(RequestOp request) =>
-        request.RequestTxn is { } txn ? 1 + txn.Success.Concat(txn.Failure).Select(DepthOf).DefaultIfEmpty().Max() : 0;
+        request.RequestTxn is { } txn ? 1 + Math.Max(DepthOf(txn.Success), DepthOf(txn.Failure)) : 0;
+
+    private static int DepthOf(RepeatedField<RequestOp> branch)
+    {
+        var depth = 0;
+        for (var i = 0; i < branch.Count; i++) depth = Math.Max(depth, DepthOf(branch[i]));
+        return depth;
+    }
 }
