@@ -37,19 +37,31 @@ internal static class CommandBatch
     /// <param name="headroom">Bytes to leave uninitialized before the encoding.</param>
     public static byte[] Encode(IReadOnlyList<Command> commands, int headroom = 0)
     {
-        var (size, isTraced) = (0, false);
+        var encoded = GC.AllocateUninitializedArray<byte>(checked(headroom + SizeOf(commands)));
+        WriteTo(encoded.AsSpan(headroom), commands);
+        return encoded;
+    }
+
+    /// <summary>The size of the encoding of <paramref name="commands"/>.</summary>
+    public static int SizeOf(IReadOnlyList<Command> commands)
+    {
+        var size = HasTraced(commands) ? 2 : 0;
         for (var i = 0; i < commands.Count; i++)
         {
             var length = SizeOf(commands[i]);
             size = checked(size + 1 + SizeOf((ulong)length) + length);
-            isTraced |= commands[i].Trace is not null;
         }
-        var encoded = GC.AllocateUninitializedArray<byte>(checked(headroom + (isTraced ? size + 2 : size)));
-        var rest = encoded.AsSpan(headroom);
-        if (isTraced) Write(ref rest, TracedTag, 1);
-        for (var i = 0; i < commands.Count; i++) Write(ref rest, commands[i]);
-        return encoded;
+        return size;
     }
+
+    /// <summary>Encodes commands into a buffer of their size.</summary>
+    public static void WriteTo(Span<byte> rest, IReadOnlyList<Command> commands)
+    {
+        if (HasTraced(commands)) Write(ref rest, TracedTag, 1);
+        for (var i = 0; i < commands.Count; i++) Write(ref rest, commands[i]);
+    }
+
+    private static bool HasTraced(IReadOnlyList<Command> commands) => commands.Any(command => command.Trace is not null);
 
     private static int SizeOf(Command command) => checked(
         SizeOfNumber(command.Client) + SizeOfNumber(command.Sequence) + SizeOfNumber(command.Oldest) + SizeOfNumber(command.Epoch)

@@ -88,7 +88,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     {
         var since = askedAt - 2 * context.Settings.ProgressInterval;
         var recent = Reachable(next).Where(node => node == context.Self || _heard[node].At >= since).ToHashSet();
-        return next.Phase1.IsMetBy(recent) && next.Phase2.IsMetBy(recent);
+        return next.IsKeptBy(recent);
     }
 
     // A vote from another disk than the configuration names would not count.

@@ -4,14 +4,18 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.Wire;
 
-/// <summary>A message in its wire format: a protobuf message, or bytes that were encoded before.</summary>
+/// <summary>A message in its wire format: a protobuf message, a batch of commands, or bytes that were encoded before.</summary>
 internal readonly struct WireForm : IEncoding
 {
     private readonly IMessage? _message;
+    private readonly IReadOnlyList<Command>? _commands;
     private readonly ReadOnlyMemory<byte> _bytes;
 
     /// <summary>The form of a protobuf message.</summary>
     public WireForm(IMessage message) => (_message, Size) = (message, message.CalculateSize());
+
+    /// <summary>The form of a message that has only commands.</summary>
+    public WireForm(IReadOnlyList<Command> commands) => (_commands, Size) = (commands, CommandBatch.SizeOf(commands));
 
     /// <summary>The form of a message that is encoded already.</summary>
     public WireForm(ReadOnlyMemory<byte> bytes) => (_bytes, Size) = (bytes, bytes.Length);
@@ -23,7 +27,8 @@ internal readonly struct WireForm : IEncoding
     /// <param name="to">Room for <see cref="Size"/> bytes.</param>
     public void WriteTo(Span<byte> to)
     {
-        if (_message is null) _bytes.Span.CopyTo(to);
+        if (_commands is not null) CommandBatch.WriteTo(to, _commands);
+        else if (_message is null) _bytes.Span.CopyTo(to);
         else _message.WriteTo(to);
     }
 }
@@ -39,7 +44,7 @@ internal record Codec(Type Type, string Manifest, Func<object, WireForm> ToForm,
     /// <summary>The codec of a message that holds commands and nothing else.</summary>
     public static Codec OfCommands<T>(string manifest, Func<T, IReadOnlyList<Command>> write, Func<IReadOnlyList<Command>, T> read)
         where T : class =>
-        new(typeof(T), manifest, message => new WireForm(CommandBatch.Encode(write((T)message))),
+        new(typeof(T), manifest, message => new WireForm(write((T)message)),
             bytes => read(CommandBatch.Decode(bytes.ToArray())));
 
     /// <summary>The codec of <typeparamref name="T"/>, whose wire format is the protobuf message <typeparamref name="TProto"/>.</summary>
