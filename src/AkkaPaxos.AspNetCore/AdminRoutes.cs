@@ -160,7 +160,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
         {
             if (_metrics is null)
             {
-                _metrics = new PrometheusPage(Node.Id);
+                _metrics = new PrometheusPage(Node.MeterOwner);
                 services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(_metrics.Dispose);
             }
         }

@@ -23,6 +23,8 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
 
     public override PaxosPlacement? Placement => _extension.Placement;
 
+    public MeterOwner MeterOwner => MeterOwner.Of(_extension.Node);
+
     /// <summary>Why the node has stopped, if a restart would heal it; otherwise null.</summary>
     public string? WhyRestartIsNeeded =>
         (_extension.AllGroups.FirstOrDefault(group => !group.Runtime.IsRemoved) ?? _extension.AllGroups[0]).Runtime.WhyRestartIsNeeded;

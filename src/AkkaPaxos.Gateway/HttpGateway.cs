@@ -75,7 +75,7 @@ public sealed class HttpGateway : IAsyncDisposable
         Address = $"{(settings.Certificates is null ? "http" : "https")}://{Shown(settings.Host, _socket)}";
         _meter = new GatewayMeter(_node, () => _services.Watchers);
         _checks = new NodeChecks(_node);
-        _metrics = new(() => new PrometheusPage(backend.Node));
+        _metrics = new(() => new PrometheusPage(backend.MeterOwner));
         _pages = new OperatorPages(_node, _checks, _answers, settings, _metrics);
         if (metricsSockets is [var metricsSocket, ..])
         {
@@ -88,9 +88,9 @@ public sealed class HttpGateway : IAsyncDisposable
         _json = new JsonServices(_services, settings, budget, _meter, _answers);
         var options = Limits();
         var connections = new ConnectionLimit(settings.MaxConnections, FileDescriptors.OfProcess, tlsLog);
-        _connectionMeter = connections.Publish(backend.Node);
+        _connectionMeter = connections.Publish(backend.MeterOwner);
         _port = new SharedPort(sockets, options.Limits.KeepAliveTimeout, connections);
-        if (settings.Certificates is not null) _tls = new TlsListener(backend.Node, settings, tlsLog);
+        if (settings.Certificates is not null) _tls = new TlsListener(backend.MeterOwner, settings, tlsLog);
         if (_tls is not null)
         {
             options.ApplicationServices = _tls.Services;

@@ -17,7 +17,7 @@ public sealed partial class GrafanaTests(ObservedCluster cluster) : IDisposable
             panel => panel!["targets"]!.AsArray().Select(t => ((string)panel["title"]!, (string)t!["expr"]!, (string)t["legendFormat"]!)))];
 
     // The cluster runs without TLS, so its first node gets the meter that it would have with TLS.
-    private readonly CertificateMeter _certificates = new(cluster.Clients.Keys.First(), "peer",
+    private readonly CertificateMeter _certificates = new(cluster.FirstMeterOwner, "peer",
         () => [new CertificateExpiry(CertificateKind.Leaf, "CN=node", DateTime.UtcNow, DateTime.UtcNow.AddDays(1))]);
 
     public void Dispose() => _certificates.Dispose();

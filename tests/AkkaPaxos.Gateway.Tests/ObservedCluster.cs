@@ -13,7 +13,7 @@ public sealed class WithObservedCluster : ICollectionFixture<ObservedCluster>;
 /// <summary>Three whole nodes in this process, each with its gateway, its log on disk and direct links to the others.</summary>
 public sealed class ObservedCluster : IAsyncLifetime
 {
-    // A page of metrics has those of all nodes in the process with one number, and other tests run nodes 1 to 3.
+    // Spans identify their node only by its number, and other tests run nodes 1 to 3.
     private const int First = 11;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
@@ -21,6 +21,8 @@ public sealed class ObservedCluster : IAsyncLifetime
 
     /// <summary>Clients of the nodes, by their numbers.</summary>
     public IReadOnlyDictionary<int, HttpClient> Clients { get; private set; } = new Dictionary<int, HttpClient>();
+
+    internal MeterOwner FirstMeterOwner => ((IKvBackend)_nodes[0].Backend).MeterOwner;
 
     public async Task InitializeAsync()
     {

@@ -83,6 +83,9 @@ public interface IKvBackend
     /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
     internal IReadOnlyList<Paxos> Groups => [];
 
+    /// <summary>The owner of the meters that <c>/metrics</c> shows.</summary>
+    internal MeterOwner MeterOwner => new(Node, this);
+
     /// <summary>Whether every member executes transactions with more than 128 operations.</summary>
     internal bool SupportsLargeTransactions =>
         Groups.All(group => group.Settings.Placed is not null || group.Settings.Membership.Version.HasLargeTransactions);

@@ -28,10 +28,10 @@ internal sealed class ConnectionLimit
     }
 
     /// <summary>Publishes the metrics of a node's client port, until the result is disposed.</summary>
-    public Meter Publish(int node)
+    public Meter Publish(MeterOwner owner)
     {
-        var tag = PaxosMeter.NodeTag(node);
-        var meter = new Meter(PaxosMeter.Name, null, [tag]);
+        var tag = PaxosMeter.NodeTag(owner.NodeId);
+        var meter = owner.CreateMeter();
         Gauge("akkapaxos.connections.open", "open connections of the client port", () => Open);
         Gauge("akkapaxos.connections.limit", "the number of connections at which all clients are refused",
             () => _descriptors.Limit is null ? _maxConnections

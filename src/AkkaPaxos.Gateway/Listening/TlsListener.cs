@@ -25,12 +25,12 @@ internal sealed class TlsListener : IAsyncDisposable
     private readonly CertificateMeter _meter;
     private readonly WebApplication _application;
 
-    public TlsListener(int node, GatewaySettings settings, ILoggingAdapter log)
+    public TlsListener(MeterOwner owner, GatewaySettings settings, ILoggingAdapter log)
     {
         (_files, _isCertificateRequired) = (settings.Certificates!, settings.RequiresClientCertificate);
         _complaints = new LinkComplaints(() => log);
         _watch = _files.Watch(() => log);
-        _meter = new CertificateMeter(node, "client", () => _files.Current.Expiries);
+        _meter = new CertificateMeter(owner, "client", () => _files.Current.Expiries);
         // This application never runs: Kestrel takes what it needs for TLS only from the services of one.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore();

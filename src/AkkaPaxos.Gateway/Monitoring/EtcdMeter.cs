@@ -31,7 +31,7 @@ internal sealed class EtcdMeter : IDisposable
 
     public EtcdMeter(IKvBackend backend, CachedReading<SizeResponse> size)
     {
-        _meter = new Meter(Name, null, [PaxosMeter.NodeTag(backend.Node)]);
+        _meter = backend.MeterOwner.CreateMeter(Name);
         _handled = _meter.CreateCounter<long>("grpc.server.handled", null, "completed calls, including unary JSON requests");
         _handling = _meter.CreateHistogram<double>("grpc.server.handling", "s", "duration of unary calls");
         _syncs = _meter.CreateHistogram<double>("etcd.disk.wal.fsync.duration", "s", "duration of journal syncs");

@@ -24,7 +24,7 @@ internal sealed class GatewayMeter : IDisposable
     {
         _node = node.Backend.Node;
         _nodeTag = PaxosMeter.NodeTag(_node);
-        _meter = new Meter(PaxosMeter.Name, null, [_nodeTag]);
+        _meter = node.Backend.MeterOwner.CreateMeter();
         _requests = _meter.CreateHistogram<double>("akkapaxos.requests.duration", "s",
             "duration of unary gRPC and JSON requests, by method and gRPC status code", advice: PaxosMeter.SecondsAdvice);
         _meter.CreateObservableGauge("akkapaxos.watchers", () => new Measurement<int>(watchers(), _nodeTag), "{watch}", "active watches");

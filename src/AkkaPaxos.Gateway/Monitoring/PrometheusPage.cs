@@ -27,15 +27,12 @@ internal sealed class PrometheusPage : IDisposable
     // The gauges, read anew for each page: so a series that is gone, such as a removed member's, does not stay.
     private CollectorRegistry _read = Metrics.NewCustomRegistry();
 
-    /// <param name="node">The node whose metrics the page has: a process may run several.</param>
-    public PrometheusPage(int node)
+    /// <param name="owner">The node whose metrics the page has: a process may run several.</param>
+    public PrometheusPage(MeterOwner owner)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument.Meter.Name == Runtime
-                || (instrument.Meter.Name is PaxosMeter.Name or EtcdMeter.Name
-                    && instrument.Meter.Tags?.Contains(PaxosMeter.NodeTag(node)) == true))
-                listener.EnableMeasurementEvents(instrument);
+            if (instrument.Meter.Name == Runtime || owner.Owns(instrument.Meter)) listener.EnableMeasurementEvents(instrument);
         };
         Take<int>();
         Take<long>();

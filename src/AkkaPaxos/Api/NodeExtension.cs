@@ -47,7 +47,7 @@ internal sealed class NodeExtension : IExtension
         foreach (var group in AllGroups) (group.Upkeep as IConnectsGroups)?.Connect(this);
         system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
         if (NodeTls.Of(system) is { } tls)
-            system.RegisterOnTermination(new CertificateMeter(settings.NodeId.Value, "peer", () => tls.Files.Current.Expiries).Dispose);
+            system.RegisterOnTermination(new CertificateMeter(MeterOwner.Of(Node), "peer", () => tls.Files.Current.Expiries).Dispose);
         Node.Start();
         if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
     }

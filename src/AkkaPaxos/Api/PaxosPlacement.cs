@@ -29,7 +29,7 @@ public sealed class PaxosPlacement
         _inspector = system.ActorOf(Props.Create(typeof(ReplicaInspector), node), ReplicaInspector.Name);
         system.ActorOf(BackupSource.Props(node), BackupSource.Name);
         Readiness = new PlacementReadiness(node, placement);
-        system.RegisterOnTermination(new PlacementMeter(node.Settings.NodeId.Value, GetStatusAsync).Dispose);
+        system.RegisterOnTermination(new PlacementMeter(MeterOwner.Of(node), GetStatusAsync).Dispose);
     }
 
     /// <summary>The placement of an actor system's node. The first call starts the node.</summary>

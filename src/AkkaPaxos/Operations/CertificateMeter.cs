@@ -8,12 +8,12 @@ internal sealed class CertificateMeter : IDisposable
 {
     private readonly Meter _meter;
 
-    /// <param name="node">The node's number, for the tag <c>node</c>.</param>
+    /// <param name="owner">The node.</param>
     /// <param name="port">The tag <c>port</c>: <c>peer</c> or <c>client</c>.</param>
     /// <param name="inUse">Returns the certificates that are in use now.</param>
-    public CertificateMeter(int node, string port, Func<IReadOnlyList<CertificateExpiry>> inUse)
+    public CertificateMeter(MeterOwner owner, string port, Func<IReadOnlyList<CertificateExpiry>> inUse)
     {
-        _meter = new Meter(PaxosMeter.Name, null, [PaxosMeter.NodeTag(node)]);
+        _meter = owner.CreateMeter();
         Gauge("akkapaxos.certificate.remaining", "s", "the time until the first certificate of a kind expires; negative afterwards",
             kind => (long)(kind.Min(c => c.NotAfter) - DateTime.UtcNow).TotalSeconds);
         Gauge("akkapaxos.certificate.expiring", null, "1 if a certificate of a kind has expired or is overdue for renewal",
@@ -21,7 +21,7 @@ internal sealed class CertificateMeter : IDisposable
 
         void Gauge(string name, string? unit, string description, Func<IEnumerable<CertificateExpiry>, long> read) =>
             _meter.CreateObservableGauge(name, () => inUse().GroupBy(c => c.Kind).Select(kind => new Measurement<long>(read(kind),
-                PaxosMeter.NodeTag(node), new("port", port), new("kind", $"{kind.Key}".ToLowerInvariant()))), unit, description);
+                PaxosMeter.NodeTag(owner.NodeId), new("port", port), new("kind", $"{kind.Key}".ToLowerInvariant()))), unit, description);
     }
 
     public void Dispose() => _meter.Dispose();

@@ -33,7 +33,7 @@ internal sealed class PaxosMeter : IDisposable
     public PaxosMeter(PaxosNode node)
     {
         _node = NodeTag(node.Settings.NodeId.Value);
-        _meter = new Meter(Name, null, [_node]);
+        _meter = MeterOwner.Of(node).CreateMeter();
         _statuses = new(cancel => Task.WhenAll(node.Groups.Select(async group =>
             (group, await CachedReading<NodeStatus>.OrNull(group.Status, cancel).ConfigureAwait(false)))));
         Gauge("akkapaxos.problem", null,
@@ -92,7 +92,7 @@ internal sealed class PaxosMeter : IDisposable
             _meter.CreateObservableCounter(name, () => Measure(read), unit, description);
     }
 
-    /// <summary>The tag of all our measurements. It is also the tag of their meters, so that a listener can select one node.</summary>
+    /// <summary>The tag of all our measurements, and of their meters.</summary>
     public static KeyValuePair<string, object?> NodeTag(int node) => new("node", node);
 
     private static KeyValuePair<string, object?> GroupTag(GroupRuntime group) => new("group", group.Settings.Group);

@@ -10,9 +10,9 @@ internal sealed class PlacementMeter : IDisposable
 {
     private readonly Meter _meter;
 
-    public PlacementMeter(int id, Func<CancellationToken, Task<PlacementStatus>> getStatus)
+    public PlacementMeter(MeterOwner owner, Func<CancellationToken, Task<PlacementStatus>> getStatus)
     {
-        _meter = new Meter(PaxosMeter.Name, null, [PaxosMeter.NodeTag(id)]);
+        _meter = owner.CreateMeter();
         var status = new CachedReading<PlacementStatus>(getStatus);
         Gauge("akkapaxos.placement.groups.held", "placed groups of which this node is a member",
             s => s.Nodes.FirstOrDefault(node => node.Id == s.Node)?.Groups ?? 0);
@@ -28,7 +28,7 @@ internal sealed class PlacementMeter : IDisposable
             s => s.Nodes.Count(node => node is { IsReachable: true, IsAkkaMember: false }), "{node}");
 
         void Gauge(string name, string description, Func<PlacementStatus, long?> read, string? unit = "{group}") =>
-            _meter.CreateObservableGauge(name, () => status.Measure(id, read), unit, description);
+            _meter.CreateObservableGauge(name, () => status.Measure(owner.NodeId, read), unit, description);
     }
 
     public void Dispose() => _meter.Dispose();
