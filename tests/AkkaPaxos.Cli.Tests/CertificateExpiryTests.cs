@@ -98,9 +98,8 @@ public sealed class CertificateExpiryTests : CertificateTestBase
 
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = files.Options() });
         Assert.Equal("ok\n", await http.GetStringAsync($"{gateway.Address}/readyz"));
-        // Gateways of tests that run in parallel have the same node number and add to the values, so only the series are checked.
         var metrics = await http.GetStringAsync($"{gateway.Address}/metrics");
-        Assert.Matches("""akkapaxos_certificate_expiring\{node="2",port="client",kind="leaf"} [1-9]""", metrics);
+        Assert.Matches("""akkapaxos_certificate_expiring\{node="2",port="client",kind="leaf"} 1\n""", metrics);
         foreach (var kind in (string[])["leaf", "intermediate", "authority"])
             Assert.Contains($$"""akkapaxos_certificate_remaining_seconds{node="2",port="client",kind="{{kind}}"} """, metrics);
     }

@@ -17,7 +17,6 @@ public sealed class EtcdCommandTests : NodeTestBase
         var (second, metrics, peer) = ($"http://127.0.0.1:{Ports.Free()}", $"http://127.0.0.1:{Ports.Free()}", Ports.Free());
         using var stop = new CancellationTokenSource();
         var log = new LineWriter(TestLogs.FileOf("node"));
-        // The metrics of nodes in one process are told apart by the node's ID.
         var node = Program.Run(Words($"etcd --name node-77 --data-dir {Data} --listen-peer-urls http://localhost:0 "
             + $"--listen-client-urls http://{Endpoint},{second} --listen-metrics-urls http://localhost:0,{metrics} "
             + "--quota-backend-bytes 9000000"), new Terminal(null, Stream.Null, TextWriter.Null, log), stop.Token);
@@ -34,6 +33,7 @@ public sealed class EtcdCommandTests : NodeTestBase
             await Use(second, peer);
             var page = "";
             await Eventually.Holds(async () => (page = await http.GetStringAsync($"{metrics}/metrics")).Contains("_count{To=\"4e\"}")
+                && !page.Contains("_in_bytes 0\n") // the first scrape has cached the size of the empty store
                 && Regex.IsMatch(page, "\netcd_network_peer_sent_failures_total{To=\"4f\"} [1-9]"), () => page);
             Assert.All("""
                 etcd_server_has_leader 1

@@ -5,6 +5,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>OpenTelemetry takes a histogram's buckets from its advice.</summary>
+[Collection(nameof(ProcessWideMetrics))]
 public sealed class HistogramAdviceTests : NodeTestBase
 {
     [Fact]

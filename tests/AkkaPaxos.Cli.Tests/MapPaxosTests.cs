@@ -22,7 +22,7 @@ public sealed class MapPaxosTests : WebServiceTestBase
         Assert.Contains("<title>AkkaPaxos</title>", (await Send("GET /paxos")).Body);
         await Eventually.Holds(async () => (await Send("GET /paxos/readyz")).Status == 200);
         Assert.Contains("[+]carts-2 ok\n", (await Send("GET /paxos/readyz?verbose")).Body);
-        Assert.Contains("akkapaxos_leader{group=\"orders\",node=\"1\"} ", (await Send("GET /paxos/metrics")).Body);
+        Assert.Contains("akkapaxos_leader{group=\"orders\",node=\"1\"} 1\n", (await Send("GET /paxos/metrics")).Body);
         Assert.Equal(AllGroups, (await Succeeds("status --all-groups --json")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => (string?)JsonNode.Parse(line)!["status"]!["group"]).Order());
         var unknown = await Cli("status --group halls");

@@ -7,7 +7,12 @@ using OpenTelemetry.Metrics;
 
 namespace AkkaPaxos.Cli.Tests;
 
+/// <summary>These tests run alone: they listen to all nodes in the process, and a node caches what a listener reads.</summary>
+[CollectionDefinition(nameof(ProcessWideMetrics), DisableParallelization = true)]
+public sealed class ProcessWideMetrics;
+
 /// <summary>What OpenTelemetry's SDK and its OTLP exporter send for a node with many groups.</summary>
+[Collection(nameof(ProcessWideMetrics))]
 public sealed class OpenTelemetryTests : WebServiceTestBase
 {
     private const int Groups = 64;

@@ -110,10 +110,11 @@ public sealed class SettingsTests : HostTestBase
         var host = await Start(akka => akka.WithPaxos(Alone));
         await Counts(PaxosOf(host));
         var executed = 0L;
+        var owner = MeterOwner.Of(PaxosOf(host).Node);
         using var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, self) =>
         {
-            if (instrument.Meter.Name == PaxosHosting.MeterName && instrument.Name == "akkapaxos.slots.executed")
+            if (owner.Owns(instrument.Meter) && instrument is { Meter.Name: PaxosHosting.MeterName, Name: "akkapaxos.slots.executed" })
                 self.EnableMeasurementEvents(instrument);
         };
         listener.SetMeasurementEventCallback<long>((_, value, _, _) => executed = Math.Max(executed, value));
