@@ -203,8 +203,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         var members = Observer.Members;
         // A node keeps a stale disk, and does not vote, while another of its groups has no majority.
         HashSet<NodeId> healthy = [.. members.Voters.Where(voter => $"n{voter}" != stalled && !Observer.IsRolledBack($"n{voter}"))];
-        if (!members.Phase1.IsMetBy(healthy) || !members.Phase2.IsMetBy(healthy)
-            || healthy.All(voter => ProtocolOf(First, voter.Value).LeaderPriority == 0)) return;
+        if (!members.IsKeptBy(healthy) || healthy.All(voter => ProtocolOf(First, voter.Value).LeaderPriority == 0)) return;
         // The probe needs the seconds, because it retries at random nodes.
         var limit = HandOver.Limit + 6 * _protocol.LeaderTimeout + TimeSpan.FromSeconds(8);
         var (deadline, isServed) = (Now + limit, false);

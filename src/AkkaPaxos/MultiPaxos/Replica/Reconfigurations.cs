@@ -117,7 +117,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
                 return Temporary($"node {promoted} is {behind} slots behind: it must catch up to be promoted");
         }
         var heard = Reachable(next);
-        return next.Phase1.IsMetBy(heard) && next.Phase2.IsMetBy(heard)
+        return next.IsKeptBy(heard)
             ? null
             : Temporary($"no {next.Quorums.One} would be left: of voters {string.Join(", ", next.Voters)}, nothing is heard of "
                 + $"{string.Join(", ", next.Voters.Where(v => !heard.Contains(v)))}, or its disk differs from the recorded one");
