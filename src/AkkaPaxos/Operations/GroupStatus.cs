@@ -84,7 +84,7 @@ internal static class GroupStatus
     /// <summary>Null unless the group's entities are spread over more groups than this node is configured with.</summary>
     public static string? WhyEntitiesAreMissing(this GroupRuntime group, ReplicaStatus? replica) =>
         group.Settings.PartOf is { } set && replica is { EntityGroups: > 1 and var count }
-        && group.Node.Settings.Groups.Count(other => other.PartOf == set) is var configured && configured < count
+        && group.Node.Settings.CountGroupsOf(set) is var configured && configured < count
             ? $"the entities of {set} are spread over {count} groups, but this node has {configured}: restart it with {count} groups"
             : null;
 

@@ -8,6 +8,7 @@ namespace AkkaPaxos.Node;
 internal sealed class NodeSettings
 {
     private readonly Lock _lock = new();
+    private readonly Dictionary<string, int> _groupsBySet;
     private IReadOnlyList<Member>? _members; // cached, because even an idle node needs them several times a second
 
     /// <param name="groups">The settings of each group; at least one.</param>
@@ -16,6 +17,7 @@ internal sealed class NodeSettings
         var any = groups[0];
         (Groups, NodeId, Address, JoinCluster) = (groups, any.NodeId, any.Address, any.JoinCluster);
         (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
+        _groupsBySet = groups.Select(group => group.PartOf).OfType<string>().CountBy(set => set).ToDictionary();
         foreach (var group in groups) group.Membership.Changed += InvalidateMembers;
     }
 
@@ -50,6 +52,9 @@ internal sealed class NodeSettings
 
     /// <summary>Whether every group would rejoin with an empty disk. They share the disk, so it is replaced for all or none.</summary>
     public bool Recovers => Groups.All(group => group.Recovers);
+
+    /// <summary>The number of groups that are configured for a set of entities.</summary>
+    public int CountGroupsOf(string set) => _groupsBySet.GetValueOrDefault(set);
 
     private void InvalidateMembers()
     {
