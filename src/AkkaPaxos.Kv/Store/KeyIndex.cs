@@ -208,8 +208,8 @@ internal sealed class KeyIndex
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (_leaves[middle].First.SequenceCompareTo(key) <= 0) low = middle + 1;
-            else high = middle;
+            if (_leaves[middle].IsAbove(key)) high = middle;
+            else low = middle + 1;
         }
         if (low == 0) return (0, 0);
         var leaf = _leaves[low - 1];

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace AkkaPaxos.Kv;
 
 /// <summary>The ids of up to <see cref="Capacity"/> consecutive keys of a <see cref="KeyIndex"/>, in key order.</summary>
@@ -10,10 +12,19 @@ internal sealed class KeyLeaf(int epoch)
 {
     public const int Capacity = 256;
 
+    private const int HeadBytes = 32;
+
     private readonly int[] _ids = new int[Capacity];
     private readonly ulong[] _abbreviations = new ulong[Capacity];
     private ReadOnlyMemory<byte> _first;
     private int _prefixLength;
+    private Head _head; // the start of the lowest key, which saves a cache miss for each leaf that a search passes
+
+    [InlineArray(HeadBytes)]
+    private struct Head
+    {
+        private byte _element;
+    }
 
     public int Epoch => epoch;
 
@@ -22,7 +33,15 @@ internal sealed class KeyLeaf(int epoch)
     public ReadOnlySpan<int> Ids => _ids.AsSpan(0, Count);
 
     /// <summary>The lowest key.</summary>
-    public ReadOnlySpan<byte> First => _first.Span;
+    private ReadOnlySpan<byte> First => _first.Span;
+
+    /// <summary>Whether all keys of the leaf are above this one.</summary>
+    public bool IsAbove(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> head = _head;
+        var order = head[..Math.Min(HeadBytes, _first.Length)].SequenceCompareTo(key[..Math.Min(HeadBytes, key.Length)]);
+        return (order == 0 ? First.SequenceCompareTo(key) : order) > 0;
+    }
 
     /// <summary>Returns a new leaf with the keys from a position on.</summary>
     public KeyLeaf CopyFrom(int start, int newEpoch, KeyTable table)
@@ -57,7 +76,7 @@ internal sealed class KeyLeaf(int epoch)
         var isAtEdge = index == 0 || index == Count;
         MoveTail(index, index + ids.Length);
         ids.CopyTo(_ids.AsSpan(index));
-        if (isAtEdge) UpdatePrefix(table);
+        if (isAtEdge && UpdatePrefix(table)) return;
         for (var i = 0; i < ids.Length; i++) _abbreviations[index + i] = Abbreviate(table.KeyOf(ids[i]));
     }
 
@@ -75,15 +94,17 @@ internal sealed class KeyLeaf(int epoch)
         Count += to - from;
     }
 
-    // A slightly longer prefix is not worth fetching every key.
-    private void UpdatePrefix(KeyTable table)
+    // Returns whether it has abbreviated all keys again. A slightly longer prefix is not worth that.
+    private bool UpdatePrefix(KeyTable table)
     {
-        if (Count == 0) return;
+        if (Count == 0) return false;
         _first = table[_ids[0]].Kv.Key.Memory;
+        First[..Math.Min(HeadBytes, _first.Length)].CopyTo(_head);
         var common = First.CommonPrefixLength(table.KeyOf(_ids[Count - 1]));
-        if (common >= _prefixLength && common <= _prefixLength + 2) return;
+        if (common >= _prefixLength && common <= _prefixLength + 2) return false;
         _prefixLength = common;
         for (var i = 0; i < Count; i++) _abbreviations[i] = Abbreviate(table.KeyOf(_ids[i]));
+        return true;
     }
 
     private ulong Abbreviate(ReadOnlySpan<byte> key) => KeySort.FirstWord(key[_prefixLength..]);

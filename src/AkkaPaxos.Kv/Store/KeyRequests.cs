@@ -174,16 +174,18 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
 
     private bool Holds(Compare compare)
     {
-        if (compare.RangeEnd.IsEmpty && keyspace.Find(compare.Key) is { } only) return compare.Holds(only);
+        if (compare.RangeEnd.IsEmpty) return keyspace.Find(compare.Key) is { } only ? compare.Holds(only) : HoldsWithoutKey(compare);
         var any = false;
         foreach (var kv in keyspace.In(new KeyRange(compare.Key, compare.RangeEnd)))
         {
             if (!compare.Holds(kv)) return false;
             any = true;
         }
-        // A key that does not exist has version 0 and revisions 0, and no value to compare.
-        return any || (compare.Target != CompareTarget.Value && compare.Holds(NoKey));
+        return any || HoldsWithoutKey(compare);
     }
+
+    // A key that does not exist has version 0 and revisions 0, and no value to compare.
+    private static bool HoldsWithoutKey(Compare compare) => compare.Target != CompareTarget.Value && compare.Holds(NoKey);
 
     private static readonly KeyValue NoKey = new();
 

@@ -45,23 +45,23 @@ internal static class CommandBatch
     /// <summary>The size of the encoding of <paramref name="commands"/>.</summary>
     public static int SizeOf(IReadOnlyList<Command> commands)
     {
-        var size = HasTraced(commands) ? 2 : 0;
+        var (size, isTraced) = (0, false);
         for (var i = 0; i < commands.Count; i++)
         {
-            var length = SizeOf(commands[i]);
+            var command = commands[i];
+            var length = SizeOf(command);
             size = checked(size + 1 + SizeOf((ulong)length) + length);
+            isTraced |= command.Trace is not null;
         }
-        return size;
+        return isTraced ? checked(size + 2) : size;
     }
 
     /// <summary>Encodes commands into a buffer of their size.</summary>
     public static void WriteTo(Span<byte> rest, IReadOnlyList<Command> commands)
     {
-        if (HasTraced(commands)) Write(ref rest, TracedTag, 1);
+        if (commands.Any(command => command.Trace is not null)) Write(ref rest, TracedTag, 1);
         for (var i = 0; i < commands.Count; i++) Write(ref rest, commands[i]);
     }
-
-    private static bool HasTraced(IReadOnlyList<Command> commands) => commands.Any(command => command.Trace is not null);
 
     private static int SizeOf(Command command) => checked(
         SizeOfNumber(command.Client) + SizeOfNumber(command.Sequence) + SizeOfNumber(command.Oldest) + SizeOfNumber(command.Epoch)
