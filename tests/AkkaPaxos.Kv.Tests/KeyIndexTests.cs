@@ -4,16 +4,18 @@ namespace AkkaPaxos.Kv.Tests;
 
 public sealed class KeyIndexTests
 {
-    private readonly KeyIndex _index = new();
+    private KeyIndex _index = new();
     private ulong _digests;
     private readonly SortedDictionary<string, (KeyValue Kv, ulong Digest)> _model = new(StringComparer.Ordinal);
 
     [Theory]
-    [InlineData(1, 100)]
-    [InlineData(2, 5_000)]
-    [InlineData(3, 200_000)]
-    public void It_agrees_with_a_sorted_dictionary(int seed, int keys)
+    [InlineData(1, 100, true)]
+    [InlineData(2, 5_000, true)]
+    [InlineData(3, 200_000, true)]
+    [InlineData(4, 5_000, false)]
+    public void It_agrees_with_a_sorted_dictionary(int seed, int keys, bool isHashed)
     {
+        _index = new(isHashed);
         var random = new Random(seed);
         string Key() => random.Next(keys).ToString("x");
         for (var round = 0; round < 200; round++)
@@ -29,6 +31,14 @@ public sealed class KeyIndexTests
             Agrees(low, "");
         }
         Agrees("", "\0");
+    }
+
+    [Fact]
+    public void The_remaining_keys_are_found_after_most_are_removed()
+    {
+        for (var i = 0; i < 1_000; i++) Set($"{i:000}");
+        Remove("010", "990");
+        for (var i = 0; i < 1_000; i++) Agrees($"{i:000}", "");
     }
 
     [Fact]
@@ -107,7 +117,8 @@ public sealed class KeyIndexTests
         Set("a");
         var frozen = _index.Freeze();
         Assert.Throws<InvalidOperationException>(() => frozen.Add(new(new KeyValue { Key = ByteString.CopyFromUtf8("b") }, 1)));
-        Assert.Throws<InvalidOperationException>(() => frozen.Remove(Range("a", "")));
+        Assert.Throws<InvalidOperationException>(() => frozen.Remove(Range("a", "b"), _ => { }));
+        Assert.Throws<InvalidOperationException>(() => frozen.Remove(ByteString.CopyFromUtf8("a")));
         Assert.Single(frozen.All());
     }
 
@@ -126,7 +137,10 @@ public sealed class KeyIndexTests
     private void Remove(string key, string end)
     {
         var expected = In(key, end).ToList();
-        Assert.Equal(expected, Kvs(_index.Remove(Range(key, end))), ReferenceEqualityComparer.Instance);
+        List<VersionedKey> removed = [];
+        if (end != "") Assert.Equal(expected.Count, _index.Remove(Range(key, end), items => removed.AddRange(items)));
+        else if (_index.Remove(ByteString.CopyFromUtf8(key)) is { } item) removed.Add(item);
+        Assert.Equal(expected, Kvs(removed), ReferenceEqualityComparer.Instance);
         foreach (var kv in expected) _model.Remove(kv.Key.ToStringUtf8());
     }
 

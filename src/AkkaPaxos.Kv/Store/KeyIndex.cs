@@ -3,8 +3,8 @@ using Google.Protobuf;
 namespace AkkaPaxos.Kv;
 
 /// <summary>
-/// Keys in the order of their bytes: a sorted list of leaves for ranges, and a hash set for single keys. Counting a range adds up the
-/// leaves' sizes, which no collection of the base library can do.
+/// Keys in the order of their bytes: a sorted list of leaves for ranges, and optionally a hash set for single keys. Counting a range adds
+/// up the leaves' sizes, which no collection of the base library can do.
 /// </summary>
 /// <remarks>
 /// Both hold ids of a <see cref="KeyTable"/> instead of references. So the garbage collector does not scan them, and overwriting a key
@@ -19,20 +19,23 @@ internal sealed class KeyIndex
 
     private readonly KeyTable _table;
     private readonly List<KeyLeaf> _leaves; // none is empty
-    private readonly HashSet<int>? _ids; // null in a frozen copy
+    private readonly HashSet<int>? _ids; // null in a frozen copy, and without hashing
     private readonly HashSet<int>.AlternateLookup<ReadOnlySpan<byte>> _byKey;
+    private readonly bool _isFrozen;
     private int _epoch; // the number of frozen copies so far
     private bool _isUnordered; // there are no leaves until EnsureOrder
 
     /// <summary>An index without items.</summary>
-    public KeyIndex()
+    /// <param name="isHashed">Whether to keep the hash set, which makes lookups faster and changes slower.</param>
+    public KeyIndex(bool isHashed = true)
     {
         (_table, _leaves) = (new(), []);
+        if (!isHashed) return;
         _ids = new(_table);
         _byKey = _ids.GetAlternateLookup<ReadOnlySpan<byte>>();
     }
 
-    private KeyIndex(KeyIndex of) => (_table, _leaves, Count) = (of._table.Freeze(), [.. of._leaves], of.Count);
+    private KeyIndex(KeyIndex of) => (_table, _leaves, Count, _isFrozen) = (of._table.Freeze(), [.. of._leaves], of.Count, true);
 
     /// <summary>How many items there are.</summary>
     public int Count { get; private set; }
@@ -41,7 +44,7 @@ internal sealed class KeyIndex
     public VersionedKey this[int id]
     {
         get => _table[id];
-        set => _table.Set(id, _ids is null ? throw Frozen() : value);
+        set => _table.Set(id, _isFrozen ? throw Frozen() : value);
     }
 
     /// <summary>Returns a copy that any thread may read while this index changes.</summary>
@@ -54,6 +57,7 @@ internal sealed class KeyIndex
 
     /// <summary>
     /// Stops keeping the keys in order until that is needed, because sorting a snapshot's keys once is much faster than inserting each.
+    /// The index must be hashed.
     /// </summary>
     public void DeferOrder()
     {
@@ -79,8 +83,7 @@ internal sealed class KeyIndex
     public int IdOf(ByteString key)
     {
         if (_ids is not null) return _byKey.TryGetValue(key.Span, out var id) ? id : NoId;
-        var (leaf, index) = Seek(key.Span);
-        return leaf < _leaves.Count && _leaves[leaf].Ids[index] is var next && _table.Equals(key.Span, next) ? next : NoId;
+        return IdAt(Seek(key.Span), key);
     }
 
     /// <summary>The item of <paramref name="key"/>, or null.</summary>
@@ -89,12 +92,14 @@ internal sealed class KeyIndex
     /// <summary>Adds a key that the index does not have, and returns its id.</summary>
     public int Add(in VersionedKey item)
     {
-        if (_ids is null) throw Frozen();
+        if (_isFrozen) throw Frozen();
         var id = _table.Add(item);
-        _ids.Add(id);
+        _ids?.Add(id);
         Count++;
         if (_isUnordered) return id;
-        var at = Seek(item.Kv.Key.Span);
+        var key = item.Kv.Key.Span;
+        var isHighest = _leaves.Count > 0 && _table.KeyOf(_leaves[^1].Ids[^1]).SequenceCompareTo(key) < 0;
+        var at = isHighest ? (Leaf: _leaves.Count, Index: 0) : Seek(key);
         if (_leaves.Count == 0) _leaves.Add(new KeyLeaf(_epoch));
         // A key between two leaves goes to the end of the lower one.
         if (at.Index == 0 && at.Leaf > 0) at = (at.Leaf - 1, _leaves[at.Leaf - 1].Count);
@@ -112,29 +117,50 @@ internal sealed class KeyIndex
         return id;
     }
 
-    /// <summary>Removes every item in <paramref name="range"/>.</summary>
-    /// <returns>The removed items, by key.</returns>
-    public List<VersionedKey> Remove(KeyRange range)
+    /// <summary>Removes a key, and returns its item; null if there is none.</summary>
+    public VersionedKey? Remove(ByteString key)
     {
-        if (_ids is null) throw Frozen();
-        if (range.IsPoint)
+        if (_isFrozen) throw Frozen();
+        if (_isUnordered) return IdOf(key) is var found and not NoId ? Release(found) : null;
+        var at = Seek(key.Span);
+        var id = IdAt(at, key);
+        if (id == NoId) return null;
+        Writable(at.Leaf).Remove(at.Index, at.Index + 1, _table);
+        MergeSmallLeaves(at.Leaf, at.Leaf);
+        return Release(id);
+    }
+
+    /// <summary>Removes every item in a range, and returns how many.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="removing">Receives the items by key, a leaf at a time, which fits the CPU's cache. It must not use the index.</param>
+    public int Remove(KeyRange range, Action<List<VersionedKey>> removing)
+    {
+        if (_isFrozen) throw Frozen();
+        var count = CountIn(range);
+        if (count == 0) return 0;
+        // Hashing the remaining keys again is cheaper if they are few. Clearing the set takes time in proportion to its capacity.
+        var rehashes = _ids is not null && count > Math.Max(Count / 2, _ids.Capacity / Full);
+        var items = new List<VersionedKey>(Math.Min(count, Full));
+        var (first, start) = Seek(range.Start.Span);
+        var next = first;
+        for (var left = count; left > 0; left -= items.Count, start = 0)
         {
-            if (IdOf(range.Start) is not (var id and not NoId)) return [];
-            if (_isUnordered) return [Release(id)];
+            var leaf = Writable(next++);
+            var ids = leaf.Ids.Slice(start, Math.Min(left, leaf.Count - start));
+            items.Clear();
+            foreach (var id in ids) items.Add(_table[id]);
+            removing(items);
+            foreach (var id in ids)
+            {
+                if (!rehashes) _ids?.Remove(id);
+                _table.Remove(id);
+            }
+            leaf.Remove(start, start + ids.Length, _table);
         }
-        List<VersionedKey> removed = [];
-        var at = Seek(range.Start.Span);
-        var first = at.Leaf;
-        for (; at.Leaf < _leaves.Count; at = (at.Leaf + 1, 0))
-        {
-            var (leaf, end) = (Writable(at.Leaf), at.Index);
-            while (end < leaf.Count && range.Contains(_table.KeyOf(leaf.Ids[end]))) removed.Add(Release(leaf.Ids[end++]));
-            var stopsHere = end < leaf.Count;
-            leaf.Remove(at.Index, end, _table);
-            if (stopsHere) break;
-        }
-        if (removed.Count > 0) MergeSmallLeaves(Math.Max(0, first - 1), Math.Min(_leaves.Count, at.Leaf + 2));
-        return removed;
+        Count -= count;
+        MergeSmallLeaves(first, next - 1);
+        if (rehashes) Rehash();
+        return count;
     }
 
     /// <summary>The items in <paramref name="range"/>, by key. The index must not change meanwhile.</summary>
@@ -217,19 +243,30 @@ internal sealed class KeyIndex
         return index < leaf.Count ? (low - 1, index) : (low, 0);
     }
 
+    private int IdAt((int Leaf, int Index) at, ByteString key) =>
+        at.Leaf < _leaves.Count && _leaves[at.Leaf].Ids[at.Index] is var id && _table.Equals(key.Span, id) ? id : NoId;
+
+    private void Rehash()
+    {
+        _ids!.Clear();
+        foreach (var leaf in _leaves)
+            foreach (var id in leaf.Ids) _ids.Add(id);
+    }
+
     private KeyLeaf Writable(int index) =>
         _leaves[index] is var leaf && leaf.Epoch == _epoch ? leaf : _leaves[index] = leaf.CopyFrom(0, _epoch, _table);
 
     // The hash set goes first, because it reads the key from the table.
     private VersionedKey Release(int id)
     {
-        _ids!.Remove(id);
+        _ids?.Remove(id);
         Count--;
         return _table.Remove(id);
     }
 
-    private void MergeSmallLeaves(int from, int to)
+    private void MergeSmallLeaves(int firstChanged, int lastChanged)
     {
+        var (from, to) = (Math.Max(0, firstChanged - 1), Math.Min(_leaves.Count, lastChanged + 2));
         var kept = from;
         for (var i = from; i < to; i++)
         {

@@ -126,18 +126,15 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
 
     private DeleteRangeResponse DeleteRange(DeleteRangeRequest delete)
     {
-        var removed = Delete(new KeyRange(delete.Key, delete.RangeEnd));
-        var response = new DeleteRangeResponse { Header = history.Header(), Deleted = removed.Count };
-        if (delete.PrevKv) response.PrevKvs.Add(removed);
+        var response = new DeleteRangeResponse();
+        response.Deleted = keyspace.Delete(new KeyRange(delete.Key, delete.RangeEnd), history.Revision + 1, kv =>
+        {
+            leases.Attach(kv.Key, kv.Lease, 0);
+            if (delete.PrevKv) response.PrevKvs.Add(kv);
+        });
+        history.HasWritten |= response.Deleted > 0;
+        response.Header = history.Header();
         return response;
-    }
-
-    public List<KeyValue> Delete(KeyRange range)
-    {
-        var removed = keyspace.Delete(range, history.Revision + 1);
-        foreach (var kv in removed) leases.Attach(kv.Key, kv.Lease, 0);
-        history.HasWritten |= removed.Count > 0;
-        return removed;
     }
 
     /// <summary>The branch that a transaction takes, and the branches of its nested transactions.</summary>

@@ -28,7 +28,7 @@ internal sealed class Keyspace
     private bool _isTidy = true;
 
     /// <summary>A keyspace without keys.</summary>
-    public Keyspace() => (_present, _gone, _changes) = (new(), new(), new());
+    public Keyspace() => (_present, _gone, _changes) = (new(), new(isHashed: false), new());
 
     private Keyspace(Keyspace of)
     {
@@ -71,7 +71,7 @@ internal sealed class Keyspace
         var digest = DigestOf(kv);
         var id = _present.IdOf(kv.Key);
         KeyValue? replaced = null;
-        if (id == KeyIndex.NoId) id = _present.Add(Take(_gone, kv.Key)?.Append(kv, digest) ?? new(kv, digest));
+        if (id == KeyIndex.NoId) id = _present.Add(_gone.Remove(kv.Key)?.Append(kv, digest) ?? new(kv, digest));
         else
         {
             var known = _present[id];
@@ -86,18 +86,27 @@ internal sealed class Keyspace
         return replaced;
     }
 
-    /// <summary>Deletes keys.</summary>
-    /// <returns>The deleted versions, by key.</returns>
-    public List<KeyValue> Delete(KeyRange range, long revision)
+    /// <summary>Deletes a key.</summary>
+    /// <returns>The deleted version; null if the key did not exist.</returns>
+    public KeyValue? Delete(ByteString key, long revision)
     {
-        var removed = _present.Remove(range);
-        foreach (var item in removed)
-        {
-            Passed(item);
-            Bury(new KeyValue { Key = item.Kv.Key, ModRevision = revision }, item);
-        }
-        return removed.ConvertAll(item => item.Kv);
+        if (_present.Remove(key) is not { } item) return null;
+        Passed(item);
+        Bury(new KeyValue { Key = item.Kv.Key, ModRevision = revision }, item);
+        return item.Kv;
     }
+
+    /// <summary>Deletes keys, passes their versions to <paramref name="deleted"/> in key order, and returns how many.</summary>
+    public int Delete(KeyRange range, long revision, Action<KeyValue> deleted) => _present.Remove(range, items =>
+    {
+        // In a short loop of its own, the cache misses of several keys overlap.
+        foreach (var item in items) Passed(item);
+        foreach (var item in items)
+        {
+            Bury(new KeyValue { Key = item.Kv.Key, ModRevision = revision }, item);
+            deleted(item.Kv);
+        }
+    });
 
     private void Bury(KeyValue deletion, VersionedKey? before)
     {
@@ -117,9 +126,6 @@ internal sealed class Keyspace
     {
         if (change.ModRevision >= Compacted) _changes.Add(change, digest, keyId);
     }
-
-    private static VersionedKey? Take(KeyIndex from, ByteString key) =>
-        from.Count > 0 && from.Remove(new KeyRange(key, ByteString.Empty)) is [var item] ? item : null;
 
     // Compaction ---------------------------------------------------------------------------------------------------------
 
@@ -151,29 +157,32 @@ internal sealed class Keyspace
     {
         // A version is forgotten if a later one is compacted, too, or if it is a deletion. Both are among the compacted changes.
         while (changes-- > 0 && !(_isTidy = _tidied == _changes.Count || _changes[_tidied].ModRevision > Compacted))
-            Forget(_changes[_tidied++].Key);
+            Forget(_tidied++);
         var past = Math.Min(_tidied, _changes.From(Compacted));
         if (!_isTidy && past < ChangeLog.ChunkSize) return;
         _changes.Forget(past);
         _tidied -= past;
     }
 
-    private void Forget(ByteString key)
+    private void Forget(int change)
     {
-        var (index, id) = (_present, _present.IdOf(key));
+        var (key, index, id) = (_changes[change].Key, _present, _changes.KeyIdAt(change));
+        // The versions of a key share its bytes, and it keeps its id until it is deleted. So most changes need no lookup.
+        if (id == KeyIndex.NoId || !ReferenceEquals(_present[id].Kv?.Key, key)) id = _present.IdOf(key);
         if (id == KeyIndex.NoId) (index, id) = (_gone, _gone.IdOf(key));
         if (id == KeyIndex.NoId) return; // an earlier change of the same key was its last
         var item = index[id];
         var unseen = item.Unseen(Compacted);
-        foreach (var kv in item.Past[..unseen])
+        for (var i = 0; i < unseen; i++)
         {
+            var kv = item.Past(i);
             Size -= SizeOf(kv);
             _values.Remove(kv);
         }
         if (index == _gone && item.Kv.ModRevision < Compacted)
         {
             Size -= SizeOf(item.Kv);
-            Take(_gone, key);
+            _gone.Remove(key);
         }
         else if (unseen > 0) index[id] = item.Without(unseen);
     }
@@ -308,27 +317,24 @@ internal sealed class Keyspace
     }
 
     /// <inheritdoc cref="KeyIndex.DeferOrder"/>
-    public void BeginLoading()
-    {
-        _present.DeferOrder();
-        _gone.DeferOrder();
-    }
+    public void BeginLoading() => _present.DeferOrder();
 
     /// <inheritdoc cref="KeyIndex.EnsureOrder"/>
-    public void EndLoading()
-    {
-        _present.EnsureOrder();
-        _gone.EnsureOrder();
-    }
+    public void EndLoading() => _present.EnsureOrder();
 
     /// <summary>Adds the next version of a snapshot.</summary>
     /// <returns>The version that it replaces; null if the key did not exist.</returns>
     public KeyValue? Restore(KeyValue kv)
     {
-        if (!VersionedKey.IsDeletion(kv)) return Put(kv);
-        if (Delete(new KeyRange(kv.Key, ByteString.Empty), kv.ModRevision) is [var deleted]) return deleted;
+        if (!VersionedKey.IsDeletion(kv))
+        {
+            var replaced = Put(kv);
+            kv.Key = replaced?.Key ?? kv.Key; // the versions of a key share its bytes
+            return replaced;
+        }
+        if (Delete(kv.Key, kv.ModRevision) is { } deleted) return deleted;
         // The first version of a key in a snapshot can be its deletion: the deleted version was forgotten.
-        Bury(kv, Take(_gone, kv.Key));
+        Bury(kv, _gone.Remove(kv.Key));
         return null;
     }
 }

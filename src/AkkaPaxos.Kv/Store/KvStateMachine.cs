@@ -40,7 +40,7 @@ public sealed class KvStateMachine
     {
         (_keys, _history) = (keys, new StoreHistory(keys) { Revision = revision, IsEnabled = hasHistory });
         _keyRequests = new KeyRequests(keys, _leases, _history, cancellationToken);
-        _leaseRequests = new LeaseRequests(_leases, _keyRequests, _history);
+        _leaseRequests = new LeaseRequests(_leases, keys, _history);
     }
 
     /// <summary>The store's revision.</summary>

@@ -1,9 +1,7 @@
-using Google.Protobuf;
-
 namespace AkkaPaxos.Kv;
 
 /// <summary>Executes the requests that grant, renew, end and list leases.</summary>
-internal sealed class LeaseRequests(LeaseTable leases, KeyRequests keys, StoreHistory history)
+internal sealed class LeaseRequests(LeaseTable leases, Keyspace keys, StoreHistory history)
 {
     public Result Grant(LeaseGrantRequest grant)
     {
@@ -40,7 +38,7 @@ internal sealed class LeaseRequests(LeaseTable leases, KeyRequests keys, StoreHi
     public Result Revoke(long id)
     {
         if (leases.Find(id) is null) return new() { Error = KvErrors.LeaseNotFound() };
-        foreach (var key in leases.KeysOf(id).ToList()) keys.Delete(new KeyRange(key, ByteString.Empty));
+        foreach (var key in leases.DetachKeys(id)) history.HasWritten |= keys.Delete(key, history.Revision + 1) is not null;
         leases.Remove(id);
         return new() { LeaseRevoke = new() { Header = history.Header() } };
     }

@@ -81,6 +81,9 @@ internal sealed class LeaseTable
     /// <summary>The keys of a lease, in the order of their bytes.</summary>
     public IEnumerable<ByteString> KeysOf(long id) => _keys.GetValueOrDefault(id) ?? [];
 
+    /// <summary>Unbinds all keys of a lease, and returns them in the order of their bytes.</summary>
+    public IEnumerable<ByteString> DetachKeys(long id) => _keys.Remove(id, out var keys) ? keys : [];
+
     /// <summary>The lowest key of a lease that is not below a bound; null if there is none.</summary>
     public ByteString? FirstKey(long id, ByteString from) =>
         _keys.TryGetValue(id, out var keys) && ByteComparer.Instance.Compare(from, keys.Max) <= 0

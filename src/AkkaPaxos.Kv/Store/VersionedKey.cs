@@ -9,13 +9,14 @@ namespace AkkaPaxos.Kv;
 internal readonly struct VersionedKey
 {
     // Oldest first. Copies share the array, and each has a count of its own. Only the latest copy writes, behind the counts of all others.
-    private readonly KeyValue[]? _past;
+    // A single version, which is all that most deleted keys have, needs no array.
+    private readonly object? _past;
     private readonly int _pastCount;
 
     /// <summary>A key with one version.</summary>
     public VersionedKey(KeyValue kv, ulong digest) => (Kv, Digest) = (kv, digest);
 
-    private VersionedKey(KeyValue kv, ulong digest, KeyValue[]? past, int pastCount) : this(kv, digest) =>
+    private VersionedKey(KeyValue kv, ulong digest, object? past, int pastCount) : this(kv, digest) =>
         (_past, _pastCount) = (past, pastCount);
 
     /// <summary>The latest version.</summary>
@@ -24,13 +25,14 @@ internal readonly struct VersionedKey
     /// <summary>The latest version's part of the store's checksum.</summary>
     public ulong Digest { get; }
 
-    /// <summary>The versions before the latest one, the oldest first.</summary>
-    public ReadOnlySpan<KeyValue> Past => _past.AsSpan(0, _pastCount);
+    /// <summary>A version before the latest one; 0 is the oldest.</summary>
+    public KeyValue Past(int index) => _past as KeyValue ?? ((KeyValue[])_past!)[index];
 
     /// <summary>Returns the key with one more version. Call it only on the latest copy.</summary>
     public VersionedKey Append(KeyValue kv, ulong digest)
     {
-        var past = _past ?? new KeyValue[2];
+        if (_past is null) return new(kv, digest, Kv, 1);
+        KeyValue[] past = _past is KeyValue only ? [only, Kv] : (KeyValue[])_past;
         if (_pastCount == past.Length) Array.Resize(ref past, 2 * _pastCount);
         past[_pastCount] = Kv;
         return new(kv, digest, past, _pastCount + 1);
@@ -39,7 +41,7 @@ internal readonly struct VersionedKey
     /// <summary>The key as it was after a revision; null where it did not exist then.</summary>
     public KeyValue? At(long revision)
     {
-        var kv = Kv.ModRevision <= revision ? Kv : LastUpTo(revision) is >= 0 and var i ? _past![i] : null;
+        var kv = Kv.ModRevision <= revision ? Kv : LastUpTo(revision) is >= 0 and var i ? Past(i) : null;
         return kv is null || IsDeletion(kv) ? null : kv;
     }
 
@@ -50,11 +52,16 @@ internal readonly struct VersionedKey
     {
         if (Kv.ModRevision <= revision) return _pastCount;
         var last = LastUpTo(revision);
-        return last < 0 ? 0 : IsDeletion(_past![last]) && _past[last].ModRevision < revision ? last + 1 : last;
+        return last < 0 ? 0 : IsDeletion(Past(last)) && Past(last).ModRevision < revision ? last + 1 : last;
     }
 
     /// <summary>Returns the key without its oldest versions.</summary>
-    public VersionedKey Without(int count) => new(Kv, Digest, count == _pastCount ? null : _past![count.._pastCount], _pastCount - count);
+    public VersionedKey Without(int count) => (_pastCount - count) switch
+    {
+        0 => new(Kv, Digest),
+        1 => new(Kv, Digest, Past(count), 1),
+        var left => new(Kv, Digest, ((KeyValue[])_past!)[count.._pastCount], left),
+    };
 
     private int LastUpTo(long revision)
     {
@@ -62,7 +69,7 @@ internal readonly struct VersionedKey
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (_past![middle].ModRevision <= revision) low = middle + 1;
+            if (Past(middle).ModRevision <= revision) low = middle + 1;
             else high = middle;
         }
         return low - 1;
