@@ -34,6 +34,22 @@ public sealed class SharedValuesTests
         Assert.Equal(Value, _store["a"]!.Value.ToStringUtf8());
     }
 
+    [Theory]
+    [InlineData(600)]
+    [InlineData(1200)] // is read from a frozen copy
+    public void A_large_response_keeps_its_values_but_not_their_slot(int keys)
+    {
+        var value = new string('v', 2000);
+        var slot = ApplySlot([.. Enumerable.Range(0, keys).Select(i => Put($"k{i}", value))]);
+        var response = ReadShared(new() { Key = Bytes("k"), RangeEnd = Bytes("l") });
+        GC.Collect();
+        _store.Apply(Del("k", "l"));
+        _store.Compact(_store.Machine.Revision);
+
+        Assert.False(IsAlive(slot));
+        Assert.Equal(Enumerable.Repeat(value, keys), response.Kvs.Select(kv => kv.Value.ToStringUtf8()));
+    }
+
     [Fact]
     public void A_wrapper_may_reuse_the_buffer_that_it_has_passed()
     {
@@ -51,7 +67,8 @@ public sealed class SharedValuesTests
         var kv = new KeyValue { Value = UnsafeByteOperations.UnsafeWrap(slot.AsMemory(0, 200)) };
         var change = new Event { Kv = kv, PrevKv = kv };
 
-        var detached = SharedValues.Detached(change);
+        var detached = change.Clone();
+        SharedValues.Detach(detached);
 
         Assert.Equal(change, detached);
         Assert.False(detached.Kv.Value.Span.Overlaps(slot) || detached.PrevKv.Value.Span.Overlaps(slot));
@@ -94,6 +111,14 @@ public sealed class SharedValuesTests
             at += bytes.Length;
         }
         return new(slot);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private RangeResponse ReadShared(RangeRequest range)
+    {
+        var query = KvOperations.Encode(new Operation { Range = range, InProcess = true });
+        var answer = _store.Machine.LongQuery(query)?.Invoke(CancellationToken.None) ?? _store.Machine.Query(query);
+        return SharedAnswer.ResultIn(answer)!.ResponseRange;
     }
 
     private static bool IsAlive(WeakReference slot)

@@ -159,6 +159,7 @@ internal sealed class WatchHub : IAsyncDisposable
 
         void See(Watcher watcher, Event change)
         {
+            SharedValues.Detach(change); // only the first watcher causes a copy
             if (change.Kv.ModRevision < watcher.Next || watcher.Request.Sees(change) is not { } sight) return;
             if (seen.TryGetValue(watcher, out var events)) events.Add(sight);
             else seen.Add(watcher, [sight]);

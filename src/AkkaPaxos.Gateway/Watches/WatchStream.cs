@@ -22,14 +22,12 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
 
     private const int PerWatcher = 100; // bytes
     private const long ReadAtOnce = 1 << 20; // bytes
-    private const long StalledAfterMs = 100;
 
     private readonly Channel<Item> _queue = Channel.CreateUnbounded<Item>(new UnboundedChannelOptions { SingleReader = true });
     private readonly Dictionary<long, Watcher> _watchers = []; // the receiving task changes it, with a lock for other readers
     private long _nextId;
     private long _watched;
     private long _waiting;
-    private long _writingSince = long.MaxValue; // by Environment.TickCount64
     private int _unanswered;
     private int _progressRequests; // they share one item in the queue
 
@@ -152,9 +150,6 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     public bool TryTell(Watcher watcher, IReadOnlyList<Event> changes)
     {
         if (Volatile.Read(ref _waiting) > MaxWaiting) return false;
-        // Otherwise each small event could keep a whole slot of the log in memory, for as long as the client does not read.
-        if (Environment.TickCount64 - Volatile.Read(ref _writingSince) > StalledAfterMs)
-            changes = [.. changes.Select(SharedValues.Detached)];
         foreach (var response in Responses(watcher, changes))
         {
             Interlocked.Add(ref _waiting, response.CalculateSize());
@@ -207,12 +202,10 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     }
 
     // A write that has begun is not cancelled. gRPC's library would reset the stream, and etcd's clients give their watches up after that.
-    private async ValueTask Write(WatchResponse response, CancellationToken cancel)
+    private Task Write(WatchResponse response, CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        Volatile.Write(ref _writingSince, Environment.TickCount64);
-        await write(response);
-        Volatile.Write(ref _writingSince, long.MaxValue);
+        return write(response);
     }
 
     private ResponseHeader HeaderFor(Watcher watcher, long revision) => node.Header(new() { Revision = watcher.AdvanceHeaderTo(revision) });
@@ -240,6 +233,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
             }, cancel);
             return;
         }
+        foreach (var change in was.Events) SharedValues.Detach(change);
         watcher.AdvanceHeaderTo(was.Header.Revision); // history is sent with the store's revision
         foreach (var response in Responses(watcher, [.. was.Events.Select(watcher.Request.Sees).OfType<Event>()]))
             if (!watcher.IsCancelled) await Write(response, cancel);

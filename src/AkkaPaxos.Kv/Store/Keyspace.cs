@@ -20,7 +20,7 @@ internal sealed class Keyspace
     private KeyIndex _present;
     private KeyIndex _gone;
     private readonly ChangeLog _changes;
-    private readonly SharedValues _values = new();
+    private readonly SharedValues _values; // a frozen copy shares it, only for LendTo
     private readonly XxHash3 _hash = new();
     private byte[]? _digested;
     // How many of the compacted changes Tidy has looked at.
@@ -28,16 +28,19 @@ internal sealed class Keyspace
     private bool _isTidy = true;
 
     /// <summary>A keyspace without keys.</summary>
-    public Keyspace() => (_present, _gone, _changes) = (new(), new(isHashed: false), new());
+    public Keyspace() => (_present, _gone, _changes, _values) = (new(), new(isHashed: false), new(), new());
 
     private Keyspace(Keyspace of)
     {
         (_present, _gone, _changes) = (of._present.Freeze(), of._gone.Freeze(), of._changes.Freeze());
-        (Compacted, Size) = (of.Compacted, of.Size);
+        (Compacted, Size, _values) = (of.Compacted, of.Size, of._values);
     }
 
     /// <summary>A copy as it is now, to be read on any thread.</summary>
     public Keyspace Freeze() => new(this);
+
+    /// <inheritdoc cref="SharedValues.LendTo"/>
+    public void LendTo(object holder) => _values.LendTo(holder);
 
     /// <summary>
     /// The lowest revision that can be read, and watched from; -1 where nothing was ever forgotten.

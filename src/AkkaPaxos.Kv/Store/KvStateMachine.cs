@@ -22,6 +22,8 @@ public sealed class KvStateMachine
     private const int ChangesTidiedByQuery = 100;
     // A read that scans more keys runs in the background. This many take well under a millisecond.
     private const int KeysAtOnce = 1000;
+    // The gateway encodes a response of up to 2 MiB at once. It holds a larger one for as long as its client takes.
+    private const int MinLentBytes = 1 << 20;
 
     private readonly Keyspace _keys;
     private readonly LeaseTable _leases = new();
@@ -103,8 +105,13 @@ public sealed class KvStateMachine
         }
     }
 
-    private static ReadOnlyMemory<byte> EncodeRead(Operation op, Result result) =>
-        op.InProcess ? SharedAnswer.Of(result) : result.ToByteArray();
+    private ReadOnlyMemory<byte> EncodeRead(Operation op, Result result)
+    {
+        if (!op.InProcess) return result.ToByteArray();
+        var answer = SharedAnswer.Of(result);
+        if (answer.Length >= MinLentBytes && ((object?)result.ResponseRange ?? result.ResponseTxn) is { } response) _keys.LendTo(response);
+        return answer;
+    }
 
     private static Operation? TryParse(ReadOnlyMemory<byte> query)
     {
@@ -180,6 +187,7 @@ public sealed class KvStateMachine
         if (op?.ToRequestOp() is not { } request || KvRules.Writes(request)
             || Refusal(op, request) is not null || _keyRequests.KeysToLookAt(request) <= KeysAtOnce) return null;
         var (keys, revision, hasHistory) = (_keys.Freeze(), Revision, _history.IsEnabled);
+        if (op.InProcess) _keys.LendTo(keys); // a compaction may come before the response exists
         (op.User, op.AuthRevision) = ("", 0); // the rights are checked, and the copy has no users
         return cancel => new KvStateMachine(keys, revision, hasHistory, cancel).Execute(query, mayWrite: false, op);
     }

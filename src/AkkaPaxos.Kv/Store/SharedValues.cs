@@ -9,12 +9,14 @@ namespace AkkaPaxos.Kv;
 /// </summary>
 /// <remarks>
 /// One value keeps its whole slab alive. So if more than an eighth of a slab is unused, it is evacuated: its values are replaced with
-/// copies. That is safe for readers on other threads, because they see the same bytes either way.
+/// copies. That is safe for readers on other threads, because they see the same bytes either way. A wholly unused slab is
+/// dropped without copying, so a slow reader must <see cref="Detach"/> its versions, or be registered with <see cref="LendTo"/>.
 /// </remarks>
 internal sealed class SharedValues
 {
     private readonly Dictionary<byte[], Slab> _slabs = [];
     private readonly Queue<Slab> _sparse = new();
+    private readonly List<WeakReference> _borrowers = []; // guarded by its own lock
     private Slab? _open; // of the latest slot, which may bring more values
     private long _credit; // the bytes that may be evacuated now
 
@@ -33,13 +35,34 @@ internal sealed class SharedValues
     /// <summary>Returns a value that keeps no slab alive, for a holder that may outlast the version.</summary>
     public static ByteString Detached(ByteString value) => SlabOf(value) is null ? value : ByteString.CopyFrom(value.Span);
 
-    /// <summary>Returns a copy of an event that keeps no slab alive.</summary>
-    public static Event Detached(Event change)
+    /// <summary>Replaces the versions of an event with equal ones that keep no slab alive.</summary>
+    public static void Detach(Event change)
     {
-        var copy = change.Clone();
-        copy.Kv.Value = Detached(copy.Kv.Value);
-        copy.PrevKv?.Value = Detached(copy.PrevKv.Value);
+        change.Kv = Detached(change.Kv);
+        if (change.PrevKv is { } previous) change.PrevKv = Detached(previous);
+    }
+
+    private static KeyValue Detached(KeyValue kv)
+    {
+        if (SlabOf(kv.Value) is null) return kv;
+        var copy = kv.Clone();
+        copy.Value = Detached(copy.Value);
         return copy;
+    }
+
+    /// <summary>Has unused slabs evacuated, too, until a holder of versions is garbage-collected. Any thread may call this.</summary>
+    public void LendTo(object holder)
+    {
+        lock (_borrowers)
+        {
+            _borrowers.RemoveAll(borrower => !borrower.IsAlive);
+            _borrowers.Add(new(holder));
+        }
+    }
+
+    private bool IsLent()
+    {
+        lock (_borrowers) return _borrowers.Exists(borrower => borrower.IsAlive);
     }
 
     /// <summary>Records a new version of the store.</summary>
@@ -62,7 +85,7 @@ internal sealed class SharedValues
         var slab = _slabs[bytes];
         var wasSparse = slab.IsSparse;
         slab.UsedBytes -= kv.Key.Length + kv.Value.Length;
-        if (slab.UsedBytes == 0) Release(slab);
+        if (slab.UsedBytes == 0 && !IsLent()) Release(slab);
         else if (slab.IsSparse && !wasSparse) _sparse.Enqueue(slab);
     }
 
@@ -72,6 +95,7 @@ internal sealed class SharedValues
         _credit = Math.Min(_credit, 0) + bytes;
         while (_credit > 0 && _sparse.TryDequeue(out var slab))
         {
+            if (slab.UsedBytes == 0 && !IsLent()) Release(slab);
             _credit -= slab.Bytes.Length;
             Evacuate(slab);
         }
