@@ -1,4 +1,3 @@
-using System.Buffers;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -16,7 +15,7 @@ namespace AkkaPaxos.Journal;
 /// </summary>
 /// <remarks>
 /// It is there for the start of a node: Akka.Persistence.Sql takes a quarter of the processor time of that, as it makes each of its
-/// statements from an expression.
+/// statements from an expression. It keeps no reference to a snapshot that it has acknowledged, so the sender may reuse the bytes.
 /// </remarks>
 internal sealed class SqliteSnapshotStore : SnapshotStore
 {
@@ -49,6 +48,8 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     // Akka's base class runs each statement within a turn of this actor, so one connection serves all.
     private SqliteConnection? _connection;
     private bool _isClosed;
+    // Not pooled, because Microsoft.Data.Sqlite copies a part of an array. Consecutive chunks of a state mostly have the same size.
+    private byte[] _encoded = [];
 
     /// <summary>Takes the settings; the file is opened when an actor asks for the first time.</summary>
     /// <param name="config">The plugin's section.</param>
@@ -109,14 +110,12 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
             return Save(metadata, snapshot, serializer,
                 Serialization.WithTransport(_serialization.System, () => serializer.ToBinary(snapshot)));
         var encoding = inPlace.Prepare(snapshot);
-        var buffer = ArrayPool<byte>.Shared.Rent(encoding.Size);
-        encoding.WriteTo(buffer.AsSpan(0, encoding.Size));
-        var saved = Save(metadata, snapshot, serializer, new ArraySegment<byte>(buffer, 0, encoding.Size));
-        ArrayPool<byte>.Shared.Return(buffer);
-        return saved;
+        if (_encoded.Length != encoding.Size) _encoded = new byte[encoding.Size];
+        encoding.WriteTo(_encoded.AsSpan());
+        return Save(metadata, snapshot, serializer, _encoded);
     }
 
-    private Task Save(SnapshotMetadata metadata, object snapshot, Serializer serializer, ArraySegment<byte> bytes) => Do("""
+    private Task Save(SnapshotMetadata metadata, object snapshot, Serializer serializer, byte[] bytes) => Do("""
         INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id)
         VALUES ($id, $number, $created, $snapshot, $manifest, $serializer)
         """,
@@ -146,11 +145,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         {
             using var command = Opened().CreateCommand();
             command.CommandText = sql;
-            foreach (var (name, value) in values)
-            {
-                if (value is ArraySegment<byte> prefix) command.Parameters.AddWithValue(name, prefix.Array).Size = prefix.Count;
-                else command.Parameters.AddWithValue(name, value);
-            }
+            foreach (var (name, value) in values) command.Parameters.AddWithValue(name, value);
             return Task.FromResult(read(command));
         }
         catch (Exception e)

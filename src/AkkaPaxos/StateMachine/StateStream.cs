@@ -29,8 +29,9 @@ internal static class StateStream
     /// <summary>The stream, made while it is read.</summary>
     /// <param name="parts">The parts; each may be overwritten once the next one is asked for.</param>
     /// <param name="chunkBytes">Bytes of each chunk but the last.</param>
-    /// <returns>Chunks that nobody changes.</returns>
-    public static IEnumerable<ReadOnlyMemory<byte>> Chunks(IEnumerable<ReadOnlyMemory<byte>> parts, int chunkBytes)
+    /// <param name="reusesBuffer">Whether each chunk is overwritten by the next one. Otherwise the chunks never change.</param>
+    public static IEnumerable<ReadOnlyMemory<byte>> Chunks(IEnumerable<ReadOnlyMemory<byte>> parts, int chunkBytes,
+        bool reusesBuffer = false)
     {
         var (chunk, used, hash) = (new byte[chunkBytes], 0, new XxHash128());
         foreach (var piece in Pieces(parts, hash))
@@ -39,7 +40,7 @@ internal static class StateStream
                 if (used == chunkBytes)
                 {
                     yield return chunk;
-                    (chunk, used) = (new byte[chunkBytes], 0);
+                    (chunk, used) = (reusesBuffer ? chunk : new byte[chunkBytes], 0);
                 }
                 var taken = rest[..Math.Min(rest.Length, chunkBytes - used)];
                 taken.CopyTo(chunk.AsMemory(used));

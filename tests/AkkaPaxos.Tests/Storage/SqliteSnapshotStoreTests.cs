@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using AkkaPaxos.Journal;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Tests;
@@ -56,6 +57,15 @@ public sealed class SqliteSnapshotStoreTests : IDisposable
         });
         await With(first, async store => Assert.Equal("seven again", (await Latest(store))!.Snapshot));
     }
+
+    [Fact]
+    public Task Acknowledged_bytes_may_be_overwritten() => With(SnapshotWriter.CopyingStore, async store =>
+    {
+        byte[] bytes = [7];
+        await Save(store, 1, bytes);
+        bytes[0] = 0;
+        Assert.Equal(7, ((byte[])(await Latest(store))!.Snapshot)[0]);
+    });
 
     [Fact]
     public Task What_is_selected_lies_between_both_bounds_of_number_and_time() => With(SqliteSnapshotStore.Name, async store =>

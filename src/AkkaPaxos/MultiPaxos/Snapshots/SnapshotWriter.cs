@@ -44,6 +44,9 @@ internal sealed class SnapshotWriter(string replica, SavedSnapshot counts, Saved
     /// <summary>The chunks of an attempt are numbered from its number times this, which exceeds the chunks of any snapshot.</summary>
     public const long MaxChunks = 1L << 20;
 
+    /// <summary>The configured class of the plugin that has finished with a chunk's bytes when it acknowledges them.</summary>
+    public const string CopyingStore = "AkkaPaxos.Journal.SqliteSnapshotStore, AkkaPaxos";
+
     // Longer than a busy disk takes for a chunk.
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(5);
 
@@ -152,8 +155,8 @@ internal sealed class SnapshotWriter(string replica, SavedSnapshot counts, Saved
         bool hasNext;
         try
         {
-            _own ??= (captured.IsInFiles ? captured.Encode() : StateStream.Chunks(captured.Encode(), (int)_snapshot.ChunkBytes))
-                .GetEnumerator();
+            _own ??= (captured.IsInFiles ? captured.Encode()
+                : StateStream.Chunks(captured.Encode(), (int)_snapshot.ChunkBytes, reusesBuffer: StoreCopiesChunks())).GetEnumerator();
             hasNext = _own.MoveNext();
         }
         catch (Exception e) // ReplicatedState has classified it
@@ -163,6 +166,14 @@ internal sealed class SnapshotWriter(string replica, SavedSnapshot counts, Saved
         }
         if (hasNext) SaveChunk(_own.Current, () => SaveChunks(captured, then));
         else then();
+    }
+
+    // Another plugin may keep a chunk that it has acknowledged. A write that fails or times out ends the job, so its chunk stays intact.
+    private static bool StoreCopiesChunks()
+    {
+        var (config, plugin) = (Context.System.Settings.Config, PersistencePlugins.Of(Context.System).Snapshots);
+        if (plugin.Length == 0) plugin = config.GetString("akka.persistence.snapshot-store.plugin");
+        return !string.IsNullOrEmpty(plugin) && config.GetString($"{plugin}.class") == CopyingStore;
     }
 
     // ---- a peer's snapshot ----
