@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.IO.Hashing;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
@@ -250,29 +249,6 @@ internal interface IEntityStates
 
     /// <summary>Takes hold of all states as they are, to be read once, by id and on any thread.</summary>
     IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze();
-}
-
-/// <summary>The states in a tree that its frozen copies share, so a snapshot costs nothing while it is encoded.</summary>
-internal sealed class EntitiesInMemory : IEntityStates
-{
-    private readonly ImmutableSortedDictionary<string, ReadOnlyMemory<byte>>.Builder _states =
-        ImmutableSortedDictionary.CreateBuilder<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal);
-
-    public ReadOnlyMemory<byte> Find(string id) => _states.GetValueOrDefault(id);
-
-    public ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state)
-    {
-        var before = Find(id);
-        if (state.IsEmpty) _states.Remove(id);
-        else _states[id] = state;
-        return before;
-    }
-
-    public void ThrowIfFailed()
-    {
-    }
-
-    public IEnumerable<KeyValuePair<string, ReadOnlyMemory<byte>>> Freeze() => _states.ToImmutable();
 }
 
 /// <summary>A state machine that may have one share of a set of entities.</summary>
