@@ -29,6 +29,7 @@ internal sealed class ValueCodec(IStateSerializer serializer)
     public byte[] Encode<T>(T value, CodecRules rules, bool isStored = false)
     {
         if (_json is null) return serializer.Serialize(value, rules.Version);
+        if (FastPath<T>(rules)?.TryWrite(value) is { } flat) return flat;
         var format = _json.FormatFor(rules);
         var bytes = format.Write(value);
         if (rules.Verifies && !(_json == JsonStateSerializer.Default && PlainTypes.Includes(value)))
@@ -37,7 +38,11 @@ internal sealed class ValueCodec(IStateSerializer serializer)
     }
 
     public T Decode<T>(ReadOnlySpan<byte> bytes, CodecRules rules) =>
-        _json is null ? serializer.Deserialize<T>(bytes, rules.Version) : _json.FormatFor(rules).Read<T>(bytes);
+        _json is null ? serializer.Deserialize<T>(bytes, rules.Version)
+        : FastPath<T>(rules) is { } flat && flat.TryRead(bytes, out var value) ? value : _json.FormatFor(rules).Read<T>(bytes);
+
+    private FlatJson<T>? FastPath<T>(CodecRules rules) =>
+        _json == JsonStateSerializer.Default && rules.Includes(new VersionRange(1)) ? FlatJson<T>.Instance : null;
 
     /// <inheritdoc cref="IStateSerializer.Describe"/>
     public IEnumerable<string> Describe(Type type, int version) => serializer.Describe(type, version);
