@@ -11,6 +11,8 @@ internal sealed class CollectionRows(
 {
     private readonly byte[] _name = Keys.Text(name);
     private (byte[]? EntityKey, byte[] HeaderKey) _cached = (null, []);
+    private byte[] _itemKey = []; // the last one, because a write usually follows a read of the same item
+    private string? _lastWriter;
 
     public string Name => name;
 
@@ -39,7 +41,7 @@ internal sealed class CollectionRows(
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
         unsaved.OnWrite(name);
-        Writers.Add(transaction.Command);
+        if (_lastWriter != transaction.Command) Writers.Add(_lastWriter = transaction.Command);
         if (value.IsEmpty) return transaction.Replace(KeyOf(key), value);
         if (!format.Versions.Contains(transaction.At.Version))
             throw new InvalidOperationException($"{format.Subject} does not exist at the group's version {transaction.At.Version}; check "
@@ -89,6 +91,10 @@ internal sealed class CollectionRows(
     {
         if (_cached.EntityKey != transaction.EntityKey)
             _cached = (transaction.EntityKey, Keys.Join(Keys.Collections, transaction.EntityKey, _name));
-        return key.IsEmpty ? _cached.HeaderKey : Keys.Join(_cached.HeaderKey, key);
+        var header = _cached.HeaderKey;
+        if (key.IsEmpty) return header;
+        ReadOnlySpan<byte> last = _itemKey;
+        if (!last.StartsWith(header) || !last[header.Length..].SequenceEqual(key)) _itemKey = Keys.Join(header, key);
+        return _itemKey;
     }
 }

@@ -99,12 +99,12 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     public Handler? Find(string name)
     {
         _isInUse = true;
-        return _byName.GetValueOrDefault(name);
+        return _byName.TryGetValue(name, out var handler) ? handler : null;
     }
 
     /// <exception cref="ArgumentException">The message has no handler.</exception>
-    public Handler HandlerOf(object message) => _byType.GetValueOrDefault(message.GetType())
-        ?? throw new ArgumentException($"{machine} has no handler for {message.GetType()}; register one in its constructor");
+    public Handler HandlerOf(object message) => _byType.TryGetValue(message.GetType(), out var handler) ? handler
+        : throw new ArgumentException($"{machine} has no handler for {message.GetType()}; register one in its constructor");
 
     /// <summary>Encodes a command that this group executes later.</summary>
     /// <exception cref="ArgumentException">The command has no handler.</exception>

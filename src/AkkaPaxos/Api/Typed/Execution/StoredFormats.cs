@@ -22,8 +22,10 @@ internal sealed class StoredFormats(Contract contract, StateStore store, Transac
     /// <summary>Records a format, because the running command stores data in it.</summary>
     public void Record(Format format)
     {
-        var now = (transaction.At.Version, transaction.At.IsRevised, transaction.Rollbacks);
-        if (_recordedAt.GetValueOrDefault(format) == now) return;
+        var at = transaction.At;
+        var now = (at.Version, at.IsRevised, transaction.Rollbacks);
+        _recordedAt.TryGetValue(format, out var recorded);
+        if (recorded == now) return;
         transaction.Replace(KeyOf(Keys.Formats, format), RecordsOf(format, now.Version).Basic);
         if (now.IsRevised) RecordDetails(format, now.Version);
         _recordedAt[format] = now;

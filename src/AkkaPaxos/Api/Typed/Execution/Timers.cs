@@ -53,15 +53,16 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private void Store(Proto.Call call, byte[] operation)
     {
-        var key = KeyByDueTime(call);
-        if (transaction.Replace(KeyByName(call.Timer), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
+        var name = Keys.Text(call.Timer);
+        var key = KeyByDueTime(call.DueMs, name);
+        if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
         transaction.Replace(key, operation);
         _changes++;
     }
 
     public bool Cancel(string name)
     {
-        var key = transaction.Replace(KeyByName(name), default);
+        var key = transaction.Replace(KeyByName(Keys.Text(name)), default);
         if (key.IsEmpty) return false;
         transaction.Replace(key, default);
         _changes++;
@@ -81,7 +82,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     /// <summary>Deletes the timer that an operation fires; false if it is not due, or has fired or been canceled or replaced.</summary>
     public bool TryTake(Proto.Call call, ReadOnlySpan<byte> operation) => call.DueMs <= transaction.At.Time.ToUnixTimeMilliseconds()
-        && transaction.Find(KeyByDueTime(call)).Span.SequenceEqual(operation) && Cancel(call.Timer);
+        && transaction.Find(KeyByDueTime(call.DueMs, Keys.Text(call.Timer))).Span.SequenceEqual(operation) && Cancel(call.Timer);
 
     /// <summary>The operations of the earliest timers that are due by a time.</summary>
     public IEnumerable<ByteString> DueBy(long timeMs)
@@ -120,10 +121,10 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private Row? First() => store.After(Keys.TimersByDueTime, Keys.TimersByDueTime);
 
-    private byte[] KeyByName(string name) => Keys.Join(Keys.TimersByName, transaction.EntityKey, Keys.Text(name));
+    private byte[] KeyByName(byte[] name) => Keys.Join(Keys.TimersByName, transaction.EntityKey, name);
 
-    private byte[] KeyByDueTime(Proto.Call call) =>
-        Keys.Join(Keys.TimersByDueTime, Keys.Number(call.DueMs), transaction.EntityKey, Keys.Text(call.Timer));
+    private byte[] KeyByDueTime(long dueMs, byte[] name) =>
+        Keys.Join(Keys.TimersByDueTime, Keys.Number(dueMs), transaction.EntityKey, name);
 }
 
 /// <summary>The query that lists a group's earliest timers. Submitting one of its calls fires that timer.</summary>

@@ -35,7 +35,14 @@ internal sealed class Transaction(StateStore store)
     public long Rollbacks { get; private set; }
 
     /// <summary>How the handler's values are encoded.</summary>
-    public CodecRules Rules => new(At.Version, At.Version, At.IsRevised, _verifies);
+    public CodecRules Rules
+    {
+        get
+        {
+            var at = At;
+            return new(at.Version, at.Version, at.IsRevised, _verifies);
+        }
+    }
 
     public bool IsReadOnly { get; private set; }
 

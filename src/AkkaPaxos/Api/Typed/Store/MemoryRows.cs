@@ -10,14 +10,16 @@ namespace AkkaPaxos.Typed;
 internal sealed class MemoryRows : IRows
 {
     private const int LeafCapacity = 128;
+    private const int HintCount = 32;
 
     /// <param name="Rows">Never empty.</param>
     /// <param name="Generation">The number of freezes before this leaf was created. After another freeze it is shared.</param>
     private readonly record struct Leaf(List<byte[]> Rows, int Generation);
 
     private readonly List<Leaf> _leaves = [];
+    // Recent positions, which may be stale. A write after a read, and each step of a scan, start at one.
+    private readonly (int Leaf, int Index)[] _hints = new (int, int)[HintCount];
     private int _generation;
-    private (int Leaf, int Index) _lastSeek; // a write after a read, and each step of a scan, start here
 
     public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) =>
         Seek(key, out var at) ? Unpack(_leaves[at.Leaf].Rows[at.Index]).Value : default;
@@ -27,16 +29,14 @@ internal sealed class MemoryRows : IRows
         if (Seek(key, out var at)) at.Index++;
         if (_leaves.Count > 0 && at.Index == _leaves[at.Leaf].Rows.Count) at = (at.Leaf + 1, 0);
         if (at.Leaf == _leaves.Count) return null;
-        _lastSeek = at;
-        return Unpack(_leaves[at.Leaf].Rows[at.Index]);
+        return Visit(at);
     }
 
     public Row? Before(ReadOnlySpan<byte> key)
     {
         Seek(key, out var at);
         if (at == (0, 0)) return null;
-        _lastSeek = at = at.Index > 0 ? (at.Leaf, at.Index - 1) : (at.Leaf - 1, _leaves[at.Leaf - 1].Rows.Count - 1);
-        return Unpack(_leaves[at.Leaf].Rows[at.Index]);
+        return Visit(at.Index > 0 ? (at.Leaf, at.Index - 1) : (at.Leaf - 1, _leaves[at.Leaf - 1].Rows.Count - 1));
     }
 
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
@@ -106,10 +106,22 @@ internal sealed class MemoryRows : IRows
         return _leaves[leaf].Rows;
     }
 
+    private Row Visit((int Leaf, int Index) at)
+    {
+        var row = _leaves[at.Leaf].Rows[at.Index];
+        HintFor(KeyOf(row)) = at;
+        return Unpack(row);
+    }
+
+    // A command alternates between headers, items and timers, whose keys mostly differ in their table or length.
+    private ref (int Leaf, int Index) HintFor(scoped ReadOnlySpan<byte> key) =>
+        ref _hints[key.IsEmpty ? 0 : (key[0] * 7 + key.Length) % HintCount];
+
     // Finds a key's position, or else the position at which to insert it, which may be the end of a leaf.
     private bool Seek(ReadOnlySpan<byte> key, out (int Leaf, int Index) at)
     {
-        at = _lastSeek;
+        ref var hint = ref HintFor(key);
+        at = hint;
         if (at.Leaf < _leaves.Count && _leaves[at.Leaf].Rows is var near && at.Index < near.Count)
         {
             var order = KeyOf(near[at.Index]).SequenceCompareTo(key);
@@ -130,7 +142,7 @@ internal sealed class MemoryRows : IRows
             if (KeyOf(rows[middle]).SequenceCompareTo(key) < 0) at.Index = middle + 1;
             else end = middle;
         }
-        _lastSeek = at;
+        hint = at;
         return at.Index < rows.Count && KeyOf(rows[at.Index]).SequenceEqual(key);
     }
 
