@@ -83,5 +83,6 @@ internal sealed class GrpcCallContext(HttpContext http, string method, Cancellat
     public override HttpContext Http => http;
 
     /// <summary>The token that a client of gRPC sends.</summary>
-    public static string? TokenIn(IHeaderDictionary headers) => headers["token"].FirstOrDefault() ?? headers.Authorization.FirstOrDefault();
+    public static string? TokenIn(IHeaderDictionary headers) =>
+        headers["token"] is [{ } token, ..] ? token : headers.Authorization is [var authorization, ..] ? authorization : null;
 }
