@@ -14,6 +14,8 @@ internal class FakeNode : IKvBackend
 
     public KvStateMachine Machine { get; } = new();
 
+    MeterOwner IKvBackend.MeterOwner => new(Node, this);
+
     /// <summary>Whether there is no majority: then no request that needs one is answered.</summary>
     public bool Stalled { get; set; }
 

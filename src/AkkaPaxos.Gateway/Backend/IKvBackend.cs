@@ -83,8 +83,8 @@ public interface IKvBackend
     /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
     internal IReadOnlyList<Paxos> Groups => [];
 
-    /// <summary>The owner of the meters that <c>/metrics</c> shows.</summary>
-    internal MeterOwner MeterOwner => new(Node, this);
+    /// <summary>The owner of the meters that <c>/metrics</c> shows. A custom backend may wrap any node with its ID.</summary>
+    internal MeterOwner MeterOwner => new(Node, Instance: null);
 
     /// <summary>Whether every member executes transactions with more than 128 operations.</summary>
     internal bool SupportsLargeTransactions =>
