@@ -32,14 +32,10 @@ internal sealed class Customers(ILookup<string, string> accountsByGroup)
     /// <summary>Chooses the instances that get deposits, as a load balancer does.</summary>
     public void Use(IEnumerable<Instance> instances) => _instances = [.. instances];
 
-    /// <summary>Deposits into every group through a new instance, whose first calls wait for the JIT. This counts as no gap.</summary>
-    public Task WarmUpAsync(Instance instance, CancellationToken cancellationToken) =>
-        Task.WhenAll(accountsByGroup.Select(accounts => TryDepositAsync(instance, accounts.First(), cancellationToken)));
-
     /// <summary>Returns when every group has acknowledged a deposit.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await WarmUpAsync(_instances[0], cancellationToken);
+        await Task.WhenAll(accountsByGroup.Select(accounts => TryDepositAsync(_instances[0], accounts.First(), cancellationToken)));
         _running = Task.WhenAll(accountsByGroup.Select((accounts, index) => RunAsync([.. accounts], index, cancellationToken)));
     }
 

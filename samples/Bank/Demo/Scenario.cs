@@ -57,13 +57,8 @@ internal sealed class Scenario(string directory, CancellationToken cancellationT
 
         var shares = await StepAsync("Starting instances 4 to 6", customers, async () =>
         {
-            // One at a time, because a starting process takes much of the CPU time that all instances share here.
-            foreach (var number in (int[])[4, 5, 6])
-            {
-                await StartAsync(number);
-                await customers.WarmUpAsync(_serving[^1], cancellationToken);
-                customers.Use(_serving);
-            }
+            await StartAsync(4, 5, 6);
+            customers.Use(_serving);
         });
 
         // The first instance is the oldest member of the Akka cluster, and its first seed node.
