@@ -271,7 +271,8 @@ internal sealed partial class Scorecard
     // Embedded nodes are not precompiled, so they need a longer warm-up.
     private async Task<Figures> WriteEmbedded(Turn turn, EmbeddedContender cluster, int callers, int valueSize)
     {
-        var figures = await cluster.Measure(new Work("put", callers, _options.Seconds, 2 * _options.WarmUp, valueSize, 10_000), _cancel);
+        // Three processes on two cores need about 25 s to finish JIT compilation.
+        var figures = await cluster.Measure(new Work("put", callers, _options.Seconds, 6 * _options.WarmUp, valueSize, 10_000), _cancel);
         if (figures.Errors > 0) Report(turn, $"{figures.Errors} embedded writes failed and do not count: {figures.FirstError}");
         return figures;
     }
