@@ -94,12 +94,31 @@ public sealed class CommandTests
         Assert.Equal(7, seen);
     }
 
+    private sealed record Store<T>(T Value) : ICommand;
+
+    private sealed record Document(string _id, int m_size) : ICommand;
+
+    [Fact]
+    public void Property_names_may_have_the_prefixes_of_fields()
+    {
+        List<Document> received = [];
+        _driver.Machine.Handle<Document>((command, _) => received.Add(command));
+        _driver.Machine.Handle<Store<IReadOnlyList<Document>>>((command, _) => received.AddRange(command.Value));
+
+        _driver.Submit(new Document("a", 1));
+        _driver.Submit(new Store<IReadOnlyList<Document>>(new List<Document> { new("b", 2) }));
+
+        Assert.Equal([new("a", 1), new("b", 2)], received);
+    }
+
     [Fact]
     public void Mistakes_in_declarations_are_reported_at_once()
     {
         var machine = _driver.Machine;
         Refused("two handlers", () => machine.Handle<Add>((_, _) => { }));
         Refused("both named \"Add\"", () => machine.Handle<Increase>((_, _) => { }));
+        machine.Handle<Store<int>>((_, _) => { });
+        Refused("a separate type", () => machine.Handle<Store<string>>((_, _) => { }));
         Refused("has a result", () => machine.Handle<WithResult>((_, _) => { }));
         Refused("is abstract", () => machine.Handle<ICommand>((_, _) => { }));
         Refused("is async", () => new Open().Handle<Add>(async (_, _) => await Task.Yield()));

@@ -50,7 +50,9 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
         if (handler.Name.Length == 0) throw new ArgumentException($"the [WireName] of {handler.Message} is empty");
         if (_byName.TryGetValue(handler.Name, out var other))
             throw new ArgumentException(other.Message == handler.Message ? $"{machine} has two handlers for {handler.Message}"
-                : $"{other.Message} and {handler.Message} are both named \"{handler.Name}\"; give the newer one a [WireName]");
+                : $"{other.Message} and {handler.Message} are both named \"{handler.Name}\"; "
+                + (other.Message.HasSameMetadataDefinitionAs(handler.Message) ? "declare a separate type for each type argument"
+                    : "give the newer one a [WireName]"));
         if (handler.IsCommand)
         {
             var subject = CommandSubject(handler.Name);

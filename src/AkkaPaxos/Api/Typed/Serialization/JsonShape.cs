@@ -183,8 +183,8 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
     public static string StemOf(JsonPropertyInfo property) => Stem((property.AttributeProvider as MemberInfo)?.Name ?? property.Name);
 
     // The common part of Name, _name, m_Name and the compiler's <Name>k__BackingField.
-    public static string Stem(string name) => (name.StartsWith('<') ? name[1..name.IndexOf('>')]
-        : name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).ToUpperInvariant();
+    public static string Stem(string name) => name.StartsWith('<') ? Stem(name[1..name.IndexOf('>')])
+        : (name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).ToUpperInvariant();
 
     private NotSupportedException Refuse(Type type, string why) =>
         new($"{type}{(_enclosing is [var outer, ..] && outer != type ? $" in {outer}" : "")} cannot be replicated: {why}");
