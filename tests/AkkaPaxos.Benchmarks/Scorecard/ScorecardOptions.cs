@@ -32,8 +32,8 @@ internal sealed record ScorecardOptions(
         var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
         var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 80 times for idle groups. "
             + "The Go client's workloads take 8 to 30 s by default, and change in proportion.", DefaultSeconds, 0.1);
-        var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Embedded nodes warm up, and idle "
-            + "nodes settle, twice as long.", 5, 0);
+        var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Idle nodes settle twice as long, "
+            + "and embedded nodes warm up six times as long.", 5, 0);
         var keys = Options.Number("--keys", "Number of keys in the restart row.", 1_000_000, 1, 10_000_000);
         var groups = Options.Number("--groups", "Number of groups in the idle-groups row.", 1000, 1, 1000);
         var against = new Option<string?>("--against")
