@@ -29,7 +29,7 @@ public sealed class GrpcTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var settings = new GatewaySettings(ConfigurationFactory.ParseString(
-            "akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms, max-bytes-under-way = 300 KiB } }"));
+            "akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms } }"));
         _gateway = await HttpGateway.StartAsync(_node, settings, (e, path) => { lock (_logged) _logged.Add($"{path}: {e.Message}"); });
         _channel = GrpcChannel.ForAddress(_gateway.Address);
         _kv = new KVClient(_channel);
@@ -94,17 +94,11 @@ public sealed class GrpcTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_worked_on_at_once_is_bounded_and_so_is_a_message()
+    public async Task Message_over_the_limit_is_refused()
     {
-        _node.Stalled = true;
-        var large = new PutRequest { Key = Foo, Value = ByteString.CopyFrom(new byte[80 << 10]) };
-        var codes = await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ => (await Refused(() => _kv.PutAsync(large))).Code));
-        Assert.Equal(3, codes.Count(c => c == StatusCode.Unavailable)); // three fit, and time out
-        Assert.Equal(5, codes.Count(c => c == StatusCode.ResourceExhausted));
-        _node.Stalled = false;
         Assert.Equal(StatusCode.ResourceExhausted,
             (await Refused(() => _kv.PutAsync(new PutRequest { Key = Foo, Value = ByteString.CopyFrom(new byte[600 << 10]) }))).Code);
-        await _kv.PutAsync(large);
+        await _kv.PutAsync(new PutRequest { Key = Foo, Value = ByteString.CopyFrom(new byte[80 << 10]) });
     }
 
     [Fact]

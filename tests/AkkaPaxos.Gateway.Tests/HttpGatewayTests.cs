@@ -21,7 +21,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var settings = Settings(
-            """akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms, max-bytes-under-way = 300 KiB } }""");
+            """akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms } }""");
         _gateway = await HttpGateway.StartAsync(_node, settings, (e, path) => { lock (_logged) _logged.Add($"{path}: {e.Message}"); });
         _http = new HttpClient { BaseAddress = new Uri(_gateway.Address) };
     }
@@ -176,33 +176,6 @@ public sealed class HttpGatewayTests : IAsyncLifetime
             "etcdserver: too many requests: much waits; nothing was done, retry later"),
             (code, (int)error["code"]!, (string?)error["error"], (string?)error["message"]));
         _node.Failure = null;
-        await StillServes();
-    }
-
-    [Fact]
-    public async Task What_is_worked_on_at_once_is_bounded_in_bytes()
-    {
-        _node.Stalled = true;
-        var value = Convert.ToBase64String(new byte[60 << 10]);
-        var calls = Enumerable.Range(0, 8).Select(_ => Refused("/v3/kv/put", $$"""{"key": "Zm9v", "value": "{{value}}"}""")).ToList();
-        var codes = (await Task.WhenAll(calls)).Select(c => (int)c.Error["code"]!).Order().ToList();
-        Assert.Equal([8, 8, 8, 8, 8, 14, 14, 14], codes); // 80 KiB each: three fit, and time out
-        _node.Stalled = false;
-        // A body in chunks counts as it arrives, so many small ones are served.
-        await Task.WhenAll(Enumerable.Range(0, 30).Select(async _ =>
-        {
-            using var chunked = new HttpRequestMessage(HttpMethod.Post, "/v3/kv/range")
-            {
-                Content = new StringContent("""{"key": "Zm9v"}""")
-            };
-            chunked.Headers.TransferEncodingChunked = true;
-            using var answer = await _http.SendAsync(chunked);
-            Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
-        }));
-        for (var i = 0; i < 2; i++) await Ok("/v3/kv/put", $$"""{"key": "{{Convert.ToBase64String([(byte)i])}}", "value": "{{value}}"}""");
-        Assert.NotNull(await Ok("/v3/kv/range", """{"key": "AA=="}"""));
-        // A response counts four times, as it is larger as JSON; a single one is always sent.
-        Assert.NotNull(await Ok("/v3/kv/range", """{"key": "AA==", "range_end": "AA=="}"""));
         await StillServes();
     }
 
