@@ -39,6 +39,7 @@ public sealed class LessonBrowserTests(PlaygroundBrowser browser)
         await page.ClickSteps("advance 100ms");
 
         await page.Click("#all");
+        await page.WaitFor("#home:not([hidden]) #progress", $"1 of {lessons.Count} lessons solved"); // or the lesson could be reloaded
         await page.Tab.ReloadAsync();
         await page.WaitFor("#progress", $"1 of {lessons.Count} lessons solved");
         Assert.Equal([lessons[0].Title], await page.Texts("#parts .solved b"));
