@@ -29,7 +29,7 @@ public sealed class GrpcTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var settings = new GatewaySettings(ConfigurationFactory.ParseString(
-            "akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms } }"));
+            "akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms, max-bytes-under-way = 300 KiB } }"));
         _gateway = await HttpGateway.StartAsync(_node, settings, (e, path) => { lock (_logged) _logged.Add($"{path}: {e.Message}"); });
         _channel = GrpcChannel.ForAddress(_gateway.Address);
         _kv = new KVClient(_channel);
@@ -91,6 +91,14 @@ public sealed class GrpcTests : IAsyncLifetime
         _node.Failure = new InvalidOperationException("out of paper");
         Assert.Equal((StatusCode.Internal, "akkapaxos: out of paper"), await Refused(() => _kv.PutAsync(new PutRequest { Key = Foo })));
         lock (_logged) Assert.Equal("/etcdserverpb.KV/Put: out of paper", Assert.Single(_logged));
+    }
+
+    [Fact]
+    public async Task Calls_that_time_out_release_their_budget()
+    {
+        _node.Stalled = true;
+        var large = new PutRequest { Key = Foo, Value = ByteString.CopyFrom(new byte[80 << 10]) }; // three fit
+        for (var i = 0; i < 4; i++) Assert.Equal(StatusCode.Unavailable, (await Refused(() => _kv.PutAsync(large))).Code);
     }
 
     [Fact]

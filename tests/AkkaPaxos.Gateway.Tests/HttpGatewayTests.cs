@@ -21,7 +21,7 @@ public sealed class HttpGatewayTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var settings = Settings(
-            """akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms } }""");
+            """akkapaxos { max-request-bytes = 64 KiB, gateway { port = 0, request-timeout = 300ms, max-bytes-under-way = 300 KiB } }""");
         _gateway = await HttpGateway.StartAsync(_node, settings, (e, path) => { lock (_logged) _logged.Add($"{path}: {e.Message}"); });
         _http = new HttpClient { BaseAddress = new Uri(_gateway.Address) };
     }
@@ -177,6 +177,14 @@ public sealed class HttpGatewayTests : IAsyncLifetime
             (code, (int)error["code"]!, (string?)error["error"], (string?)error["message"]));
         _node.Failure = null;
         await StillServes();
+    }
+
+    [Fact]
+    public async Task Calls_that_time_out_release_their_budget()
+    {
+        _node.Stalled = true;
+        var large = $$"""{"key": "Zm9v", "value": "{{Convert.ToBase64String(new byte[60 << 10])}}"}"""; // three fit
+        for (var i = 0; i < 4; i++) Assert.Equal(14, (int)(await Refused("/v3/kv/put", large)).Error["code"]!);
     }
 
     [Fact]
