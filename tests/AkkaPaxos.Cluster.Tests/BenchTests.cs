@@ -108,6 +108,18 @@ public class BenchTests : RealProcesses
         Assert.Equal(expected, parsed.Errors.SingleOrDefault()?.Message ?? selected);
     }
 
+    [Theory]
+    [InlineData("before", "--only: unknown system other; expected one of native, jit, before, etcd, dotnext")]
+    [InlineData("native", "--against: native is the name of another system; rename the file or directory")]
+    public async Task Scorecard_names_a_native_executable_after_its_file(string name, string error)
+    {
+        var executable = Path.Combine(Directory.CreateDirectory(Folder).FullName, name);
+        File.WriteAllText(executable, "");
+        var options = new ScorecardOptions(["start"], ["other"], 1, 1, 0, 1, 1, executable, Folder);
+        var thrown = await Assert.ThrowsAnyAsync<Exception>(() => Scorecard.Run(options, TextWriter.Null, TextWriter.Null, default));
+        Assert.Equal(error, thrown.Message);
+    }
+
     [Trait("Circle", "outer")]
     [FactWithH2Load]
     public async Task Scorecard_measures_each_selected_row()

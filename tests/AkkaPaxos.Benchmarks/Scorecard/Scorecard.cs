@@ -35,10 +35,11 @@ internal sealed partial class Scorecard
         public override string ToString() => Round == 0 ? System : $"round {Round}, {System}";
     }
 
-    private Scorecard(ScorecardOptions options, string? other, TextWriter progress, CancellationToken cancel)
+    private Scorecard(ScorecardOptions options, Build? other, TextWriter progress, CancellationToken cancel)
     {
         (_options, _progress, _cancel) = (options, progress, cancel);
-        (string, string)[] ratios = other is null ? [(Native, Etcd), (Jit, Etcd)] : [(Native, Etcd), (Jit, Etcd), (Jit, other)];
+        (string, string)[] ratios = [(Native, Etcd), (Jit, Etcd)];
+        if (other is not null) ratios = [.. ratios, (File.Exists(other.Program) ? Native : Jit, other.Name)];
         (_withEtcd, _realClients) = (new ScoreTable(ratios), new ScoreTable(ratios));
     }
 
@@ -47,9 +48,15 @@ internal sealed partial class Scorecard
     /// <returns>0, or 1 if a cluster or some of its operations failed.</returns>
     public static async Task<int> Run(ScorecardOptions options, TextWriter output, TextWriter progress, CancellationToken cancel)
     {
-        var other = options.Against is { } revision ? await Build.OfRevision(revision, cancel) : null;
+        var other = options.Against switch
+        {
+            null => null,
+            var executable when File.Exists(executable) => new Build(Path.GetFileName(executable), Path.GetFullPath(executable)),
+            var revision => await Build.OfRevision(revision, cancel),
+        };
         string[] systems = other is null ? [Native, Jit, Etcd, DotNext] : [Native, Jit, other.Name, Etcd, DotNext];
-        if (systems.Distinct().Count() < systems.Length) throw new CliException($"--against: rename the directory {other!.Name}", 2);
+        if (systems.Distinct().Count() < systems.Length)
+            throw new CliException($"--against: {other!.Name} is the name of another system; rename the file or directory", 2);
         if (options.Only.Except(systems).FirstOrDefault() is { } unknown)
             throw new CliException($"--only: unknown system {unknown}; expected one of {string.Join(", ", systems)}", 2);
         var needsGo = options.Has(GoLoadRow.All.Select(row => row.Name));
@@ -65,7 +72,7 @@ internal sealed partial class Scorecard
         if (other is not null && options.Runs(other.Name)) servers.Add(new(other.Name, other.Program));
         if (options.Runs(Etcd)) servers.Add(new(Etcd, null));
 
-        var card = new Scorecard(options, other?.Name, progress, cancel);
+        var card = new Scorecard(options, other, progress, cancel);
         Comparison.EmptyFolder(options.Directory);
         try
         {

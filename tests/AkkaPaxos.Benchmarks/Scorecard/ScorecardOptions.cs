@@ -38,7 +38,8 @@ internal sealed record ScorecardOptions(
         var groups = Options.Number("--groups", "Number of groups in the idle-groups row.", 1000, 1, 1000);
         var against = new Option<string?>("--against")
         {
-            Description = "Adds the JIT program of another commit, which is built once, or a directory that holds a built program.",
+            Description = "Adds the JIT program of another commit, which is built once, or a directory that holds a built program. "
+                + "A native executable is compared with the native build.",
             HelpName = "REV",
         };
         var directory = new Option<string>("--directory")
