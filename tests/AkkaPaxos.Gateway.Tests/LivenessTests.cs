@@ -30,7 +30,10 @@ public sealed class LivenessTests
         using var http = new HttpClient { BaseAddress = new Uri(gateway.Address) };
         Assert.Equal("ok\n", await http.GetStringAsync("/livez"));
 
-        system.ActorSelection("/user/paxos/default").Tell(Kill.Instance);
+        // A node is live before its actors exist, and a message to a missing path is dropped.
+        await Eventually.Holds(async () => (await paxos.Status()).NotReady is null);
+        var supervisor = await system.ActorSelection("/user/paxos/default").ResolveOne(TimeSpan.FromSeconds(30));
+        supervisor.Tell(Kill.Instance);
         await paxos.Failed.WaitAsync(TimeSpan.FromSeconds(30));
         using var response = await http.GetAsync("/livez");
         Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
