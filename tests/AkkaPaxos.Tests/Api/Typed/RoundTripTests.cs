@@ -34,6 +34,10 @@ public sealed class RoundTripTests
         public int Count { get; init; } = Count > 0 ? Count : throw new ArgumentException("not positive");
     }
 
+    private sealed record Quoted([property: JsonNumberHandling(JsonNumberHandling.WriteAsString)] int Count);
+
+    private sealed record ByReference(in int Count);
+
     private sealed class Settings
     {
         public int Limit { get; set; }
@@ -128,6 +132,16 @@ public sealed class RoundTripTests
         RefusedAnywhere("[0] is a Office", new ReadOnlyMemory<Place>([new Office("Oslo", 3)]));
         RefusedAnywhere("[1] is a second reference", Enumerable.Repeat(new Settings(), 2).ToList());
     }
+
+    [Fact]
+    public void Loss_caused_by_an_attribute_points_to_attributes()
+    {
+        RefusedAnywhere("JSON attribute", new Settings { IsOn = false });
+        RefusedAnywhere("JSON attribute", new Quoted(1));
+    }
+
+    [Fact]
+    public void Type_that_the_serializer_rejects_is_named() => RefusedAnywhere(nameof(ByReference), new ByReference(1));
 
     [Fact]
     public void Ordinary_values_are_accepted()

@@ -105,13 +105,25 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         if (type == typeof(object)) throw Refuse(type, "it would be read back as a JsonElement; use a specific type");
         if (type.IsVariableBoundArray) throw Refuse(type, "it has several dimensions; use an array of arrays");
         if (IsUnordered(type)) throw Refuse(type, UnorderedRemedy);
-        var info = options.GetTypeInfo(type);
+        var info = ContractOf(type);
         _enclosing.Add(type);
         if (info.Kind == JsonTypeInfoKind.Object) AddObject(path, info);
         else if (info.Kind != JsonTypeInfoKind.None) AddCollection(path, info);
         else if (type.IsEnum && !IsFromFramework(type)) AddEnum(path, type);
         else _lines.Add($"{path}: {NameOfValue(type)}");
         _enclosing.RemoveAt(_enclosing.Count - 1);
+    }
+
+    private JsonTypeInfo ContractOf(Type type)
+    {
+        try
+        {
+            return options.GetTypeInfo(type);
+        }
+        catch (InvalidOperationException e) // its message may name only the type of a parameter
+        {
+            throw Refuse(type, $"System.Text.Json rejects it ({e.OneLine()}); check its members and constructor parameters");
+        }
     }
 
     // All integers are written alike, so a property may be widened.

@@ -31,7 +31,7 @@ internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules r
         }
         catch (Exception e) when (!e.IsOutOfMemory())
         {
-            throw Refuse($"reading it throws {e.GetType().Name} ({e.OneLine()}); fix its constructor, or use another type");
+            throw Refuse($"reading it throws {e.GetType().Name} ({e.OneLine()}); check its constructor, JSON attributes and converters");
         }
         if (new Comparison(this, isStored).Compare(value, read, typeof(T)) is { } difference) throw Refuse($"value{difference}");
 
@@ -46,7 +46,8 @@ internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules r
     /// <remarks>A description never quotes a value, which may be a secret.</remarks>
     private sealed class Comparison(RoundTripCheck check, bool isStored)
     {
-        private const string Changed = " would read back changed; store it in a property with a public getter and a plain setter";
+        private const string Changed =
+            " would read back changed; it needs a public getter, a plain setter, and no JSON attribute or converter that loses data";
 
         private Dictionary<object, object>? _copies;
 
