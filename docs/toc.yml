@@ -8,11 +8,13 @@
     - { name: Typed state machines, href: typed.md }
     - { name: Hosting, href: hosting.md }
     - { name: Entities, href: sharding.md }
-    - { name: Messages and effects, href: shop.md }
+    - { name: Messages and effects, href: messages.md }
+    - { name: Finding and watching, href: finding.md }
     - { name: Changing a service, href: versions.md }
     - { name: Running work on one node, href: singleton.md }
     - { name: Reading the log, href: log.md }
     - { name: Testing a service, href: testing-services.md }
+    - { name: Aspire, href: aspire.md }
 - name: Operate
   items:
     - { name: Installing and deploying, href: deploying.md }
@@ -53,8 +55,6 @@
         - { name: Serialization, href: serialization.md }
         - { name: Version rules, href: version-rules.md }
         - { name: Rules of messages and effects, href: message-rules.md }
-        - { name: Finding and watching, href: finding.md }
-        - { name: Aspire, href: aspire.md }
         - { name: Analyzer, href: analyzer.md }
         - { name: TestKit reference, href: testkit.md }
         - { name: Host reference, href: host-reference.md }

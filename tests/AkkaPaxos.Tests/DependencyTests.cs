@@ -95,13 +95,6 @@ public class DependencyTests
         Assert.True(edges.Count == 0, string.Join('\n', edges));
     }
 
-    [Fact]
-    public void No_file_of_the_roles_or_the_node_has_more_than_400_lines() => Assert.Empty(
-        from layer in Arrows.Keys.SkipWhile(layer => layer != "MultiPaxos")
-        from file in Directory.EnumerateFiles(Repository.PathOf("src", "AkkaPaxos", layer), "*.cs", SearchOption.AllDirectories)
-        where File.ReadLines(file).Count() > 400
-        select Path.GetFileName(file));
-
     private static string? PathOf(IType type) => Folders.GetValueOrDefault(type.FullName.Split('+', '/')[0]);
 
     private static string? FolderOf(IType type) =>

@@ -11,7 +11,7 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 /// </remarks>
 public sealed class CodeBlockTests
 {
-    private const string Tutorial = "docs/tutorial.md", Shop = "docs/shop.md";
+    private const string Tutorial = "docs/tutorial.md", Messages = "docs/messages.md";
 
     private static readonly string[] ImplicitUsings =
     [
@@ -89,7 +89,8 @@ public sealed class CodeBlockTests
     public static TheoryData<string> Pages() => new(
     [
         "README.md",
-        .. Directory.GetFiles(Repository.PathOf("docs"), "*.md").Select(file => $"docs/{Path.GetFileName(file)}").Except([Tutorial, Shop]),
+        .. Directory.GetFiles(Repository.PathOf("docs"), "*.md").Select(file => $"docs/{Path.GetFileName(file)}")
+            .Except([Tutorial, Messages]),
         .. Directory.GetDirectories(Repository.PathOf("src")).Select(folder => $"src/{Path.GetFileName(folder)}/README.md")
             .Where(page => File.Exists(Repository.PathOf(page))),
     ]);
@@ -117,9 +118,9 @@ public sealed class CodeBlockTests
 
     // The solution compiles the sample.
     [Fact]
-    public void The_shop_guide_builds_the_sample() => Assert.Equal(
+    public void The_guide_to_messages_builds_the_Market_sample() => Assert.Equal(
         from name in (string[])["Wallet", "Product", "Order", "Program"]
-        select File.ReadAllText(Repository.PathOf("samples/Market", $"{name}.cs")), Blocks(Shop));
+        select File.ReadAllText(Repository.PathOf("samples/Market", $"{name}.cs")), Blocks(Messages));
 
     private static string Sample(string file) => File.ReadAllText(Repository.PathOf("samples/Seats", file));
 

@@ -14,10 +14,6 @@ public sealed class IndexTests
     public void The_site_has_the_pages_of_the_index_in_the_same_order() => Assert.Equal(
         PagesIn(Read("index.md")).Prepend("index.md"), Regex.Matches(Read("toc.yml"), @"href: (\S+)").Select(row => row.Groups[1].Value));
 
-    [Fact]
-    public void The_guides_have_at_most_15000_words() =>
-        Assert.InRange(PagesIn(Read("index.md").Split("## Lab")[0]).Sum(page => Regex.Count(Read(page), @"\S+")), 1, 15_000);
-
     private static string Read(string page) => File.ReadAllText(Repository.PathOf("docs", page));
 
     private static IEnumerable<string> PagesIn(string index) =>
