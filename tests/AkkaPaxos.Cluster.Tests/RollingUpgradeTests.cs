@@ -13,6 +13,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(o
     [InlineData("a534204", "log")]
     [InlineData("350cb5b", "log")]
     [InlineData("6e401e89", "log")]
+    [InlineData("9942fe50", "log")]
     public async Task No_client_gets_an_error_while_nodes_of_a_release_are_upgraded(string release, string journal)
     {
         using var cluster = Cluster(3, [.. journal == "sql" ? LocalCluster.Sql : LocalCluster.Fast]);

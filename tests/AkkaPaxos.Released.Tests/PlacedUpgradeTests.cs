@@ -1,6 +1,7 @@
 namespace AkkaPaxos.Released.Tests;
 
 /// <summary>A service with placed entities is upgraded from a release node by node, under load.</summary>
+[Collection(nameof(PlacedUpgradeTests))]
 [Trait("Circle", "outer")]
 public sealed class PlacedUpgradeTests
 {
@@ -8,6 +9,7 @@ public sealed class PlacedUpgradeTests
 
     [Theory]
     [InlineData("6e401e89")]
+    [InlineData("9942fe50")]
     public async Task Every_deposit_is_there_once_after_a_move_between_releases_and_a_rolling_upgrade(string release)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(4));
@@ -16,51 +18,24 @@ public sealed class PlacedUpgradeTests
         foreach (var node in released) nodes.StartReleased(node, service, ServiceNodes.Bank(node, ports));
         foreach (var node in released) await nodes.WaitUntilReady(node);
 
-        var deposits = new int[Accounts];
-        using var stop = new CancellationTokenSource();
-        var load = Task.WhenAll(Enumerable.Range(0, Accounts).Select(Deposit));
-        try
+        await using var load = new NumberedLoad(Accounts, TimeSpan.FromMilliseconds(100), nodes, all.Length,
+            (account, number) => $"/accounts/{account}/{number}");
+        await load.WaitForProgress();
+        // The new node gets its groups from replicas of the release.
+        await nodes.Start(4, ServiceNodes.Bank(4, ports));
+        foreach (var node in all)
+            await Eventually.Holds(async () => await nodes.Get<int>(node, "/held") == GroupsPerNode, () => $"node {node} has no share");
+        foreach (var node in released)
         {
-            await WaitForDeposits();
-            // The new node gets its groups from replicas of the release.
-            await nodes.Start(4, ServiceNodes.Bank(4, ports));
-            foreach (var node in all)
-                await Eventually.Holds(async () => await nodes.Get<int>(node, "/held") == GroupsPerNode, () => $"node {node} has no share");
-            foreach (var node in released)
-            {
-                await nodes.Stop(node);
-                await WaitForDeposits();
-                await nodes.Start(node, ServiceNodes.Bank(node, ports));
-                await nodes.WaitUntilReady(node);
-                await WaitForDeposits();
-            }
+            await nodes.Stop(node);
+            await load.WaitForProgress();
+            await nodes.Start(node, ServiceNodes.Bank(node, ports));
+            await nodes.WaitUntilReady(node);
+            await load.WaitForProgress();
         }
-        finally
-        {
-            await stop.CancelAsync();
-        }
-        await load;
+        var deposits = await load.Stop();
         foreach (var node in all)
             for (var account = 0; account < Accounts; account++)
                 Assert.Equal(Enumerable.Range(1, deposits[account]), await nodes.Get<int[]>(node, $"/accounts/{account}"));
-
-        // Each attempt goes to the next node, so nodes of both releases route to replicas of both.
-        async Task Deposit(int account)
-        {
-            for (var attempt = account; !stop.IsCancellationRequested; await Task.Delay(100))
-            {
-                var number = deposits[account] + 1;
-                Assert.Equal(number, await nodes.Call<int>(HttpMethod.Post, () => 1 + attempt++ % 4, $"/accounts/{account}/{number}"));
-                Volatile.Write(ref deposits[account], number);
-            }
-        }
-
-        async Task WaitForDeposits()
-        {
-            int[] before = [.. deposits];
-            await Eventually.Holds(() => load.IsFaulted || deposits.Zip(before, (now, then) => now - then).Min() >= 4,
-                () => $"some accounts take no deposits: {string.Join(' ', deposits)}");
-            if (load.IsFaulted) await load;
-        }
     }
 }

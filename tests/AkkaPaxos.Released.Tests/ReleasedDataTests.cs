@@ -8,7 +8,7 @@ namespace AkkaPaxos.Released.Tests;
 /// <summary>
 /// What a released program left on a disk opens, and is asked what that program was asked then: the answers are the same. The folders and
 /// answers are in stores/; <c>record</c> makes those of another commit, and <c>record-service</c> those of an embedded service.
-/// 350cb5b.tar.gz and 6e401e89.tar.gz came with those releases: a lone node's folder, its configuration, and the keys that it served.
+/// COMMIT.tar.gz of 350cb5b and later came with those releases: a lone node's folder, its configuration, and the keys that it served.
 /// </summary>
 public sealed class ReleasedDataTests : NodeTestBase
 {
@@ -52,6 +52,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [Theory]
     [InlineData("350cb5b")]
     [InlineData("6e401e89")]
+    [InlineData("9942fe50")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);

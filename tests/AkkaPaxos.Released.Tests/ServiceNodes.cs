@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Released.Tests;
 
-/// <summary>Nodes of <see cref="ServiceOf6e401e89"/>: processes of a release, or hosts of the current code in this process.</summary>
-internal sealed class ServiceNodes : IAsyncDisposable
+/// <summary>Nodes of a service: processes of a release, or hosts of the current code in this process.</summary>
+/// <param name="build">Builds a host of the current code; by default, of <see cref="ServiceOf6e401e89"/>.</param>
+internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebApplication>? build = null) : IAsyncDisposable
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
@@ -18,14 +19,17 @@ internal sealed class ServiceNodes : IAsyncDisposable
     /// <summary>The parent of the data directories, <c>node-1</c> and so on.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
 
-    /// <summary>The settings of a node of the bank. The first port is that of node 1; the first three nodes are the seed nodes.</summary>
-    public static string[] Bank(int node, int[] ports) =>
+    /// <summary>The settings of a node of the bank.</summary>
+    public static string[] Bank(int node, int[] ports) => ["--Service=bank", .. Placed(node, ports)];
+
+    /// <summary>The addresses of a placed node. The first port is that of node 1; the first three nodes are the seed nodes.</summary>
+    public static string[] Placed(int node, int[] ports) =>
     [
-        "--Service=bank", $"--Akka:Remote:DotNetty:Tcp:Port={ports[node - 1]}",
+        $"--Akka:Remote:DotNetty:Tcp:Port={ports[node - 1]}",
         .. ports[..3].Select((port, index) => $"--Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@127.0.0.1:{port}"),
     ];
 
-    public Task Start(int node, params string[] settings) => Task.Run(() => (_current[node] = ServiceOf6e401e89.Build(
+    public Task Start(int node, params string[] settings) => Task.Run(() => (_current[node] = (build ?? ServiceOf6e401e89.Build)(
         Arguments(node, settings), logging => logging.ClearProviders().AddProvider(new TestLogProvider($"node-{node}")))).StartAsync());
 
     /// <summary>Starts the service that <see cref="Releases.Build"/> has built.</summary>
