@@ -1,14 +1,14 @@
 using System.Globalization;
-using ScottPlot;
-using ScottPlot.TickGenerators;
+using AkkaPaxos.Cli;
+using OxyPlot.Axes;
 using Spectre.Console;
+using static AkkaPaxos.Benchmarks.Plot;
 
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>What becomes of the writes as one thing grows and all else stays as it is: a table, and a plot for each.</summary>
 internal static class Growth
 {
-    private const int Width = 900, Height = 500;
     private const int Clients = 64;
     private const int ValueBytesAtOnce = 16 << 20; // more than that of large values would be refused, or wait for each other
 
@@ -62,32 +62,15 @@ internal static class Growth
         Report.Console(to).Write(table);
     }
 
-    private static double Median(Result result, int cell, Func<Figures, double> figure) =>
-        Spread.Of(result.Rounds.Select(r => figure(r.Warm[cell])))!.Median;
-
     private static string Text(double number) => number.ToString("#,0", CultureInfo.InvariantCulture);
 
     private static void Draw(Thing thing, List<Point> points, string file)
     {
-        var plot = new ScottPlot.Plot();
         var steps = points.Select(p => p.Step).Distinct().ToList();
-        foreach (var of in points.GroupBy(p => p.Contender))
-        {
-            double[] x = [.. of.Select(p => (double)steps.IndexOf(p.Step))], y = [.. of.Select(p => Math.Log10(Math.Max(1, p.PerSecond)))];
-            var line = plot.Add.Scatter(x, y);
-            line.LegendText = of.Key;
-            foreach (var (i, p) in of.Index()) plot.Add.Text(Text(p.PerSecond), x[i], y[i]).LabelFontColor = line.Color;
-        }
-        plot.Title($"put: {thing.What}");
-        plot.XLabel(thing.What);
-        plot.YLabel("operations per second");
-        var across = new NumericManual();
-        foreach (var (i, step) in steps.Index()) across.AddMajor(i, step);
-        plot.Axes.Bottom.TickGenerator = across;
-        plot.Axes.AutoScale();
-        plot.Axes.SetLimitsX(-0.05 * steps.Count, 1.12 * steps.Count - 1); // the numbers stand to the right of their points
-        Plot.DrawLogarithms(plot);
-        plot.ShowLegend(Edge.Right);
-        plot.SaveSvg(file, Width, Height);
+        var plot = new LinePlot($"put: {thing.What}", new CategoryAxis { Title = thing.What, ItemsSource = steps, IsTickCentered = true },
+            LabeledLogAxis("operations per second"));
+        foreach (var line in points.GroupBy(p => p.Contender))
+            plot.AddLabeled(line.Key, [.. line.Select(p => ((double)steps.IndexOf(p.Step), Math.Max(1, p.PerSecond), Text(p.PerSecond)))]);
+        plot.Save(file);
     }
 }

@@ -1,4 +1,5 @@
 using OxyPlot;
+using OxyPlot.Annotations;
 using OxyPlot.Axes;
 using OxyPlot.Legends;
 using OxyPlot.Series;
@@ -8,7 +9,7 @@ namespace AkkaPaxos.Cli;
 /// <summary>An SVG plot of lines with a legend.</summary>
 internal sealed class LinePlot
 {
-    private static readonly string[] Colors = ["#1f77b4", "#ff7f0e", "#2ca02c"];
+    private static readonly string[] Colors = ["#1f77b4", "#ff7f0e", "#2ca02c", "#d62728", "#9467bd", "#8c564b"];
     private readonly PlotModel _model;
 
     public LinePlot(string title, Axis x, Axis y)
@@ -29,6 +30,16 @@ internal sealed class LinePlot
         line.Color = line.MarkerFill = OxyColor.Parse(Colors[color % Colors.Length]);
         line.Points.AddRange(points.Select(point => new DataPoint(point.X, point.Y)));
         _model.Series.Add(line);
+    }
+
+    /// <summary>Adds a line in the next color, with a label above each point.</summary>
+    public void AddLabeled(string title, IReadOnlyList<(double X, double Y, string Label)> points)
+    {
+        var line = new LineSeries { Title = title, MarkerType = MarkerType.Circle };
+        Add(line, _model.Series.Count, points.Select(point => (point.X, point.Y)));
+        foreach (var (x, y, label) in points)
+            _model.Annotations.Add(
+                new TextAnnotation { Text = label, TextPosition = new(x, y), TextColor = line.Color, StrokeThickness = 0 });
     }
 
     public void Save(string file) =>
