@@ -3,19 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Cli;
 
-// Tests with nodes wait for a fifth of their time: three at a time take all of a machine with two cores.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
-
 namespace AkkaPaxos.Cluster.Tests;
-
-/// <summary>
-/// For tests that count changes of leader, measure gaps, or take all of the machine: one at a time, when all others are done.
-/// </summary>
-[CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class Alone
-{
-    public const string Name = "alone";
-}
 
 /// <summary>
 /// A base for tests with node processes: a temporary directory, a loopback address for each cluster, and generous timeouts. Nodes run the

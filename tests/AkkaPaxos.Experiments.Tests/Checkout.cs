@@ -15,8 +15,4 @@ internal static class Checkout
         ((Config)HoconFile.Load(FileOf($"{name}.conf"), [])).GetString("experiment.folder", "") is { Length: > 0 } folder
             ? [.. Directory.EnumerateFiles(Repository.PathOf("src", "AkkaPaxos.Experiments", folder), "*.cs").Order(StringComparer.Ordinal)]
             : [];
-
-    /// <summary>The number of lines that are neither empty nor comments.</summary>
-    public static int LinesOf(string file) =>
-        File.ReadLines(file).Select(l => l.Trim()).Count(l => l.Length > 0 && !l.StartsWith("//", StringComparison.Ordinal));
 }

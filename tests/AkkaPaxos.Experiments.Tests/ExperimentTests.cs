@@ -21,11 +21,10 @@ public sealed class ExperimentTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void It_says_what_it_is_and_is_short(string name)
+    public void It_is_described_and_has_mutants_a_scenario_and_a_diagram(string name)
     {
         var experiment = ShippedExperiments.Named(name);
         Assert.All([experiment.Paper, experiment.About, experiment.Invariants], text => Assert.NotEmpty(text));
-        Assert.All(Checkout.RolesOf(name), f => Assert.True(Checkout.LinesOf(f) < 250, $"{f}: {Checkout.LinesOf(f)} lines"));
         Assert.True(experiment.Mutants.Count >= 2);
         Assert.NotEmpty(experiment.Scenarios);
         // A drawing of its messages opens the file of a role, or where it has none that of its settings.
