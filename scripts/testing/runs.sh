@@ -1,6 +1,9 @@
 # Part of scripts/test: runs test projects and batches of seeds, and reports the outcome. Each run leaves NAME.log, NAME.line (its line
 # of the report) and, for a project, NAME.trx in the directory $results.
 
+# The processes of tests are short-lived, so profiling hot code costs much more CPU time than it saves.
+export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+
 test_projects() { grep -l '<IsTestProject>true' tests/*/*.csproj | cut -d / -f 2; }
 
 # start_results DIRECTORY
@@ -21,12 +24,10 @@ run_project() {
   local log=$results/$project.log trx=$results/$project.trx
   shift
   export AKKAPAXOS_TEST_LOGS=$results/logs/$project
-  # Processes of tests are short-lived: profiling hot code costs a quarter more CPU time than it saves, and a precompiled node is best left
-  # as it is. A larger first generation saves a tenth.
-  export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+  # A precompiled node is best left as it is. A larger first generation saves a tenth.
   if [[ $project == AkkaPaxos.Cluster.Tests ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
-  dotnet test "tests/$project" -c Release --no-build --nologo -v quiet --results-directory "$results" \
+  dotnet test "tests/$project/bin/Release/net10.0/$project.dll" --nologo --results-directory "$results" \
     --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" \
     --blame-hang-timeout "${hang_timeout:-10m}" --blame-hang-dump-type none "$@" >"$log" 2>&1
   code=$?
@@ -54,7 +55,9 @@ run_project() {
 # run_seeds JOURNAL --runs COUNT [ARGUMENT...]: the arguments go to akkapaxos simulate.
 run_seeds() {
   local name=simulate-$1 runs=$3 began=$SECONDS
-  if DOTNET_GCgen0size=0x10000000 scripts/akkapaxos simulate --journal "$@" >"$results/$name.log" 2>&1; then
+  # The program's garbage collector is set up for a node. A simulation needs neither short pauses nor a small heap.
+  local -x DOTNET_GCgen0size=0x10000000 DOTNET_GCgen0MaxBudget=0x10000000 DOTNET_gcConcurrent=0 DOTNET_GCConserveMemory=0
+  if scripts/akkapaxos simulate --journal "$@" >"$results/$name.log" 2>&1; then
     report "$name" "$runs" 0 0 $(( SECONDS - began ))
   else
     cat "$results/$name.log"

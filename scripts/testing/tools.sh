@@ -56,6 +56,18 @@ start_postgres() {
   fi
 }
 
+# Gives the test projects the program's precompiled libraries, which each test process would otherwise compile again. They have the same
+# sources or package versions as the files that they replace, and the next build puts those back.
+share_precompiled_libraries() {
+  local project library output
+  for project in $(test_projects); do
+    output=tests/$project/bin/Release/net10.0
+    for library in "$AKKAPAXOS_PROGRAM"/{Akka,DotNetty,Google,Grpc,Microsoft.Data.Sqlite,Newtonsoft,Spectre,Sprache,SQLitePCL}*.dll; do
+      if [[ -f $output/${library##*/} ]]; then install -m 644 "$library" "$output"; fi
+    done
+  done
+}
+
 # prepare SUITE [PROJECT...]: SUITE is fast, full or selected. With projects it builds only those, and their nodes then run a program
 # that is not precompiled.
 prepare() {
@@ -69,6 +81,7 @@ prepare() {
     await scripts/build --program >/dev/null || build_failed
     AKKAPAXOS_PROGRAM=$(scripts/build --program)
     export AKKAPAXOS_PROGRAM
+    share_precompiled_libraries
   fi
   wait
   echo "built in $(( SECONDS - began )) s"

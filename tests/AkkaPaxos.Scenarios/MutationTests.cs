@@ -33,11 +33,11 @@ public sealed class MutationTests
     public void The_real_roles_pass() => Assert.Empty(Caught([]));
 
     private static void AssertCaught(params (SynodRole Role, Type Class)[] doubles) =>
-        Assert.NotEmpty(Caught(doubles.ToDictionary(d => d.Role, d => d.Class)));
+        Assert.NotNull(Caught(doubles.ToDictionary(d => d.Role, d => d.Class)).FirstOrDefault());
 
     /// <summary>The files of which an expectation does not hold with these roles.</summary>
-    private static List<string> Caught(Dictionary<SynodRole, Type> doubles) =>
-        [.. Directory.EnumerateFiles(ScenarioTests.Folder, "*.scenario", SearchOption.AllDirectories)
+    private static IEnumerable<string> Caught(Dictionary<SynodRole, Type> doubles) =>
+        ScenarioTests.Paths
             .Where(f => File.ReadLines(f).Contains("protocol synod"))
-            .Where(f => ScenarioRun.With(ScenarioFile.Read(f), doubles).Problems.Any(p => !p.IsOutput && p.Text.StartsWith("expect ")))];
+            .Where(f => ScenarioRun.With(ScenarioFile.Read(f), doubles).Problems.Any(p => !p.IsOutput && p.Text.StartsWith("expect ")));
 }

@@ -11,11 +11,13 @@ public sealed class ScenarioTests
     /// <summary>Where the sources of this project are.</summary>
     internal static readonly string Folder = Home();
 
+    /// <summary>The full paths of the scenario files, without the copies that a build makes.</summary>
+    internal static IEnumerable<string> Paths => Directory.EnumerateFiles(Folder, "*.scenario", SearchOption.AllDirectories)
+        .Where(f => Path.GetRelativePath(Folder, f).Split(Path.DirectorySeparatorChar)[0] is not ("bin" or "obj"))
+        .Order(StringComparer.Ordinal);
+
     /// <summary>Every file, by its path from here.</summary>
-    public static TheoryData<string> Files() =>
-        [.. Directory.EnumerateFiles(Folder, "*.scenario", SearchOption.AllDirectories)
-            .Select(f => Path.GetRelativePath(Folder, f)).Where(f => !f.StartsWith("bin") && !f.StartsWith("obj"))
-            .Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Files() => [.. Paths.Select(f => Path.GetRelativePath(Folder, f))];
 
     [Theory]
     [MemberData(nameof(Files))]
