@@ -58,6 +58,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Monitor("/metrics", (context, _) => Metrics(context));
         Monitor("/placement", async (context, role) =>
             await Report(context, role, await Placement.GetStatus(context.RequestAborted), GatewayJson.Default.PlacementStatus));
+        Monitor("/trace/election", (context, _) => Pages.Election(context));
         api.MapPost("/v3/cluster/member/list", Guarded(AdminRole.Observer, (context, _) =>
             Call<MemberListRequest>(context, async (request, call) => await Cluster.MemberList(request, call))));
 

@@ -60,6 +60,7 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("GET /livez", Nothing, LocalRequest),
         new("GET /metrics", Nothing, LocalRequest),
         new("GET /placement", Nothing, LocalRequest),
+        new("GET /trace/election", Nothing, LocalRequest),
         new("GET /health", Nothing),
         new("GET /resources", Nothing),
         new("GET /trace?from=1&to=1", Nothing),

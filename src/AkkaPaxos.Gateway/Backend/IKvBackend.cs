@@ -83,6 +83,9 @@ public interface IKvBackend
     /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
     internal IReadOnlyList<Paxos> Groups => [];
 
+    /// <summary>The store's group; null for a custom backend.</summary>
+    internal Paxos? StoreGroup => null;
+
     /// <summary>The owner of the meters that <c>/metrics</c> shows. A custom backend may wrap any node with its ID.</summary>
     internal MeterOwner MeterOwner => new(Node, Instance: null);
 

@@ -136,6 +136,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
+    Paxos? IKvBackend.StoreGroup => _paxos;
+
     MeterOwner IKvBackend.MeterOwner => MeterOwner.Of(_paxos.Node);
 
     PaxosPlacement? IKvBackend.Placement => NodeExtension.Of(_paxos.Node.System).Placement;

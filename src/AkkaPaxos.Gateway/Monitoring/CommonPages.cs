@@ -87,6 +87,23 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         }
     }
 
+    /// <summary><c>GET /trace/election[?group=NAME]</c>: this node's part in the group's latest election. It wakes no group.</summary>
+    public Task Election(HttpContext context)
+    {
+        // A node that does not hold a placed group answers too, so that a client can ask all nodes.
+        var group = (string?)context.Request.Query["group"] is { } name
+            ? node.Placement?.Node.AllGroups.FirstOrDefault(g => g.Settings.Group == name) ?? node.Group(name).Runtime
+            : DefaultGroup().Runtime;
+        var (round, messages) = group.Elections.Latest;
+        return answers.Answer(context, new ElectionReport(node.Id, group.Settings.Group, round, [.. messages.Select(TraceEntry.Of)]),
+            GatewayJson.Default.ElectionReport);
+    }
+
+    private Paxos DefaultGroup() => node is ServedNode store
+        ? store.Backend.StoreGroup ?? throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: a custom backend records no elections")
+        : node.Placement is null && node.Groups is [var only] ? only
+        : throw Refusal.Invalid($"akkapaxos: node {node.Id} has several groups: name one with --group or ?group=NAME");
+
     /// <summary>Answers with <paramref name="page"/>, plus the library's version and the node's groups.</summary>
     public Task Version(HttpContext context, JsonObject page)
     {

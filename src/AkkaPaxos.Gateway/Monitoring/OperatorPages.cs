@@ -27,6 +27,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/metrics"] = (null, Metrics),
         ["/placement"] = (null, Placement),
         ["/trace"] = (null, Trace),
+        ["/trace/election"] = (null, _common.Election),
         ["/resources"] = (null, context => answers.Answer(context, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
         ["/version"] = (null, Version),
         ["/snapshot"] = (HttpMethods.Get, Snapshot),

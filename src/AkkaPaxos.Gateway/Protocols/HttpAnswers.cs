@@ -160,6 +160,7 @@ internal sealed record EffectsChanged(int Count, string? Problem);
 [JsonSerializable(typeof(EffectsReport))]
 [JsonSerializable(typeof(EffectsChanged))]
 [JsonSerializable(typeof(TraceReport))]
+[JsonSerializable(typeof(ElectionReport))]
 [JsonSerializable(typeof(ResourceReport))]
 [JsonSerializable(typeof(ErrorBody))]
 [JsonSerializable(typeof(SnapshotHead))]

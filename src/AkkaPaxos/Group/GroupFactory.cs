@@ -23,6 +23,7 @@ internal class GroupFactory(GroupRuntime group)
         {
             Store = role.Journal,
             Dropped = state.Dropped,
+            RecordPhase1 = group.Elections.Add,
             Master = group.MasterLease,
             Subscriptions = group.Subscriptions,
             Ticks = group.Ticks,

@@ -37,6 +37,8 @@ internal sealed class GroupRuntime
 
     public MasterLease MasterLease { get; } = new();
 
+    public ElectionTrace Elections { get; } = new();
+
     public TickSource Ticks { get; } = new();
 
     public Subscriptions Subscriptions { get; } = new();
@@ -114,6 +116,7 @@ internal sealed class GroupRuntime
         _localFailure = () => new NodeFailedException(why.Message);
         _replicaGone.TrySetResult(why);
         Subscriptions.End();
+        Elections.Clear();
     }
 
     private void WakeIfHeld()

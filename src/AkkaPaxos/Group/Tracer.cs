@@ -11,18 +11,19 @@ internal sealed record GetTrace(long From, long To) : INodeMessage;
 internal sealed record Trace(IReadOnlyList<MessageSent> Messages) : INodeMessage;
 
 /// <summary>
-/// Hears what the roles of this node do. It keeps what they sent for the latest slots, from which sequence diagrams are drawn, and makes
-/// spans of what they did for commands that somebody traces.
+/// Keeps the messages that one group's roles on this node sent for the latest slots, from which sequence diagrams are drawn, and makes
+/// spans for traced commands. Phase 1 has no slot, and is kept in the <see cref="ElectionTrace"/>.
 /// </summary>
 internal sealed class Tracer : UntypedActor
 {
     // A slot that is fought over for long would otherwise fill the memory.
     private const int MessagesPerSlot = 1000;
 
+    private readonly string _group;
     private readonly int _slots;
     private readonly SortedDictionary<long, List<MessageSent>> _bySlot = [];
 
-    public Tracer(int slots) => _slots = slots;
+    public Tracer(string group, int slots) => (_group, _slots) = (group, slots);
 
     protected override void PreStart()
     {
@@ -37,7 +38,7 @@ internal sealed class Tracer : UntypedActor
         switch (message)
         {
             case PartDone done: MakeSpan(done); break;
-            case MessageSent { Slot: > 0 } sent:
+            case MessageSent { Slot: > 0 } sent when sent.Group is null || sent.Group == _group:
                 if (!_bySlot.TryGetValue(sent.Slot, out var list)) _bySlot.Add(sent.Slot, list = []);
                 if (list.Count < MessagesPerSlot) list.Add(sent);
                 if (_bySlot.Count > _slots) _bySlot.Remove(_bySlot.Keys.First());
@@ -46,7 +47,7 @@ internal sealed class Tracer : UntypedActor
                 var wanted = _bySlot.Where(s => s.Key >= get.From && s.Key <= get.To);
                 Sender.Tell(new Trace([.. wanted.SelectMany(s => s.Value.OrderBy(m => m.At))]), Self);
                 break;
-            case MessageSent: break; // about no slot: a heartbeat or the like
+            case MessageSent: break; // another group's, or about no slot, like a heartbeat
             default: Unhandled(message); break;
         }
     }

@@ -366,6 +366,9 @@ public sealed class NodeTests : IAsyncLifetime
         foreach (var type in (Type[])[typeof(Request), typeof(Propose), typeof(Accept), typeof(Accepted),
             typeof(Decision), typeof(Response)])
             Assert.Contains(all, m => m.Message.GetType() == type);
+        var phase1 = nodes.SelectMany(n => n.Runtime.Elections.Latest.Messages).ToList();
+        foreach (var (role, name) in new[] { ("scout", "Prepare("), ("acceptor", "Promise(") })
+            Assert.Contains(phase1, m => m.FromRole == role && ((string)m.Message).StartsWith(name, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -94,7 +94,8 @@ public class Acceptor : JournaledRole
     }
 
     // The page is read at send time, so it has everything that was accepted before the promise, and nothing that is not durable.
-    private void SendPromise(Prepare prepare, IActorRef scout) => Link.Tell(prepare.Ballot.Leader, "scout", scout, PromiseFor(prepare));
+    private void SendPromise(Prepare prepare, IActorRef scout) =>
+        Link.TellInPhase1(prepare.Ballot, prepare.Ballot.Leader, "scout", scout, PromiseFor(prepare));
 
     /// <summary>The reply to a Prepare: the durable ballot and, if that is the requested one, a page of accepted pvalues.</summary>
     protected virtual Promise PromiseFor(Prepare prepare)

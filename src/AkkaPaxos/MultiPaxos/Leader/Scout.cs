@@ -58,7 +58,8 @@ public class Scout : UntypedActor
     /// <param name="governing">A configuration that the scout's slots may have.</param>
     protected virtual IReadOnlyList<NodeId> ToAsk(Configuration governing) => governing.Voters;
 
-    private void Ask(NodeId node, long slot) => _link.Tell(node, "acceptor", _context.Peers.Acceptor(node), new Prepare(_ballot, slot));
+    private void Ask(NodeId node, long slot) =>
+        _link.TellInPhase1(_ballot, node, "acceptor", _context.Peers.Acceptor(node), new Prepare(_ballot, slot));
 
     // p1b
     private void OnPromise(Promise promise)
@@ -105,7 +106,7 @@ public class Scout : UntypedActor
 
     private void Finish(object outcome)
     {
-        _link.Tell(_context.Self, "leader", _leader, outcome);
+        _link.TellInPhase1(_ballot, _context.Self, "leader", _leader, outcome);
         Context.Stop(Self);
     }
 }

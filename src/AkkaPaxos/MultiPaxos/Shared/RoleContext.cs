@@ -50,6 +50,9 @@ public sealed record RoleContext(
     /// <summary>Where the role counts votes that it drops, for its node to read.</summary>
     internal DroppedVotes Dropped { get; init; } = new();
 
+    /// <summary>Records a message from or to a ballot's scout; null if no node would report it.</summary>
+    internal Action<Ballot, MessageSent>? RecordPhase1 { get; init; }
+
     /// <summary>Where the leader says until when its node is the master.</summary>
     internal MasterLease Master { get; init; } = new();
 

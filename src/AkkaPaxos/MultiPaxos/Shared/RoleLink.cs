@@ -36,7 +36,11 @@ public sealed record WriteFailed(Exception Cause) : INodeMessage;
 /// <param name="Slot">The slot that the message is about; 0 if none.</param>
 /// <param name="Message">The message.</param>
 public sealed record MessageSent(DateTimeOffset At, NodeId From, string FromRole, NodeId To, string ToRole, long Slot, object Message)
-    : INodeMessage;
+    : INodeMessage
+{
+    /// <summary>The sender's group; null if a custom role has published the event.</summary>
+    internal string? Group { get; init; }
+}
 
 /// <summary>
 /// An event that a role publishes on the EventStream when it has done its part for a command that somebody traces
@@ -68,8 +72,15 @@ internal sealed class RoleLink(IActorContext actor, RoleContext context, string 
         receiver.Tell(message, actor.Self);
     }
 
+    /// <summary>Sends a message of <paramref name="ballot"/>'s phase 1, and records it even if tracing is off.</summary>
+    public void TellInPhase1(Ballot ballot, NodeId to, string toRole, IActorRef receiver, object message)
+    {
+        context.RecordPhase1?.Invoke(ballot, new MessageSent(Now, context.Self, role, to, toRole, 0, message));
+        Tell(to, toRole, receiver, message);
+    }
+
     /// <summary>Publishes the event of a message; to be called only where tracing is on.</summary>
-    public void Trace(MessageSent sent) => actor.System.EventStream.Publish(sent);
+    public void Trace(MessageSent sent) => actor.System.EventStream.Publish(sent with { Group = context.Group });
 
     /// <summary>The time, where tracing is on.</summary>
     public DateTimeOffset TraceTime => context.Settings.Trace ? actor.System.Scheduler.Now : default;
