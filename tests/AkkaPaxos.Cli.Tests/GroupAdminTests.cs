@@ -88,6 +88,16 @@ public sealed class GroupAdminTests : IAsyncLifetime
     public async Task Commands_change_only_the_selected_group()
     {
         await StartNode();
+        // The first election of each group is recorded with default settings. A dead endpoint is not an error.
+        foreach (var (group, option) in new[] { ("default", ""), ("rooms", " --group rooms") })
+        {
+            await Eventually.Holds(async () => (await Paxos.Get(_nodes[0].System, group).Status()).Leader.Value == 1);
+            Assert.Matches($@"^election in group {group} at .* UTC: node 1 won with ballot 1\.1\n\n Leader +Scout +Acceptor\n"
+                + @"[\s\S]*Prepare\(1\.1, from 1\)\n.*Promise\(1\.1, 0 pvalues\)\n[\s\S]*Adopted\(1\.1, 0 pvalues\)\n",
+                await Succeeds($"{Endpoint},{KvCommandTests.ClosedEndpoint()}", $"trace --election{option}"));
+        }
+        Assert.Contains("has no group \"halls\"", await Fails(Endpoint, "trace --election --group halls"));
+
         Assert.Equal("node 2 is a learner in group rooms; voters: 1; learners: 2\n",
             await Succeeds(Endpoint, $"member add 2 {Address(2)} --group rooms"));
         await Succeeds(Endpoint, $"member add 3 {Address(3)}");
@@ -125,6 +135,7 @@ public sealed class GroupAdminTests : IAsyncLifetime
             Assert.Contains("the node does not support --group", await Fails(old.Address, command));
         await Succeeds($"{old.Address},{Endpoint}", $"member add 2 {Address(2)} --group rooms");
         Assert.Empty(old.Posts);
+        Assert.EndsWith("an earlier release, which records no elections: upgrade it", await Fails(old.Address, "trace --election"));
         await Succeeds(old.Address, $"member add 3 {Address(3)}");
         Assert.Single(old.Posts);
         Assert.Equal(("1, learner 3", "1, learner 2"), (Members("default"), Members("rooms")));
@@ -224,6 +235,7 @@ public sealed class GroupAdminTests : IAsyncLifetime
                 var call = await _listener.GetContextAsync();
                 var (path, isPost) = (call.Request.RawUrl!, call.Request.HttpMethod == "POST");
                 if (isPost) Posts.Enqueue(path);
+                if (path == "/trace/election") path = "/unknown";
                 using var response = await (isPost
                     ? http.PostAsync(path, new StreamContent(call.Request.InputStream)) : http.GetAsync(path));
                 var body = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsObject();

@@ -244,7 +244,11 @@ public sealed class KvCommandTests : IAsyncLifetime
     [InlineData("get", "a", "--endpoints", "nonsense")]
     [InlineData("get", "a", "--endpoints", "host:port:more")]
     [InlineData("get", "a", "--endpoints", "")]
-    [InlineData("trace")]
+    [InlineData("trace", "--election", "--slots", "5")]
+    [InlineData("trace", "--group", "rooms")]
+    [InlineData("cluster", "5", "--config", "hocon/cluster")]
+    [InlineData("cluster", "--config", "no/such/directory")]
+    [InlineData("demo", "--sql", "--fast")]
     [InlineData("trace", "--slots", "5..3")]
     [InlineData("trace", "--slots", "x")]
     [InlineData("bench", "--clients", "0")]
@@ -324,6 +328,7 @@ public sealed class KvCommandTests : IAsyncLifetime
         var none = await Cli("trace", "--slots", "99");
         Assert.Equal(1, none.Code);
         Assert.Contains("99", Assert.Single(none.ErrorLines));
+        Assert.Contains("a custom backend records no elections", Assert.Single((await Cli("trace", "--election")).ErrorLines));
     }
 
     internal static string ClosedEndpoint()

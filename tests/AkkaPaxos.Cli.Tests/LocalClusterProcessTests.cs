@@ -6,6 +6,8 @@ namespace AkkaPaxos.Cli.Tests;
 [Trait("Circle", "outer")]
 public sealed class LocalClusterProcessTests : IDisposable
 {
+    private const string SqlStack = "transport: Akka remoting; journal: Akka.Persistence.Sql on SQLite";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
@@ -62,15 +64,74 @@ public sealed class LocalClusterProcessTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_outlive_a_demo_with_keep()
+    public async Task A_directory_of_files_runs_on_remoting_and_sql_and_the_printed_commands_draw_both_phases()
     {
-        var (code, output) = await Programs.Run(_folder, Line("demo", "--keep"), ("PATH", ""));
+        var ports = Ports.Free(6);
+        var files = Directory.CreateDirectory(Path.Combine(_folder, "files")).FullName;
+        int[] ids = [2, 5, 7];
+        var members = string.Join(", ", ids.Select((id, i) => $"{{ id = {id}, address = \"akka.tcp://mine@127.0.0.1:{ports[i]}\" }}"));
+        foreach (var (i, id) in ids.Index())
+            await File.WriteAllTextAsync(Path.Combine(files, $"node{id}.conf"),
+                $"akkapaxos {{ node-id = {id}, members = [{members}], gateway.port = {ports[3 + i]} }}");
+        Directory.CreateDirectory(Path.Combine(_folder, "node2", "data", "log")); // left by a cluster with the other journal
+
+        var line = Line("cluster", "--config", files, "--sql");
+        using var command = Process.Start(new ProcessStartInfo(line[0], line[1..]) { RedirectStandardOutput = true })!;
+        try
+        {
+            var output = "";
+            while (!output.Contains("Press Ctrl-C"))
+                output += $"{await command.StandardOutput.ReadLineAsync().WaitAsync(Timeout) ?? throw new IOException(output)}\n";
+            Assert.StartsWith($"node 2: 127.0.0.1:{ports[3]}  akka.tcp://mine@127.0.0.1:{ports[0]}", output);
+            Assert.Contains(SqlStack, output);
+            await AssertPrintedTracesWork(output);
+
+            // Without --endpoints, the command asks the peers of the local node too.
+            string[] trace = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "trace", "--election", "--command-timeout", "1m"];
+            var all = string.Join(',', ports[3..].Select(port => $"127.0.0.1:{port}"));
+            await Eventually.Holds(async () => await Programs.Run(_folder, trace, ("AKKAPAXOS__GATEWAY__PORT", $"{ports[3]}"))
+                == await Programs.Run(_folder, [.. trace, "--endpoints", all]));
+            var (code, refusal) = await Programs.Run(_folder, line);
+            Assert.Equal(1, code);
+            Assert.Contains("a cluster is still running", refusal);
+        }
+        finally
+        {
+            command.Kill(entireProcessTree: true);
+            await command.WaitForExitAsync();
+        }
+    }
+
+    private async Task AssertPrintedTracesWork(string output)
+    {
+        var commands = output.Split('\n').Where(line => line.StartsWith("  ") && line.Contains(" trace --")).Select(CommandLine.Words);
+        var drawn = await Task.WhenAll(commands.Select(async words =>
+        {
+            var (code, printed) = await Programs.Run(_folder, [.. words, "--command-timeout", "1m", "--dial-timeout", "1m"]);
+            Assert.True(code == 0, printed);
+            return printed;
+        }));
+        Assert.Collection(drawn,
+            election => Assert.Matches(@"won with ballot[\s\S]*Scout[\s\S]*Prepare\([\s\S]*Promise\([\s\S]*Adopted\(", election),
+            slot => Assert.Matches(@"Commander[\s\S]*Accept\(", slot));
+    }
+
+    [Theory]
+    [InlineData("transport: direct links; journal: AkkaPaxos's append-only plugin")]
+    [InlineData(SqlStack, "--sql", "--tls")]
+    public async Task A_demo_draws_its_election_and_with_keep_its_nodes_outlive_it(string stack, params string[] options)
+    {
+        var (code, output) = await Programs.Run(_folder, Line(["demo", "--keep", .. options]), ("PATH", ""));
         Assert.True(code == 0, output);
         var nodes = Directory.GetDirectories(_folder, "node*").Select(NodeIn).ToList();
         try
         {
-            var endpoints = output.Split('\n')[0].Split(' ')[^1];
-            Assert.Equal(0, (await CommandLine.Run("put", "k", "v", "--endpoints", endpoints)).Code);
+            Assert.Contains(stack, output);
+            Assert.Matches(@"killed node (\d)[\s\S]*node (?!\1)\d won with ballot[\s\S]*Scout[\s\S]*Commander", output);
+            var printed = CommandLine.Words(output.Split('\n').First(line => line.Contains(" trace --endpoints ")));
+            string[] put = ["put", "k", "v", "--command-timeout", "1m", .. printed.SkipWhile(word => word != "--endpoints")];
+            Assert.Equal(0, (await CommandLine.Run(put)).Code);
+            await AssertPrintedTracesWork(output);
             Assert.Equal([false, false, false], nodes.Select(node => node.HasExited));
         }
         finally

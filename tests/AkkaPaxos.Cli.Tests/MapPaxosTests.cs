@@ -29,6 +29,9 @@ public sealed class MapPaxosTests : WebServiceTestBase
         Assert.Equal((1, ""), (unknown.Code, unknown.Output));
         Assert.Contains("node 1 has no group \"halls\": it has ", unknown.Error);
         Assert.Contains("append the prefix of MapPaxos", await Fails("status", prefix: ""));
+        Assert.Matches(@"^election in group carts-2 .* node 1 won[\s\S]*Scout", await Succeeds("trace --election --group carts-2"));
+        Assert.Contains("name one with --group", await Fails("trace --election"));
+        Assert.Contains("append the prefix of MapPaxos", await Fails("trace --election", prefix: ""));
 
         await Succeeds($"member add 2 {Address(2)} --group carts");
         Assert.Equal(["1, learner 2", "1, learner 2", "1"], AllGroups.Select(group => Members(group)));
@@ -127,6 +130,7 @@ public sealed class MapPaxosTests : WebServiceTestBase
             await app.StartAsync();
             var endpoint = $"{app.Urls.Single()}/paxos";
             await Eventually.Holds(async () => (await CommandLine.Run("status", "--endpoints", endpoint)).Code == 0);
+            Assert.Contains("Prepare(1.1, ", (await CommandLine.Run("trace", "--election", "--endpoints", endpoint)).Output);
             using var members = await Http.PostAsync($"{endpoint}/v3/cluster/member/list", null);
             Assert.Contains("node-1", await members.Content.ReadAsStringAsync());
             var tokenFile = Path.Combine(folder, "admin.token");

@@ -17,6 +17,7 @@ public sealed class NodeCommandTests : NodeTestBase
             Assert.Contains("leader", (await Run("status", "--endpoints", Endpoint)).Output);
             // The first slot is the leader's, which begins its epoch there; the session is in the second.
             Assert.Contains("Accept(1.1, 3, 1/1 of epoch 1.1)", (await Run("trace", "--slots", "3", "--endpoints", Endpoint)).Output);
+            Assert.Matches(@"Commander[\s\S]*Accept\(1\.1, ", (await Run("trace", "--endpoints", Endpoint)).Output);
             Assert.Contains("\nk1 -> a1 Accept(1.1, 3, 1/1 of epoch 1.1)\na1 -> r1 Learned(1.1, 3)\na1 -> k1 Accepted(1.1, 3)\n",
                 await Played());
 

@@ -61,6 +61,10 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         Assert.Matches(@"\| carts-4 +\| healthy", await Succeeds(5, "status --all-groups"));
         Assert.Equal("Healthy", (string?)JsonNode.Parse(await Succeeds(5, "status --json"))!["placement"]!["groups"]![0]!["state"]);
         Assert.Contains("| role ", await Succeeds(1, "status --group carts-2"));
+        Assert.Contains("no node remembers an election in group carts-2", await Fails(5, "trace --election --group carts-2"));
+        var election = await Run("trace", "--election", "--group", "carts-2", "--endpoints",
+            string.Join(',', _apps.Keys.Select(Url)));
+        Assert.Matches("^election in group carts-2 .* won with ballot", election.Output + election.Error);
         Assert.Equal("[+]placement ok\nok\n", await Http.GetStringAsync($"{Url(5)}/readyz?verbose"));
         Assert.Contains($"akkapaxos_placement_groups_held{{node=\"{Id(1)}\"}} 5\n", await Http.GetStringAsync($"{Url(1)}/metrics"));
         Assert.Contains("the placement chooses the members and leaders of all groups", await Fails(1, $"member remove {Id(2)}"));

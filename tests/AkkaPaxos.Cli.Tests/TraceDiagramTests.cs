@@ -41,6 +41,41 @@ public sealed class TraceDiagramTests
             """.ReplaceLineEndings("\n"), TraceCommand.Diagram(_events).Draw(DiagramFormat.Text).TrimEnd('\n'));
     }
 
+    [Fact]
+    public void An_election_is_the_highest_round_with_its_competing_scouts()
+    {
+        Sent("acceptor", 1, "scout", 1, "Promise(1.1, 0 pvalues)"); // node 1 has missed round 2
+        foreach (var scout in (int[])[3, 2])
+            foreach (var acceptor in (int[])[1, 2, 3]) Sent("scout", scout, "acceptor", acceptor, $"Prepare(2.{scout}, from 7)");
+        foreach (var acceptor in (int[])[2, 3]) Sent("acceptor", acceptor, "scout", 3, "Promise(2.3, 1 pvalues)");
+        Sent("acceptor", 2, "scout", 2, "Promise(2.3, 0 pvalues)");
+        Sent("scout", 3, "leader", 3, "Adopted(2.3, 1 pvalues)");
+        Sent("scout", 2, "leader", 2, "Preempted(2.3)");
+
+        Assert.Equal(
+            """
+            election in group default at 1970-01-01 00:00:00 UTC: node 3 won with ballot 2.3
+
+             Leader   Scout   Acceptor
+              l2 l3   s2 s3   a1 a2 a3
+              |  |    |  |    |  |  |
+              |  |    |  X--->|->|->|     +0.0 ms  Prepare(2.3, from 7)
+              |  |    X------>|->|->|     +3.0 ms  Prepare(2.2, from 7)
+              |  |    |  |<------X--X     +6.0 ms  Promise(2.3, 1 pvalues)
+              |  |    |<---------X  |     +8.0 ms  Promise(2.3, 0 pvalues)
+              |  |<------X    |  |  |     +9.0 ms  Adopted(2.3, 1 pvalues)
+              |<------X  |    |  |  |    +10.0 ms  Preempted(2.3)
+              |  |    |  |    |  |  |
+            """.ReplaceLineEndings("\n"), Election(1, 2, 2).Draw(DiagramFormat.Text).TrimEnd('\n'));
+        Assert.StartsWith("sequenceDiagram", Election(1, 2, 2).Draw(DiagramFormat.Mermaid));
+        Assert.Contains("no scout has reported an adopted ballot", Election(1, 2).Draw(DiagramFormat.Text));
+        Assert.StartsWith("no node remembers an election in group default: ",
+            Assert.Throws<CliException>(() => Election(0, 0, 0).Draw(DiagramFormat.Text)).Message);
+    }
+
+    private LatestElection Election(params int[] rounds) => new(
+        [.. rounds.Select((round, i) => new ElectionReport(i + 1, "default", round, _events.FindAll(e => e.From == i + 1)))], []);
+
     private void Sent(string fromRole, int from, string toRole, int to, string message) =>
         _events.Add(new TraceEntry(DateTimeOffset.UnixEpoch.AddMilliseconds(_events.Count), from, fromRole, to, toRole, 4, message));
 }

@@ -40,6 +40,7 @@ public sealed class NativeProgramTests : RealProcesses
         await Expect("OK", "put a 1");
         await Expect("\"kvs\"", "get a --write-out json");
         await Expect("Accepted", "trace --slots 1..100");
+        await Expect("Adopted", "trace --election");
         await File.WriteAllTextAsync(Path.Combine(Folder, "txn"), "value(\"a\") = \"1\"\n\nput b 2\n\n\n");
         await Expect("SUCCESS", "txn < txn");
         await Expect("^1", "del b");
@@ -202,7 +203,7 @@ public sealed class NativeProgramTests : RealProcesses
         [
             "simulate --runs 1", "node --load My.dll", "node --set akkapaxos.load=[My.dll]", "node --role leader=My.Leader,My",
             "node --set akkapaxos.journal=sql", "node --set akka.persistence.snapshot-store.sql.auto-initialize=on",
-            "snapshot restore backup --set akkapaxos.journal=sql", "journal convert --to sql",
+            "snapshot restore backup --set akkapaxos.journal=sql", "journal convert --to sql", "demo --sql", "cluster --sql",
         ];
         foreach (var line in lines) await Expect(@"\Aakkapaxos: .* needs the JIT build.*akkapaxos-jit.*\n\z", line, code: 2);
         Assert.Equal([_program], Directory.GetFileSystemEntries(Folder));

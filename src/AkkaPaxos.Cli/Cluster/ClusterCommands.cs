@@ -1,18 +1,16 @@
 using System.CommandLine;
-using System.Diagnostics;
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
+using static AkkaPaxos.Cli.ClusterOutput;
 
 namespace AkkaPaxos.Cli;
 
 /// <summary><c>akkapaxos cluster</c> and <c>akkapaxos demo</c>: run clusters of node processes on this machine.</summary>
 internal static class ClusterCommands
 {
-    private const int Keys = 1000;
+    // These clusters are for trying things out, so `trace` and `play --live` work without further settings.
+    private const string Tracing = "akkapaxos.trace-slots = 100";
 
     private static readonly Option<TimeSpan?> TimeoutOption = CliOption.Duration("--timeout",
-        "How long to wait for a leader, and for the nodes to agree. Default: 60s.");
+        "How long to wait for a leader, for the nodes to agree, and for each request of the demo. Default: 60s; 3m with --sql.");
 
     private static readonly Option<string> DirectoryOption = new("--directory")
     {
@@ -25,6 +23,12 @@ internal static class ClusterCommands
     {
         Description = $"Run the nodes with the settings of hocon/fast.conf: {string.Join(", ", LocalCluster.Fast)}.",
         Hidden = true
+    };
+
+    private static readonly Option<bool> SqlOption = new("--sql")
+    {
+        Description = "Run the nodes on Akka remoting and Akka.Persistence.Sql with SQLite, as hocon/sql.conf does. Default: direct links "
+            + "and the built-in journal, which are faster.",
     };
 
     private static readonly Option<bool> TlsOption = new("--tls")
@@ -48,20 +52,26 @@ internal static class ClusterCommands
             if (r.Tokens is [var given] && !(int.TryParse(given.Value, out var n) && n is >= 1 and <= 15))
                 r.AddError($"nodes: {given.Value} is not a whole number from 1 to 15");
         });
+        var config = CliOption.Text("--config", "DIRECTORY",
+            "Run the initial members among the files node*.conf of a directory, such as hocon/cluster, on the ports that they name.");
         var command = new Command("cluster", """
             Runs a whole cluster on this machine until Ctrl-C.
 
-            Each node runs as a separate process on free ports.
-            """) { size, FastOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
+            Each node runs as a separate process on free ports, unless --config is given.
+            """) { size, config, FastOption, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
-            var patience = parsed.GetValue(TimeoutOption) ?? TimeSpan.FromSeconds(60);
-            using var cluster = Of(parsed, parsed.GetValue(size), Settings(parsed));
+            var timeout = TimeoutOf(parsed);
+            if (parsed.GetValue(config) is not null && parsed.GetResult(size) is { Tokens.Count: > 0 })
+                throw new CliException("--config and a number of nodes cannot be combined: the files list the members", 2);
+            using var cluster = Of(parsed, parsed.GetValue(size), parsed.GetValue(config));
             cluster.StartAll();
             try
             {
-                var leader = await OrSay(cluster.WaitForLeader(patience, cancel));
-                PrintEndpoints(cluster, leader);
+                var leader = await WithTimeoutAdvice(cluster.WaitForLeader(timeout, cancel));
+                PrintNodes(cluster, leader);
+                await PrintStack(cluster, leader, timeout, cancel);
+                PrintCommands(cluster);
                 Console.WriteLine("Press Ctrl-C to stop the cluster.");
                 await WatchOver(cluster, cancel);
             }
@@ -74,32 +84,33 @@ internal static class ClusterCommands
         return command;
     }
 
-    private static async Task<T> OrSay<T>(Task<T> waiting)
-    {
-        try
-        {
-            return await waiting;
-        }
-        catch (TimeoutException e)
-        {
-            throw new CliException($"{e.Message}; use --timeout to wait longer");
-        }
-    }
-
-    private static LocalCluster Of(ParseResult parsed, int size, string[] settings)
+    private static LocalCluster Of(ParseResult parsed, int size, string? config = null)
     {
         // A mistake in these options is reported before the previous cluster's files are deleted.
-        var assemblies = Load.Load(parsed);
-        string[] all = [.. settings, .. Roles.Settings(parsed, () => NodeConfig.Load(null, settings))];
+        var (settings, assemblies) = (Settings(parsed), Load.Load(parsed));
+        var (directory, withTls) = (parsed.GetValue(DirectoryOption)!, parsed.GetValue(TlsOption));
         Roles.Classes(parsed);
-        return new([.. Enumerable.Repeat(LocalHost.Loopback, size)], parsed.GetValue(DirectoryOption)!, parsed.GetValue(TlsOption), all)
-        {
-            Assemblies = assemblies,
-        };
+        var files = config is null ? null : NodeFile.ReadInitialMembers(config, settings, withTls);
+        string[] all = [.. settings, .. Roles.Settings(parsed, () => NodeConfig.Load(files?[0].Path, settings))];
+        LocalCluster cluster = files is null
+            ? new([.. Enumerable.Repeat(LocalHost.Loopback, size)], directory, withTls, all) { Assemblies = assemblies }
+            : new(files, directory, withTls, all) { Assemblies = assemblies };
+        // At the top of the file, so that the user's files, variables and options override it.
+        foreach (var node in cluster.Nodes) File.WriteAllText(node.ConfigFile, $"{Tracing}\n{File.ReadAllText(node.ConfigFile)}");
+        return cluster;
     }
 
-    private static string[] Settings(ParseResult parsed) =>
-        [.. parsed.GetValue(FastOption) ? LocalCluster.Fast : [], .. parsed.GetValue(SetOption) ?? []];
+    // Akka.Persistence.Sql takes much longer to start on a busy machine.
+    private static TimeSpan TimeoutOf(ParseResult parsed) =>
+        parsed.GetValue(TimeoutOption) ?? TimeSpan.FromMinutes(parsed.GetValue(SqlOption) ? 3 : 1);
+
+    private static string[] Settings(ParseResult parsed)
+    {
+        var (isFast, isSql) = (parsed.GetValue(FastOption), parsed.GetValue(SqlOption));
+        if (isFast && isSql) throw new CliException("--fast and --sql cannot be combined", 2);
+        if (isSql) JitBuild.Require(SqlOption.Name);
+        return [.. isFast ? LocalCluster.Fast : isSql ? LocalCluster.Sql : [], .. parsed.GetValue(SetOption) ?? []];
+    }
 
     /// <summary>Tells of each node that ends, and fails when none is left.</summary>
     private static async Task WatchOver(LocalCluster cluster, CancellationToken cancel)
@@ -110,16 +121,12 @@ internal static class ClusterCommands
             foreach (var ended in running.FindAll(n => !n.IsRunning))
             {
                 Console.Error.WriteLine($"akkapaxos: node {ended.Id} exited: {ended.LastLogLine()} (exit code {ended.Process!.ExitCode})");
-                Console.Error.WriteLine($"to restart it: akkapaxos {string.Join(' ', cluster.ArgumentsOf(ended).Select(Quoted))}");
+                Console.Error.WriteLine($"to restart it: {PastableCommand(cluster.ArgumentsOf(ended))}");
                 running.Remove(ended);
             }
             await Task.Delay(200, cancel);
         }
         throw new InvalidOperationException("all nodes have exited");
-
-        // For a POSIX shell, or for PowerShell on Windows.
-        static string Quoted(string word) => word.All(c => char.IsAsciiLetterOrDigit(c) || "-_./=".Contains(c)) ? word
-            : $"'{word.Replace("'", OperatingSystem.IsWindows() ? "''" : @"'\''")}'";
     }
 
     /// <summary><c>akkapaxos demo</c>: shows in one go what the project is for, and fails where it does not hold.</summary>
@@ -129,18 +136,20 @@ internal static class ClusterCommands
         var command = new Command("demo", $"""
             Kills a leader under load, and checks that no write is lost.
 
-            The command starts three nodes, writes {Keys:N0} keys, kills the leader
+            The command starts three nodes, writes {FailoverDemo.Keys:N0} keys, kills the leader
             during the writes, and reads every acknowledged key back from each node.
-            """) { keep, FastOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
+            Then it draws the election of the new leader, and one slot.
+            """) { keep, FastOption, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
-            var patience = parsed.GetValue(TimeoutOption) ?? TimeSpan.FromSeconds(60);
-            using var cluster = Of(parsed, 3, ["akkapaxos.trace-slots=256", .. Settings(parsed)]);
-            await RunDemo(cluster, patience, cancel);
+            var timeout = TimeoutOf(parsed);
+            using var cluster = Of(parsed, 3);
+            await FailoverDemo.RunAsync(cluster, timeout, cancel);
             if (parsed.GetValue(keep))
             {
                 cluster.Abandon();
-                PrintEndpoints(cluster, await OrSay(cluster.WaitForLeader(patience, cancel)));
+                PrintNodes(cluster, await WithTimeoutAdvice(cluster.WaitForLeader(timeout, cancel)));
+                PrintCommands(cluster);
                 var ids = cluster.Nodes.Select(n => n.Process!.Id);
                 Console.WriteLine(OperatingSystem.IsWindows()
                     ? $"stop them with: Stop-Process -Id {string.Join(',', ids)}" : $"stop them with: kill {string.Join(' ', ids)}");
@@ -153,115 +162,5 @@ internal static class ClusterCommands
             return 0;
         });
         return command;
-    }
-
-    private static async Task RunDemo(LocalCluster cluster, TimeSpan patience, CancellationToken cancel)
-    {
-        var clock = Stopwatch.StartNew();
-        cluster.StartAll();
-        Console.WriteLine($"started three nodes: {cluster.Endpoints}");
-        var leader = await OrSay(cluster.WaitForLeader(patience, cancel));
-        Console.WriteLine($"node {leader.Id} is the leader, {clock.Elapsed.TotalSeconds:0.0} s after startup");
-
-        var writer = cluster.Nodes.First(n => n != leader);
-        Console.WriteLine($"writing {Keys:N0} keys through node {writer.Id}");
-        clock.Restart();
-        var acknowledged = new List<TimeSpan>(Keys);
-        var failed = 0;
-        var writing = Task.Run(async () =>
-        {
-            for (var i = 0; i < Keys; i++)
-            {
-                while (!await Put(writer, Key(i), Written(i), cancel)) failed++;
-                lock (acknowledged) acknowledged.Add(clock.Elapsed);
-            }
-        }, cancel);
-        while (Acknowledged() < Keys / 2 && !writing.IsCompleted) await Task.Delay(1, cancel);
-        var killedAt = clock.Elapsed;
-        LocalCluster.Kill(leader);
-        Console.WriteLine($"killed node {leader.Id} (SIGKILL) after {Acknowledged()} acknowledged writes, while writes continue");
-        var second = await OrSay(cluster.WaitForLeader(patience, cancel));
-        await writing;
-        var stall = Enumerable.Range(1, Keys - 1).Where(i => acknowledged[i] >= killedAt).Max(i => acknowledged[i] - acknowledged[i - 1]);
-        Console.WriteLine($"node {second.Id} is the leader; writes stalled for {stall.TotalMilliseconds:0} ms, {failed} retried");
-        Console.WriteLine($"all {Keys:N0} writes acknowledged after {clock.Elapsed.TotalSeconds:0.0} s");
-
-        cluster.Start(leader);
-        Console.WriteLine($"restarted node {leader.Id}");
-        var agreed = await OrSay(cluster.WaitForAgreement(patience, cancel));
-        Console.WriteLine($"all three nodes: slotOut {agreed.SlotOut}, checksum {agreed.Checksum}");
-
-        foreach (var node in cluster.Nodes)
-        {
-            var wrong = new List<string>();
-            await Parallel.ForEachAsync(Enumerable.Range(0, Keys), new ParallelOptions
-            {
-                MaxDegreeOfParallelism = 32,
-                CancellationToken = cancel
-            }, async (i, c) =>
-            {
-                if (await Get(node, Key(i), c) is var read && read != Written(i)) lock (wrong) wrong.Add($"{Key(i)}: \"{read}\"");
-            });
-            if (wrong.Count > 0)
-                throw new InvalidOperationException(
-                    $"node {node.Id} lost or changed {wrong.Count} acknowledged writes, including {wrong[0]}");
-            Console.WriteLine($"read {Keys:N0} acknowledged keys back through node {node.Id}: all values match");
-        }
-
-        if (!await Put(writer, "drawn", "this slot", cancel))
-            throw new InvalidOperationException($"node {writer.Id} failed to complete a further write");
-        var slot = (await OrSay(cluster.WaitForAgreement(patience, cancel))).SlotOut - 1;
-        Console.WriteLine($"message trace of slot {slot}, a put through node {writer.Id}:");
-        Console.WriteLine();
-        Console.WriteLine(await TraceCommand.Draw(cluster.Endpoints, cluster.ClientCertificates, slot, slot, cancel));
-
-        int Acknowledged() { lock (acknowledged) return acknowledged.Count; }
-    }
-
-    private static void PrintEndpoints(LocalCluster cluster, LocalNode leader)
-    {
-        foreach (var node in cluster.Nodes)
-            Console.WriteLine($"node {node.Id}: {node.Endpoint}  {node.Address}  log {node.LogFile}{(node == leader ? "  (leader)" : "")}");
-        PrintVariables(("AKKAPAXOS_ENDPOINTS", cluster.Endpoints));
-        if (cluster.ClientCertificates is { AreGiven: true } files)
-            PrintVariables(("AKKAPAXOS_CACERT", files.Authority), ("AKKAPAXOS_CERT", files.Certificate), ("AKKAPAXOS_KEY", files.Key));
-    }
-
-    // A line to paste into PowerShell on Windows, and into a POSIX shell elsewhere.
-    private static void PrintVariables(params (string Name, string? Value)[] variables) => Console.WriteLine(OperatingSystem.IsWindows()
-        ? string.Join("; ", variables.Select(v => $"$env:{v.Name} = \"{v.Value}\""))
-        : $"export {string.Join(' ', variables.Select(v => $"{v.Name}={v.Value}"))}");
-
-    private static string Key(int i) => $"key-{i:0000}";
-
-    private static string Written(int i) => $"value {i}";
-
-    private static StringContent Body(params (string Name, string Text)[] fields)
-    {
-        var json = new JsonObject();
-        foreach (var (name, text) in fields) json[name] = Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
-        return new StringContent(json.ToJsonString(), Encoding.UTF8, "application/json");
-    }
-
-    private static async Task<bool> Put(LocalNode node, string key, string value, CancellationToken cancel)
-    {
-        try
-        {
-            using var response = await node.Http.PostAsync("/v3/kv/put", Body(("key", key), ("value", value)), cancel);
-            return response.IsSuccessStatusCode;
-        }
-        catch (HttpRequestException)
-        {
-            return false;
-        }
-    }
-
-    private static async Task<string?> Get(LocalNode node, string key, CancellationToken cancel)
-    {
-        using var response = await node.Http.PostAsync("/v3/kv/range", Body(("key", key)), cancel);
-        response.EnsureSuccessStatusCode();
-        using var json = JsonDocument.Parse(await response.Content.ReadAsStreamAsync(cancel));
-        return json.RootElement.TryGetProperty("kvs", out var kvs)
-            ? Encoding.UTF8.GetString(kvs[0].GetProperty("value").GetBytesFromBase64()) : null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using AkkaPaxos.Gateway;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Node;
 
@@ -59,7 +60,7 @@ public sealed class LocalCluster : IDisposable
         _directory = Path.GetFullPath(directory);
         _settings = settings;
         RequireNoRunningNode(_directory);
-        if (withTls) Certificates = MakeCertificates(Path.Combine(_directory, "certificates"), hosts);
+        if (withTls) Certificates = MakeCertificates(hosts.Select((host, i) => (i + 1, (string[])[host.Address])));
         var ports = LocalPorts.Free(hosts.Count * 2);
         Nodes =
         [
@@ -67,10 +68,7 @@ public sealed class LocalCluster : IDisposable
                 Path.Combine(_directory, $"node{i + 1}"), ClientCertificates)),
         ];
         foreach (var node in Nodes)
-        {
-            if (Directory.Exists(node.Folder)) Directory.Delete(node.Folder, recursive: true);
-            Directory.CreateDirectory(node.Folder);
-            File.WriteAllText(node.ConfigFile, $$"""
+            CreateFolder(node, $$"""
                 akkapaxos {
                   node-id = {{node.Id}}
                   members = [
@@ -81,7 +79,51 @@ public sealed class LocalCluster : IDisposable
                 }
 
                 """);
+    }
+
+    /// <summary>
+    /// Prepares a cluster that runs a user's files, at the addresses in them; starts nothing yet. Each node's folder gets a configuration
+    /// that includes the user's file, so the data is in that folder, and starts empty, unless the file names a data directory.
+    /// </summary>
+    /// <param name="files">The nodes' files.</param>
+    /// <param name="directory">Each node gets a new folder in it.</param>
+    /// <param name="withTls">Whether nodes and clients use TLS, with generated certificates.</param>
+    /// <param name="settings">HOCON overrides for every node, <c>key=value</c> each.</param>
+    /// <exception cref="IOException">The directory cannot be used, or a client port is taken.</exception>
+    internal LocalCluster(IReadOnlyList<NodeFile> files, string directory, bool withTls, string[] settings)
+    {
+        _directory = Path.GetFullPath(directory);
+        _settings = settings;
+        RequireNoRunningNode(_directory);
+        foreach (var file in files)
+        {
+            if (files.Any(other => other.Path.StartsWith(FolderOf(file) + Path.DirectorySeparatorChar, StringComparison.Ordinal)))
+                throw new IOException($"{FolderOf(file)} would be deleted with the nodes' files in it: use another directory");
+            // Otherwise another server's answers could pass for this node's.
+            HttpGateway.RequireFree(file.Gateway);
         }
+        if (withTls) Certificates = MakeCertificates(files.Select(file => (file.Id, (string[])[file.Address.Host!, file.ClientHost])));
+        Nodes =
+        [
+            .. files.Select(file => new LocalNode(file.Id, new LocalHost(file.ClientHost, []), file.Address.Port!.Value, file.Gateway.Port,
+                FolderOf(file), ClientCertificates) { Address = $"{file.Address}" }),
+        ];
+        foreach (var (node, file) in Nodes.Zip(files))
+            CreateFolder(node, $$"""
+                akkapaxos.data-directory = {{HoconText.Quote(Path.Combine(node.Folder, "data"))}}
+                include required(file({{HoconText.Quote(file.Path)}}))
+                akkapaxos { gateway { port = {{node.HttpPort}}{{TlsOf(node)}} }{{TlsOf(node)}} }
+
+                """);
+
+        string FolderOf(NodeFile file) => Path.Combine(_directory, $"node{file.Id}");
+    }
+
+    private static void CreateFolder(LocalNode node, string config)
+    {
+        if (Directory.Exists(node.Folder)) Directory.Delete(node.Folder, recursive: true);
+        Directory.CreateDirectory(node.Folder);
+        File.WriteAllText(node.ConfigFile, config);
     }
 
     private static void RequireNoRunningNode(string directory)
@@ -97,13 +139,15 @@ public sealed class LocalCluster : IDisposable
         }
     }
 
-    private static string MakeCertificates(string folder, IReadOnlyList<LocalHost> hosts)
+    private string MakeCertificates(IEnumerable<(int Id, string[] Hosts)> nodes)
     {
+        var folder = Path.Combine(_directory, "certificates");
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         var (authority, _) = CertificateAuthority.In(folder);
         using (authority)
         {
-            for (var i = 0; i < hosts.Count; i++) authority.IssueNode($"node{i + 1}", [hosts[i].Address], authority.End);
+            foreach (var (id, hosts) in nodes)
+                authority.IssueNode($"node{id}", [.. hosts.Select(host => host.Trim('[', ']')).Distinct()], authority.End);
             authority.IssueUser("root", authority.End);
         }
         return folder;
@@ -138,11 +182,15 @@ public sealed class LocalCluster : IDisposable
     /// <summary>The full paths of the assemblies that the nodes load, as with <c>--load</c>.</summary>
     internal IReadOnlyList<string> Assemblies { get; init; } = [];
 
-    /// <summary>The nodes, by id from 1.</summary>
+    /// <summary>The nodes, in the order of their IDs.</summary>
     public IReadOnlyList<LocalNode> Nodes { get; }
 
     /// <summary>All HTTP endpoints, <c>host:port</c> each, with commas between: what <c>--endpoints</c> takes.</summary>
     public string Endpoints => string.Join(',', Nodes.Select(n => n.Endpoint));
+
+    /// <summary>A client for all gateways, which the caller disposes.</summary>
+    internal Endpoints Connect(TimeSpan timeout) =>
+        Cli.Endpoints.Parse(Endpoints, timeout, certificates: ClientCertificates, isLocal: true);
 
     /// <summary>Starts a node's process, whose output is appended to the node's log.</summary>
     public void Start(LocalNode node) => node.Child = new LocalNodeProcess(
@@ -204,7 +252,7 @@ public sealed class LocalCluster : IDisposable
                 throw new InvalidOperationException($"node {dead.Id} exited: {dead.LastLogLine()}");
             var status = await Task.WhenAll(running.Select(n => n.Status(cancel)));
             var leaders = status.Select(s => s?.Leader ?? 0).Distinct().ToList();
-            if (leaders is [> 0 and var leader] && running.Any(n => n.Id == leader)) return Nodes[leader - 1];
+            if (leaders is [> 0 and var leader] && running.Find(n => n.Id == leader) is { } found) return found;
             said = string.Join("; ", running.Zip(status, Said));
             await Task.Delay(50, cancel);
         }
@@ -281,6 +329,7 @@ public sealed class LocalNode : IDisposable
     internal LocalNode(int id, LocalHost host, int akkaPort, int httpPort, string folder, ClientCertificates certificates)
     {
         (Id, Host, AkkaPort, HttpPort, Folder) = (id, host, akkaPort, httpPort, folder);
+        Address = $"akka.tcp://akkapaxos@{host.Address}:{akkaPort}";
         Endpoint = $"{(certificates.AreGiven ? "https://" : "")}{host.Address}:{httpPort}";
         // No proxy stands before a node of this machine.
         var direct = new SocketsHttpHandler { UseProxy = false, SslOptions = certificates.Options() };
@@ -304,7 +353,7 @@ public sealed class LocalNode : IDisposable
     public int HttpPort { get; }
 
     /// <summary>The actor system's address.</summary>
-    public string Address => $"akka.tcp://akkapaxos@{Host.Address}:{AkkaPort}";
+    public string Address { get; internal init; }
 
     /// <summary>The gateway as <c>host:port</c>, with <c>https://</c> in front where it uses TLS.</summary>
     public string Endpoint { get; }

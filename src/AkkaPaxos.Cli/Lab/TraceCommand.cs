@@ -5,39 +5,64 @@ using AkkaPaxos.TestKit.Playground;
 
 namespace AkkaPaxos.Cli;
 
-/// <summary><c>akkapaxos trace</c>: draws the messages that the roles of all nodes sent for some slots.</summary>
+/// <summary><c>akkapaxos trace</c>: draws the messages that the roles of all nodes sent for some slots, or in an election.</summary>
 internal static class TraceCommand
 {
     public static Command Create(Terminal terminal)
     {
-        var endpointOptions = new EndpointOptions();
-        var slots = new Option<string>("--slots")
+        var endpointOptions = new EndpointOptions(withGroup: true);
+        var slots = CliOption.Text("--slots", "A..B", "The slots to draw: one slot (17) or a range (17..20). Default: the latest slot.");
+        var election = new Option<bool>("--election")
         {
-            Description = "The slots to draw: one slot (17) or a range (17..20).",
-            HelpName = "A..B",
-            Required = true,
+            Description = "Draw the latest election instead: the scout, its Prepare messages and the acceptors' promises.",
         };
         var format = Format();
         var command = new Command("trace", """
-            Draws the messages of a range of slots as a sequence diagram.
+            Draws a slot or the latest election as a sequence diagram.
 
-            The nodes record messages only if akkapaxos.trace-slots is set.
+            Nodes always record the latest election, but slots only if
+            akkapaxos.trace-slots is set. Each node reports what it has sent, so list all
+            nodes in --endpoints. By default, the local node and its peers are asked.
             """)
         {
-            slots, format,
+            slots, election, format,
         };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            var (from, to) = Slots(parsed.GetRequiredValue(slots));
-            using var endpoints = endpointOptions.Open(parsed);
-            var (diagram, silent) = await Diagram(endpoints, from, to, cancel);
+            var range = parsed.GetValue(slots) is { } text ? Slots(text) : ((long From, long To)?)null;
+            var isElection = parsed.GetValue(election);
+            using var given = endpointOptions.Open(parsed);
+            if (isElection && range is not null) throw new CliException("--election and --slots cannot be combined", 2);
+            if (!isElection && given.Group is not null)
+                throw new CliException("--group needs --election: slots are traced only in the store's group", 2);
+            using var peers = endpointOptions.AreDefault(parsed) && await PeerUrls(given, cancel) is [_, ..] urls
+                ? endpointOptions.Open(parsed, string.Join(',', urls)) : null;
+            Endpoints[] nodes = peers is null ? [given] : [given, peers];
+            if (isElection)
+            {
+                var latest = await LatestElection.AskAsync(nodes, given.Group, cancel);
+                terminal.Text.Write(latest.Draw(parsed.GetValue(format)));
+                // The usual cause of an election is a dead node, so this is not an error.
+                if (latest.Silent.Count > 0) terminal.Error.WriteLine($"akkapaxos: {Lacks(latest.Silent)}");
+                return 0;
+            }
+            var (from, to) = range ?? await LatestSlots(given, 1, cancel);
+            var (diagram, silent) = await Diagram(nodes, from, to, cancel);
             terminal.Text.Write(diagram.Draw(parsed.GetValue(format)));
-            return silent.Count == 0 ? 0
-                : throw new CliException($"the diagram lacks the messages of unreachable nodes: {string.Join("; ", silent)}");
+            if (silent.Count == 0) return 0;
+            terminal.Error.WriteLine($"akkapaxos: {Lacks(silent)}");
+            return peers is null ? 1 : 0;
         });
         return command;
+
+        static string Lacks(IEnumerable<string> silent) => $"the diagram lacks the messages of these nodes: {string.Join("; ", silent)}";
     }
+
+    /// <summary>The client URLs that the other members of the first endpoint's group advertise.</summary>
+    private static async Task<List<string>> PeerUrls(Endpoints endpoints, CancellationToken cancel) =>
+        (await endpoints.Status(cancel))[0].Answer is { } node
+            ? [.. node.Peers.Where(peer => peer.Node != node.Node).Select(peer => peer.ClientUrl).OfType<string>()] : [];
 
     /// <summary>The option <c>--format</c> of the commands that draw.</summary>
     public static Option<DiagramFormat> Format() => new("--format")
@@ -50,37 +75,41 @@ internal static class TraceCommand
 
     /// <summary>Draws the slots from <paramref name="from"/> to <paramref name="to"/>, as the nodes remember them.</summary>
     /// <exception cref="CliException">No node answers, or none remembers anything.</exception>
-    public static async Task<string> Draw(string endpoints, ClientCertificates certificates, long from, long to, CancellationToken cancel)
-    {
-        using var all = Endpoints.Parse(endpoints, certificates: certificates);
-        return (await Diagram(all, from, to, cancel)).Diagram.Draw(DiagramFormat.Text).TrimEnd();
-    }
+    public static async Task<string> Draw(Endpoints endpoints, long from, long to, CancellationToken cancel) =>
+        (await Diagram([endpoints], from, to, cancel)).Diagram.Draw(DiagramFormat.Text);
 
     /// <summary>Records the latest slots on the playground's stage, as the nodes remember them.</summary>
     /// <inheritdoc cref="Draw"/>
     public static async Task<Recording> Record(Endpoints endpoints, int slots, CancellationToken cancel)
     {
-        var answers = await endpoints.Status(cancel);
-        if (answers.All(a => a.Answer is null))
-            throw new CliException($"no node is reachable: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure}"))}");
-        var last = Math.Max(1, answers.Max(a => a.Answer?.SlotOut ?? 0) - 1);
-        var from = Math.Max(1, last - slots + 1);
-        var (diagram, silent) = await Diagram(endpoints, from, last, cancel);
+        var (from, last) = await LatestSlots(endpoints, slots, cancel);
+        var (diagram, silent) = await Diagram([endpoints], from, last, cancel);
         var missing = silent.Count == 0 ? "" : $", without messages from these nodes: {string.Join("; ", silent)}";
         return new Recording($"Slots {from} to {last} of {string.Join(", ", endpoints.All)}{missing}", diagram);
     }
 
-    private static async Task<(Diagram Diagram, IReadOnlyList<string> Silent)> Diagram(Endpoints endpoints,
+    private static async Task<(long From, long To)> LatestSlots(Endpoints endpoints, int count, CancellationToken cancel)
+    {
+        var answers = await endpoints.Status(cancel);
+        if (answers.All(a => a.Answer is null))
+            throw new CliException($"no node is reachable: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure}"))}");
+        var last = Math.Max(1, answers.Max(a => a.Answer?.SlotOut ?? 0) - 1);
+        return (Math.Max(1, last - count + 1), last);
+    }
+
+    private static async Task<(Diagram Diagram, IReadOnlyList<string> Silent)> Diagram(Endpoints[] nodes,
         long from, long to, CancellationToken cancel)
     {
-        var answers = await endpoints.GetAll<TraceReport>($"/trace?from={from}&to={to}", cancel);
+        var answers = (await Task.WhenAll(nodes.Select(n => n.GetAll<TraceReport>($"/trace?from={from}&to={to}", cancel))))
+            .SelectMany(some => some).ToList();
         var silent = answers.Where(a => a.Answer is null).Select(a => $"{a.Endpoint}: {a.Failure}").ToList();
         if (silent.Count == answers.Count) throw new CliException($"no node is reachable: {string.Join("; ", silent)}");
         // The events of one node come in their order; events of different nodes are ordered by the nodes' clocks.
-        var events = answers.SelectMany(a => a.Answer?.Events ?? []).OrderBy(e => e.At).ToList();
+        var events = answers.Select(a => a.Answer).OfType<TraceReport>().DistinctBy(report => report.Node)
+            .SelectMany(report => report.Events).OrderBy(e => e.At).ToList();
         if (events.Count == 0)
-            throw new CliException(
-                $"no node has a trace of slots {from}..{to}: they are undecided or too old, or akkapaxos.trace-slots is 0");
+            throw new CliException($"no node has a trace of slots {from}..{to}: they are undecided or too old, or akkapaxos.trace-slots is "
+                + "0; --election needs no setting");
         return (Diagram(events), silent);
     }
 

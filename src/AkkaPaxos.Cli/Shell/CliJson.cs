@@ -15,6 +15,7 @@ namespace AkkaPaxos.Cli;
 [JsonSerializable(typeof(EffectsReport))]
 [JsonSerializable(typeof(EffectsChanged))]
 [JsonSerializable(typeof(TraceReport))]
+[JsonSerializable(typeof(ElectionReport))]
 [JsonSerializable(typeof(ResourceReport))]
 [JsonSerializable(typeof(JsonElement))]
 [JsonSerializable(typeof(Endpoints.VersionPage))]

@@ -87,6 +87,9 @@ internal sealed class EndpointOptions(bool withGroup = false)
     /// <summary>Whether the command line has <c>--endpoints</c>.</summary>
     public bool AreGiven(CommandResult command) => command.GetResult(_endpoints) is { Implicit: false };
 
+    /// <summary>Whether neither <c>--endpoints</c> nor its environment variable is given.</summary>
+    public bool AreDefault(ParseResult parsed) => !AreGiven(parsed.CommandResult) && EndpointsVariable is null;
+
     /// <summary>The files that <c>--cacert</c>, <c>--cert</c> and <c>--key</c> name.</summary>
     public ClientCertificates Certificates(ParseResult parsed) =>
         new(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
@@ -97,7 +100,7 @@ internal sealed class EndpointOptions(bool withGroup = false)
     /// </exception>
     public Endpoints Open(ParseResult parsed)
     {
-        var endpoints = AreGiven(parsed.CommandResult) || EndpointsVariable is not null
+        var endpoints = !AreDefault(parsed)
             ? Open(parsed, parsed.GetRequiredValue(_endpoints))
             : WithCredentials(parsed, LocalGateway.Of(Environment.GetEnvironmentVariables())
                 .Open(Timeout(parsed), parsed.GetValue(_user), Certificates(parsed), DialTimeout(parsed)));

@@ -509,6 +509,9 @@ internal sealed class Endpoints : IDisposable
         ? "the server closed the connection without a response: check that this is the client port, and whether it needs https://"
         : e.Message;
 
+    /// <summary>Whether a request failed because the server does not have its route.</summary>
+    public static bool IsUnknownRoute(string failure) => failure == "Not Found" || failure.StartsWith(NoGateway, StringComparison.Ordinal);
+
     // A web service may answer every path with its home page.
     private static string WhyNoGateway(string endpoint) => new Uri(Url(endpoint)).AbsolutePath == "/" ? NoPrefix : NoGateway;
 

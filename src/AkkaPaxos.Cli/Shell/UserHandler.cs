@@ -28,7 +28,7 @@ internal sealed class UserHandler(AuthenticateRequest? user, IReadOnlyList<Uri> 
         var endpoint = endpoints.Where(e => e.IsBaseOf(request.RequestUri!)).MaxBy(e => e.AbsolutePath.Length)!;
         var path = request.RequestUri!.AbsolutePath[(endpoint.AbsolutePath.Length - 1)..];
         // These pages are public, and must work on a node that cannot check a user because it has no quorum.
-        if (path is "/version" or "/status" or "/placement" or "/health" or "/trace")
+        if (path is "/version" or "/status" or "/placement" or "/health" or "/trace" or "/trace/election")
             return await base.SendAsync(request, cancellationToken);
         // A watch refuses a stale token inside its stream, which is too late to retry here.
         for (var newTokens = _token is null || path == "/v3/watch" ? 1 : 0; ; newTokens++)

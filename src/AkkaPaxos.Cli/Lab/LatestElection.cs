@@ -1,0 +1,58 @@
+using AkkaPaxos.Gateway;
+using AkkaPaxos.TestKit.Diagrams;
+
+namespace AkkaPaxos.Cli;
+
+/// <summary>A group's latest election, assembled from what each node remembers: the phase 1 messages of the highest round.</summary>
+/// <param name="reports">The answers of the nodes.</param>
+/// <param name="silent">Each node that has not answered, with the reason.</param>
+internal sealed class LatestElection(IReadOnlyList<ElectionReport> reports, IReadOnlyList<string> silent)
+{
+    private readonly ElectionReport _latest = reports.MaxBy(report => report.Round)!;
+
+    public IReadOnlyList<string> Silent => silent;
+
+    /// <summary>Whether any node remembers an election.</summary>
+    public bool IsKnown => _latest.Round > 0;
+
+    /// <summary>Asks the nodes about a group; null selects their default group.</summary>
+    /// <exception cref="CliException">No node answers.</exception>
+    public static async Task<LatestElection> AskAsync(IEnumerable<Endpoints> nodes, string? group, CancellationToken cancel)
+    {
+        var path = group is null ? "/trace/election" : $"/trace/election?group={Uri.EscapeDataString(group)}";
+        List<ElectionReport> reports = [];
+        List<string> silent = [];
+        foreach (var endpoints in nodes)
+            foreach (var (endpoint, report, failure) in await endpoints.GetAll<ElectionReport>(path, cancel))
+                if (report is not null) reports.Add(report);
+                else if (Endpoints.IsUnknownRoute(failure ?? ""))
+                    silent.Add($"{endpoint}: {await WhyUnknownRoute(endpoints.Only([endpoint]), cancel)}");
+                else silent.Add($"{endpoint}: {failure}");
+        return reports.Count > 0 ? new([.. reports.DistinctBy(report => report.Node)], silent)
+            : throw new CliException($"no node reports its elections: {string.Join("; ", silent)}");
+    }
+
+    // Every release serves /status.
+    private static async Task<string> WhyUnknownRoute(Endpoints endpoint, CancellationToken cancel) =>
+        (await endpoint.GetAll<NodeReport>("/status", cancel))[0].Failure
+        ?? "the node runs an earlier release, which records no elections: upgrade it";
+
+    /// <summary>Draws the election. As text it has a heading with the outcome.</summary>
+    /// <exception cref="CliException">No node remembers an election.</exception>
+    public string Draw(DiagramFormat format)
+    {
+        if (!IsKnown)
+            throw new CliException($"no node remembers an election in group {_latest.Group}: there has been none yet, or its nodes have "
+                + "restarted or are not among the endpoints; `akkapaxos move-leader` causes one"
+                + string.Concat(silent.Select(node => $"; {node}")));
+        var events = reports.Where(report => report.Round == _latest.Round).SelectMany(report => report.Events).OrderBy(e => e.At).ToList();
+        var diagram = TraceCommand.Diagram(events).Draw(format);
+        if (format != DiagramFormat.Text) return diagram;
+        // If competing ballots were adopted in turn, the highest has won.
+        var winner = events.Where(e => MessageLabel.Parse(e.Message).Name == "Adopted").Max(e => (int?)e.From);
+        var outcome = winner is null ? "no scout has reported an adopted ballot"
+            : $"node {winner} won with ballot {_latest.Round}.{winner}";
+        return FormattableString.Invariant(
+            $"election in group {_latest.Group} at {events[0].At.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC: {outcome}\n\n{diagram}");
+    }
+}
