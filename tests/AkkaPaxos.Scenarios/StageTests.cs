@@ -111,6 +111,27 @@ public sealed class StageTests
     }
 
     [Fact]
+    public void Scouts_and_commanders_are_shown_while_they_run_or_have_messages_in_flight()
+    {
+        var (stage, text) = (new Stage(), "protocol multipaxos\nclients c\nnodes n1 n2 n3\nhide heartbeats\n");
+        string[] After(string commands) =>
+        [
+            .. from role in stage.Play(text += $"{commands}\n").Nodes.SelectMany(n => n.Roles)
+               from child in role.Children
+               select $"{role.Name} {child.Kind} {string.Join(' ', child.State.Select(v => v.Value))} {child.Outcome ?? "runs"}",
+        ];
+
+        Assert.Equal(["l1 scout 1.1 [] runs"], After("elect l1"));
+        Assert.Equal(["l1 scout 1.1 [a2] runs"], After("deliver Prepare\ndeliver a2 -> l1 Promise"));
+        Assert.Equal(["l1 scout 1.1 [a1; a2] adopted"], After("deliver a1 -> l1 Promise"));
+        Assert.Empty(After("run until quiet"));
+        Assert.Equal(["l1 commander 1.1 1 V [] runs"], After("propose c -> r1 V\ndeliver Request\ndeliver Propose\ndrop all"));
+        Assert.Equal(["l1 commander 1.1 1 V [] runs", "l2 scout 2.2 [] runs"], After("advance 200ms\nelect l2"));
+        Assert.Equal(["l1 commander 1.1 1 V [] stopped"], After("deliver Prepare\ndeliver Promise"));
+        Assert.Equal(["l3 scout 3.3 [] crashed"], After("run until quiet\nelect l3\ncrash n3"));
+    }
+
+    [Fact]
     public void An_acceptor_that_lost_its_disk_breaks_its_promise()
     {
         var moment = new Stage().Play(Synod

@@ -101,7 +101,14 @@ public sealed record MessageLabel(string Name, string Numbers, string? Each = nu
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Label">The message's label.</param>
-public sealed record Arrow(Lifeline From, Lifeline To, MessageLabel Label);
+public sealed record Arrow(Lifeline From, Lifeline To, MessageLabel Label)
+{
+    /// <summary>The sending actor, such as <c>scout-1</c>, if it is a child that shares its parent's lifeline.</summary>
+    internal string? FromChild { get; init; }
+
+    /// <summary>The receiving actor, if it is such a child.</summary>
+    internal string? ToChild { get; init; }
+}
 
 /// <summary>A line of a drawing.</summary>
 /// <param name="At">The time since the start; null where the run has no clock worth showing.</param>

@@ -29,12 +29,14 @@ public sealed class DiagramBuilder
     }
 
     /// <summary>Adds a message.</summary>
-    public void Message(Lifeline from, Lifeline to, MessageLabel label, bool isLost = false, TimeSpan? at = null)
+    public void Message(Lifeline from, Lifeline to, MessageLabel label, bool isLost = false, TimeSpan? at = null) =>
+        Add(new Arrow(from, to, label), isLost, at);
+
+    internal void Add(Arrow arrow, bool isLost, TimeSpan? at)
     {
-        if (from == to) return; // a drawing leaves out what a role tells itself
-        _lifelines.Add(from);
-        _lifelines.Add(to);
-        var arrow = new Arrow(from, to, label);
+        if (arrow.From == arrow.To) return; // a drawing leaves out what a role tells itself
+        _lifelines.Add(arrow.From);
+        _lifelines.Add(arrow.To);
         var row = Joinable(arrow, isLost);
         if (row is null) _rows.Add(row = new Row(at, isLost, null));
         row.Arrows.Add(arrow);

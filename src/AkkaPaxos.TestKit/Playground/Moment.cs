@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace AkkaPaxos.TestKit.Playground;
 
 /// <summary>Everything there is to see after the last line of a run.</summary>
@@ -79,7 +81,19 @@ public sealed record PlayedNode(string Name, bool IsUp, IReadOnlyList<PlayedRole
 /// <param name="Kind">The role's name, such as <c>acceptor</c>.</param>
 /// <param name="State">Its variables.</param>
 /// <param name="Hands">What can be done with it, such as letting a timer fire.</param>
-public sealed record PlayedRole(string Name, string Kind, IReadOnlyList<Variable> State, IReadOnlyList<Hand> Hands);
+public sealed record PlayedRole(string Name, string Kind, IReadOnlyList<Variable> State, IReadOnlyList<Hand> Hands)
+{
+    /// <summary>Its scouts and commanders.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<PlayedChild> Children { get; init; } = [];
+}
+
+/// <summary>A scout or commander. Scenario commands and diagrams address it by the name of its parent.</summary>
+/// <param name="Name">Its node and path, as in <c>n1/leader/scout-1</c>.</param>
+/// <param name="Kind"><c>scout</c> or <c>commander</c>.</param>
+/// <param name="State">Its variables.</param>
+/// <param name="Outcome">Why it has exited, such as <c>adopted</c>; null while it runs.</param>
+internal sealed record PlayedChild(string Name, string Kind, IReadOnlyList<Variable> State, string? Outcome);
 
 /// <summary>A part of a role's state.</summary>
 /// <param name="Name">The variable's name.</param>
@@ -93,7 +107,16 @@ public sealed record Variable(string Name, string Value);
 /// <param name="Text">Its label.</param>
 /// <param name="Due">The virtual time at which it arrives by itself, in milliseconds; null: it waits for a line.</param>
 /// <param name="Hands">What can become of it. The first is that it arrives.</param>
-public sealed record PlayedMessage(long Id, string From, string To, string Text, double? Due, IReadOnlyList<Hand> Hands);
+public sealed record PlayedMessage(long Id, string From, string To, string Text, double? Due, IReadOnlyList<Hand> Hands)
+{
+    /// <summary>The name of the scout or commander that sent it; null if the role itself did.</summary>
+    [JsonInclude]
+    internal string? FromChild { get; init; }
+
+    /// <summary>The name of the scout or commander that receives it; null if the role itself does.</summary>
+    [JsonInclude]
+    internal string? ToChild { get; init; }
+}
 
 /// <summary>Two nodes that are cut off from each other.</summary>
 /// <param name="One">The one.</param>

@@ -37,8 +37,10 @@ public sealed class Recording(string title, Diagram diagram, (string Invariant, 
 
     private static string Names(IEnumerable<Lifeline> lines) => string.Join(' ', lines.Order().Select(l => l.Name).Distinct());
 
-    private List<PlayedNode> Nodes(IEnumerable<DiagramRow> rows)
+    private List<PlayedNode> Nodes(List<DiagramRow> rows)
     {
+        // A recording has only messages, so a child is shown from its first one to its last.
+        var children = Children(rows).Intersect(Children(diagram.Rows.Skip(rows.Count - 1))).ToLookup(c => c.Parent, c => c.Child);
         HashSet<Lifeline> down = [];
         foreach (var note in rows.OfType<NoteRow>())
             if (note.Kind == NoteKind.Crash) down.UnionWith(note.Lines);
@@ -48,11 +50,26 @@ public sealed class Recording(string title, Diagram diagram, (string Invariant, 
             l.Group == LifelineGroup.LearningReplica ? LifelineGroup.Replica : l.Group));
         return [.. lifelines.GroupBy(l => l.Group == LifelineGroup.Client ? l.Name : $"n{l.Number}").Select(node => new PlayedNode(
             node.Key, !node.All(down.Contains),
-            [.. node.DistinctBy(l => l.Name).Select(l => new PlayedRole(l.Name, l.Title.ToLowerInvariant(), [], []))], []))];
+            [.. node.DistinctBy(l => l.Name).Select(l => new PlayedRole(l.Name, l.Title.ToLowerInvariant(), [], [])
+            {
+                Children = [.. children[l.Name].Select(child => new PlayedChild($"{l.Name}/{child}", child.Split('-')[0], [], null))],
+            })], []))];
     }
 
+    private static IEnumerable<(string Parent, string Child)> Children(IEnumerable<DiagramRow> rows) =>
+        from arrow in rows.OfType<MessageRow>().SelectMany(row => row.Arrows)
+        from end in new[] { (Line: arrow.From, Child: arrow.FromChild), (Line: arrow.To, Child: arrow.ToChild) }
+        where IsShown(end.Child)
+        select (end.Line.Name, end.Child);
+
+    private static bool IsShown(string? child) => child?.Split('-')[0] is "scout" or "commander";
+
     private static List<PlayedMessage> Messages(MessageRow row, int line) =>
-        [.. row.Arrows.Select((a, i) => new PlayedMessage(line * 1000 + i, a.From.Name, a.To.Name, $"{a.Label}", null, []))];
+        [.. row.Arrows.Select((a, i) => new PlayedMessage(line * 1000 + i, a.From.Name, a.To.Name, $"{a.Label}", null, [])
+        {
+            FromChild = IsShown(a.FromChild) ? $"{a.From.Name}/{a.FromChild}" : null,
+            ToChild = IsShown(a.ToChild) ? $"{a.To.Name}/{a.ToChild}" : null,
+        })];
 
     private InvariantLamp[] Lamps(int count) => broken is not (var name, var problem) ? []
         : count == _lines.Length ? [new InvariantLamp(name, InvariantStatements.Of(name), problem, [count])]

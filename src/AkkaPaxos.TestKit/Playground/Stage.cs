@@ -13,6 +13,7 @@ public sealed partial class Stage
 {
     private ScenarioRun? _run;
     private Judge? _judge;
+    private ChildTracker _children = new();
     private readonly HashSet<(string From, string To)> _cut = [];
 
     /// <summary>Plays a text to its end.</summary>
@@ -25,27 +26,36 @@ public sealed partial class Stage
         var run = _run;
         _run = null; // a run that ends in an exception is of no more use
         if (run?.IsContinuedBy(file) == true) run.Continue(file);
-        else run = Anew(file);
-        while (run.Step())
-            if (run.HasBegun) JudgeOf(run).Settle(run);
+        else run = Open(file);
+        while (Step(run)) { }
         run.Begin();
         var moment = Show(run, task ?? []);
         _run = run;
         return moment;
     }
 
-    private ScenarioRun Anew(ScenarioFile file)
+    /// <summary>Begins a new run, none of whose lines has been executed.</summary>
+    internal ScenarioRun Open(ScenarioFile file)
     {
         ScenarioRun? run = null;
-        _judge = null;
+        (_judge, _children) = (null, new ChildTracker());
         _cut.Clear();
         run = ScenarioRun.Open(file, what =>
         {
             JudgeOf(run!).See(what, run!.Line);
+            _children.Observe(what);
             if (what is LinkCut cut) _cut.Add((cut.From, cut.To));
             if (what is LinkHealed healed) _cut.Remove((healed.From, healed.To));
         });
         return run;
+    }
+
+    /// <summary>Executes the run's next line and checks the invariants. Returns false if there is none.</summary>
+    internal bool Step(ScenarioRun run)
+    {
+        if (!run.Step()) return false;
+        if (run.HasBegun) JudgeOf(run).Settle(run);
+        return true;
     }
 
     private Judge JudgeOf(ScenarioRun run) => _judge ??= Judge.Of(run.Protocol);
@@ -54,25 +64,34 @@ public sealed partial class Stage
 
     private Moment Show(ScenarioRun run, IReadOnlyList<string> task)
     {
-        var problems = run.Problems.Where(p => !p.IsOutput).ToDictionary(p => p.Line, p => p.Text.Split('\n', 2)[^1].Trim());
-        var lamps = JudgeOf(run).Lamps;
-        return new Moment(
-            run.Text, run.Rewritten,
-            [.. run.Statements.Zip(run.Outputs, (line, output) => new PlayedLine(
-                line.Number, line.Text.Trim(), line.Statement is Declaration, output, problems.GetValueOrDefault(line.Number)))],
-            run.Network.Now.TotalMilliseconds, [.. run.Protocol.Participants.GroupBy(p => p.Node).Select(n => Node(run, n.Key, [.. n]))],
-            Messages(run),
-            [.. _cut.Where(c => string.CompareOrdinal(c.From, c.To) < 0 || !_cut.Contains((c.To, c.From)))
-                .Select(c => new NodePair(c.From, c.To))],
-            [.. run.AllChosen.Select(c => new ChosenValue(c.Slot, c.Value, c.Ballot, c.By))],
-            lamps, [.. task.Select(line => new TaskPart(line, run.Against(line, lamps.Select(lamp => lamp.Name))))], Hands(run),
-            TextDiagram.Draw(run.Diagram))
+        var scene = Scene(run);
+        return scene with
         {
-            Logs = NodeLogs.Of(run),
+            Text = run.Text,
+            File = run.Rewritten,
+            Lines = [.. run.Statements.Zip(run.Outputs, (line, output) => new PlayedLine(
+                line.Number, line.Text.Trim(), line.Statement is Declaration, output, ProblemAt(run, line.Number)))],
+            Task = [.. task.Select(line => new TaskPart(line, run.Against(line, scene.Invariants.Select(lamp => lamp.Name))))],
         };
     }
 
-    private static PlayedNode Node(ScenarioRun run, string name, IReadOnlyList<Participant> who)
+    /// <summary>The current moment without the run's text, which is incomplete in the middle of a run.</summary>
+    internal Moment Scene(ScenarioRun run) => new(
+        "", "", [], run.Network.Now.TotalMilliseconds,
+        [.. run.Protocol.Participants.GroupBy(p => p.Node).Select(n => Node(run, n.Key, [.. n]))], Messages(run),
+        [.. _cut.Where(c => string.CompareOrdinal(c.From, c.To) < 0 || !_cut.Contains((c.To, c.From)))
+            .Select(c => new NodePair(c.From, c.To))],
+        [.. run.AllChosen.Select(c => new ChosenValue(c.Slot, c.Value, c.Ballot, c.By))],
+        JudgeOf(run).Lamps, [], Hands(run), TextDiagram.Draw(run.Diagram))
+    {
+        Logs = NodeLogs.Of(run),
+    };
+
+    /// <summary>Why a line failed; null if it did not.</summary>
+    internal static string? ProblemAt(ScenarioRun run, int line) =>
+        run.Problems.FirstOrDefault(p => p.Line == line && !p.IsOutput)?.Text.Split('\n', 2)[^1].Trim();
+
+    private PlayedNode Node(ScenarioRun run, string name, IReadOnlyList<Participant> who)
     {
         var (network, isUp) = (run.Network, run.Network.IsUp(name));
         List<Hand> hands = [];
@@ -86,7 +105,7 @@ public sealed partial class Stage
             if (run.Protocol is MultiPaxosProtocol && Removal(run, name) is { } removal) hands.Add(removal);
         }
         var shown = who.Where(p => p.Role.Length > 0 && !run.Protocol.IsPlaceholder(p));
-        return new PlayedNode(name, isUp, [.. shown.Select(p => Role(run, p, isUp))], hands);
+        return new PlayedNode(name, isUp, [.. shown.Select(p => Role(run, p, isUp) with { Children = _children.Of(network, p) })], hands);
     }
 
     /// <summary>The first client asks the first running replica to remove a node; null if either is missing.</summary>
@@ -118,7 +137,7 @@ public sealed partial class Stage
 
     private IReadOnlyList<PlayedMessage> Messages(ScenarioRun run)
     {
-        List<PlayedMessage> all = [.. run.Network.InFlight.Select(m => Message(run, m))];
+        List<PlayedMessage> all = [.. run.Network.InFlight.Where(m => !run.IsHidden(m)).Select(m => Message(run, m))];
         // The first of several that say the same can take the others along.
         foreach (var alike in all.GroupBy(m => m.Text).Where(g => g.Count() > 1 && ScenarioGrammar.IsLabel(g.Key)).ToList())
             all[all.IndexOf(alike.First())] = alike.First() with
@@ -129,7 +148,7 @@ public sealed partial class Stage
         return [.. all.Select(m => rejections.Contains(m.Id) ? m with { Text = $"Rejection: {m.Text}" } : m)];
     }
 
-    private static PlayedMessage Message(ScenarioRun run, MessageInFlight message)
+    private PlayedMessage Message(ScenarioRun run, MessageInFlight message)
     {
         var (from, to, label) = run.Arrow(message);
         // Messages with one label, from one role to another, are alike: the first of them will do.
@@ -139,7 +158,11 @@ public sealed partial class Stage
             [
                 new Hand("Deliver", $"deliver {which}"), new Hand("Drop", $"drop {which}"), new Hand("Duplicate", $"duplicate {which}"),
                 new Hand("Delay", $"delay {which} by 100ms"),
-            ]);
+            ])
+        {
+            FromChild = _children.NameOf(message.From, message.FromRole),
+            ToChild = _children.NameOf(message.To, message.ToRole),
+        };
     }
 
     private List<Hand> Hands(ScenarioRun run)

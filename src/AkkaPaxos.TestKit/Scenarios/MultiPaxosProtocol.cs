@@ -13,7 +13,7 @@ namespace AkkaPaxos.TestKit.Scenarios;
 
 /// <summary>
 /// Multi-Paxos: a node has a replica r1, a leader l1 and an acceptor a1, and crashes with all three. What they tell each other waits like
-/// what goes between nodes. A leader's scouts and commanders speak as the leader.
+/// what goes between nodes. Commands and diagrams use the leader's name for its scouts and commanders.
 /// </summary>
 internal sealed class MultiPaxosProtocol : Protocol
 {

@@ -15,6 +15,10 @@ internal sealed class ScenarioCommands(
     ScenarioFile file, Protocol protocol, SteppingNetwork network, ScenarioDrawing drawing, ScenarioFacts facts, Action deliverHeartbeats)
 {
     public const int MaxMessages = 10_000; // in one command
+    private const int MaxRounds = 50; // that one command reports
+
+    /// <summary>Called during <c>run until quiet</c> whenever the messages of the previous round have arrived, and more follow.</summary>
+    public Action? BetweenRounds { get; init; }
 
     /// <summary>Returns the command's output, or null if that is the drawing of its events.</summary>
     public IReadOnlyList<string>? Execute(ScenarioLine line)
@@ -66,7 +70,10 @@ internal sealed class ScenarioCommands(
                 break;
             case Advance s: Advance(s.By); break;
             case Note s: drawing.Remark(NoteKind.Remark, s.Text); break;
-            case RunUntilQuiet: network.RunUntilQuiet(MaxMessages); break;
+            case RunUntilQuiet:
+                if (BetweenRounds is not null) DeliverInRounds(BetweenRounds);
+                network.RunUntilQuiet(MaxMessages);
+                break;
             case ShowWaiting:
                 return network.InFlight.Count == 0 ? ["nothing"] : drawing.Print(byName => [.. drawing.Groups(network.InFlight, byName)]);
             case ShowState s: return [.. s.Names.Select(n => $"{n}: {State(line, n)}")];
@@ -156,6 +163,19 @@ internal sealed class ScenarioCommands(
         var waiting = string.Join("; ", drawing.Groups(network.InFlight));
         throw new ScenarioFailure(
             $"no pending message matches {selector}; {(waiting.Length > 0 ? $"pending: {waiting}" : "none is pending")}", true);
+    }
+
+    // The order is that of RunUntilQuiet: oldest first.
+    private void DeliverInRounds(Action between)
+    {
+        for (var (round, delivered) = (0, 0); round < MaxRounds && delivered < MaxMessages; round++)
+        {
+            var due = network.InFlight.Where(m => m.NotBefore <= network.Now).ToList();
+            if (due.Count == 0) return;
+            if (round > 0 && !due.TrueForAll(drawing.IsHidden)) between();
+            foreach (var message in due) network.Deliver(message.Id);
+            delivered += due.Count;
+        }
     }
 
     // Stops at every timer, so that a hidden heartbeat arrives before the timeout that it resets.

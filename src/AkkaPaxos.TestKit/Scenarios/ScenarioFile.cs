@@ -16,11 +16,9 @@ public sealed partial class ScenarioFile
 
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
-    private readonly IReadOnlyList<Part> _parts;
-
     private ScenarioFile(string name, IReadOnlyList<Part> parts)
     {
-        (Name, _parts) = (name, parts);
+        (Name, Parts) = (name, parts);
         Lines = [.. parts.Where(p => p.Line is not null).Select(p => p.Line!)];
     }
 
@@ -30,8 +28,11 @@ public sealed partial class ScenarioFile
     /// <summary>The statements, in their order.</summary>
     internal IReadOnlyList<ScenarioLine> Lines { get; }
 
+    /// <summary>The statements, comments and empty lines, in their order.</summary>
+    internal IReadOnlyList<Part> Parts { get; }
+
     // Either a statement, or a comment or an empty line, as it stands.
-    private sealed record Part(string Text, ScenarioLine? Line);
+    internal sealed record Part(string Text, ScenarioLine? Line);
 
     /// <summary>Reads a file.</summary>
     /// <exception cref="ScenarioException">It is no scenario.</exception>
@@ -103,15 +104,15 @@ public sealed partial class ScenarioFile
     {
         var text = new StringBuilder();
         var next = 0;
-        for (var i = 0; i < _parts.Count; i++)
+        for (var i = 0; i < Parts.Count; i++)
         {
-            text.Append(_parts[i].Text).Append('\n');
-            if (_parts[i].Line is null) continue;
+            text.Append(Parts[i].Text).Append('\n');
+            if (Parts[i].Line is null) continue;
             var output = outputs[next++];
             if (output.Count == 0) continue;
             text.Append(Separator).Append('\n');
             foreach (var line in output) text.Append(line).Append('\n');
-            if (i + 1 < _parts.Count && _parts[i + 1].Text.Length > 0) text.Append('\n');
+            if (i + 1 < Parts.Count && Parts[i + 1].Text.Length > 0) text.Append('\n');
         }
         return text.ToString();
     }

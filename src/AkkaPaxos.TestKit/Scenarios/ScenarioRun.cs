@@ -138,6 +138,9 @@ public sealed class ScenarioRun
     /// <summary>Takes the lines that a scenario adds to this one, for <see cref="Step"/>.</summary>
     internal void Continue(ScenarioFile longer) => _file = longer;
 
+    /// <summary>Called within a command: once the roles have started, and between the rounds of <c>run until quiet</c>.</summary>
+    internal Action? Paused { get; set; }
+
     /// <summary>The number of the line that runs, or ran last.</summary>
     internal int Line { get; private set; }
 
@@ -164,6 +167,9 @@ public sealed class ScenarioRun
     internal SteppingNetwork Network { get; private set; } = null!;
 
     internal Arrow Arrow(MessageInFlight message) => _drawing.Arrow(message);
+
+    /// <summary>Whether a message is a hidden heartbeat that arrives before the current command ends.</summary>
+    internal bool IsHidden(MessageInFlight message) => message.NotBefore <= Network.Now && _drawing.IsHidden(message);
 
     internal string Owner(PendingTimer timer) => _commands.Owner(timer);
 
@@ -251,7 +257,7 @@ public sealed class ScenarioRun
         Network.ReusesSystems = reusesSystems;
         _drawing = new ScenarioDrawing(protocol, Network) { HidesHeartbeats = _reader.HidesHeartbeats };
         _facts = new ScenarioFacts(protocol, _drawing, _history);
-        _commands = new ScenarioCommands(_file, protocol, Network, _drawing, _facts, DeliverHeartbeats);
+        _commands = new ScenarioCommands(_file, protocol, Network, _drawing, _facts, DeliverHeartbeats) { BetweenRounds = Paused };
         protocol.Start(Network);
     }
 
@@ -265,6 +271,7 @@ public sealed class ScenarioRun
         Network.Happened += _drawing.Observe;
         if (_followed is not null) Network.Happened += _followed;
         DeliverHeartbeats();
+        Paused?.Invoke();
     }
 
     private void DeliverHeartbeats()

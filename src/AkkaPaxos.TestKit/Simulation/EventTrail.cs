@@ -110,8 +110,10 @@ internal sealed class EventTrail(int keep, long? slot)
         var label = MultiPaxosLabels.Of(message.Message);
         var fromRole = message.FromRole.Length > 0 ? message.FromRole : message.ToRole;
         var (from, to) = (Line(message.From, fromRole, label.Name), Line(message.To, message.ToRole, label.Name));
-        if (from != to) drawing.Message(from, to, label, isLost, at); // roles that share a lifeline need no arrow
+        drawing.Add(new Arrow(from, to, label) { FromChild = ChildIn(fromRole), ToChild = ChildIn(message.ToRole) }, isLost, at);
     }
+
+    private static string? ChildIn(string role) => role.Split('/', 2) is [_, var child] ? child : null;
 
     // Nodes are named n1, n2, ..., and the roles of the clients' node c1, c2, ...
     private static Lifeline Line(string node, string role, string message) =>
