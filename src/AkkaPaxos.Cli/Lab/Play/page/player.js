@@ -1,12 +1,14 @@
-// The playback controls. Play replays later steps if there are any, and otherwise delivers the messages in flight.
+// The playback controls. Play replays later steps if there are any, and otherwise delivers messages and waits for timers until the
+// run is idle.
 import { $, say } from './dom.js';
 import { act, events, go, nextStep, previousStep, run, start } from './run.js';
+import { awaited, valueIn, willRetry } from './waiting.js';
 
 let session = null; // identifies the current playback
 let random = 1;
-let waits = 0; // how often this playback has advanced time for an election
+let waits = 0; // how often this playback has advanced time for a timer
 
-const maxWaits = 30; // without a majority, no election succeeds
+const maxWaits = 30; // of 100 ms each; without a majority, the roles retry forever
 
 export function stop() {
   session = null;
@@ -16,27 +18,19 @@ export function stop() {
 const violations = () => run.moment.invariants.filter(invariant => invariant.problem).length;
 
 const roles = () => run.moment.nodes.flatMap(node => node.roles);
-const valueIn = (role, name) => role.state.find(variable => variable.name === name)?.value;
-
-/** Whether there was a leader, and none is active that reaches a majority. */
-function hasLostLeader() {
-  const members = run.moment.nodes.filter(node => node.roles.some(role => role.kind === 'leader'));
-  const isCut = (a, b) => run.moment.cuts.some(cut => [a.name, b.name].every(name => Object.values(cut).includes(name)));
-  const reached = node => members.filter(other => other === node || (other.isUp && !isCut(node, other))).length;
-  return members.length > 0 && roles().some(role => (valueIn(role, 'promised') ?? '0.0') !== '0.0')
-    && !members.some(node => node.roles.some(role => valueIn(role, 'active') === 'yes') && 2 * reached(node) > members.length);
-}
+const isRecording = () => run.moment.hands.length === 0;
 
 /** The line that Play adds next; undefined if there is nothing to do. */
-function nextLine() {
+async function nextLine() {
   const { messages, hands, now } = run.moment, pending = messages.filter(message => message.hands.length > 0);
   const ready = pending.filter(message => message.due === null);
   random = random * 48271 % 2147483647;
   if (ready.length > 0) return ready[$('order').value ? random % ready.length : 0].hands[0].line;
   if (pending.length > 0) return `advance ${Math.min(Math.ceil(Math.min(...pending.map(message => message.due)) - now), 9999)}ms`;
   const sync = hands.find(hand => hand.text === 'Sync disks');
-  if (!sync && hasLostLeader() && waits++ < maxWaits) return 'advance 100ms';
-  if (sync || run.lines.some(line => /^\s*propose /.test(line))) return sync?.line;
+  if (sync) return sync.line;
+  if (awaited(run.moment) || await willRetry(run.moment)) return waits++ < maxWaits ? 'advance 100ms' : undefined;
+  if (run.lines.some(line => /^\s*propose /.test(line))) return undefined;
   const send = roles().flatMap(role => role.hands).find(hand => hand.takesValue);
   return send && `${send.line}X`;
 }
@@ -48,21 +42,34 @@ function advice() {
   return `${needsLeader ? 'No leader is active: start phase 1 on one' : 'Send a request'}, or wait so that timers fire.`;
 }
 
-export async function play() {
-  const own = session = {}, isReplay = nextStep() !== undefined;
+function reasonToStop(isReplay) {
+  if (isReplay || isRecording()) return 'This is the end of the run.';
+  const unfinished = awaited(run.moment);
+  return unfinished ? `After waiting ${maxWaits / 10} s, ${unfinished}. Restart a node, heal the network, or press Play to wait longer.`
+    : `No messages are in flight. ${advice()}`;
+}
+
+const pause = () => new Promise(resolve => setTimeout(resolve, +$('speed').value));
+
+/** Starts the playback. With `showsStart`, the current moment stays for as long as any other. A finished recording starts over. */
+export async function play({ showsStart } = {}) {
+  const own = session = {}, isReplay = nextStep() !== undefined, startsOver = !isReplay && isRecording();
   random = +$('seed').value || 1;
   waits = 0;
   $('play').textContent = 'Pause';
+  if (startsOver) await go(start);
+  if (startsOver || showsStart) await pause();
   while (session === own) {
-    const before = violations(), line = isReplay ? undefined : nextLine();
+    const before = violations(), line = isReplay || isRecording() ? undefined : await nextLine();
+    if (session !== own) break;
     if (nextStep()) await go(nextStep);
     else if (line) await act(line);
     else {
       stop();
-      say(isReplay || run.moment.hands.length === 0 ? 'This is the end of the run.' : `No messages are in flight. ${advice()}`);
+      say(reasonToStop(isReplay));
     }
     if (violations() > before) stop();
-    await new Promise(resolve => setTimeout(resolve, +$('speed').value));
+    await pause();
   }
 }
 

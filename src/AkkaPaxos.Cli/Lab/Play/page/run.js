@@ -45,6 +45,9 @@ async function momentAfter(text, lesson = run.lesson) {
   return cache.get(key);
 }
 
+/** The moment that a command would lead to. The run stays as it is. */
+export const preview = line => momentAfter(`${textUpTo(run.at)}${line}\n`);
+
 function show(moment, count, step) {
   Object.assign(run, { moment, at: count });
   events.dispatchEvent(new CustomEvent('moment', { detail: step }));
@@ -60,7 +63,7 @@ export async function load(text, count, lesson = run.lesson) {
 
 /** Appends a command at the current moment, and discards later steps. Resolves to true if the command succeeded. */
 export const act = line => enqueue(async () => {
-  const moment = await momentAfter(`${textUpTo(run.at)}${line}\n`), { problem } = moment.lines.at(-1);
+  const moment = await preview(line), { problem } = moment.lines.at(-1);
   if (problem) throw new Error(`${line}: ${problem}`);
   say('');
   run.lines = [...run.lines.slice(0, run.at), line];
