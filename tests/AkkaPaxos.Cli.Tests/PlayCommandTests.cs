@@ -80,6 +80,9 @@ public sealed class PlayCommandTests
         Assert.Equal(["n1", "n2", "n3"], first.Nodes.Select(n => n.Name).Where(n => n[0] == 'n').Take(3));
         Assert.All(first.Nodes, n => Assert.Equal(n.Name.Replace('n', 'r'), n.Roles[0].Name));
         Assert.Null(Assert.Single(first.Invariants).Problem);
+        var sent = Replay.Of(recording).Frames.Select(f => f.Moment).First(m => m.Messages.Any(one => one.Text.StartsWith("Accept(")));
+        Assert.Equal("commander",
+            Assert.Single(sent.Nodes.SelectMany(n => n.Roles).SelectMany(r => r.Children), c => c.Name == sent.Messages[0].FromChild).Kind);
         var last = recording.Play(recording.Text);
         Assert.Equal(outcome.Drawing, last.Drawing);
         Assert.Equal(lines.Length, Assert.Single(Assert.Single(last.Invariants).Lines));

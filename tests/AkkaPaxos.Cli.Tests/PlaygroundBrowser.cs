@@ -21,7 +21,7 @@ public sealed class PlaygroundBrowser : IAsyncLifetime, ICollectionFixture<Playg
             Args = ["--no-sandbox", "--disable-lcd-text"], // gray text makes smaller pictures
             Timeout = Timeout,
             ProtocolTimeout = Timeout,
-            DefaultViewport = new ViewPortOptions { Width = 1280, Height = 860 },
+            DefaultViewport = new ViewPortOptions { Width = 1366, Height = 768 },
         });
     }
 
@@ -55,5 +55,25 @@ public sealed class PlaygroundBrowser : IAsyncLifetime, ICollectionFixture<Playg
         await page.Tab.GoToAsync($"{address}{fragment}");
         await page.WaitFor("main:not([hidden])");
         return page;
+    }
+
+    /// <summary>Opens a file, without a network.</summary>
+    internal async Task<PlaygroundPage> OpenFile(string path)
+    {
+        var page = new PlaygroundPage(await (await _browser!.CreateBrowserContextAsync()).NewPageAsync());
+        await page.Tab.SetOfflineModeAsync(true);
+        await page.Tab.GoToAsync(new Uri(path).AbsoluteUri);
+        await page.WaitFor("main:not([hidden])");
+        return page;
+    }
+
+    /// <summary>Clicks a control, and waits until the browser has saved the given file.</summary>
+    internal async Task Download(PlaygroundPage page, string control, string file)
+    {
+        var session = await _browser!.CreateCDPSessionAsync();
+        await session.SendAsync("Browser.setDownloadBehavior",
+            new { behavior = "allow", browserContextId = page.Tab.BrowserContext.Id, downloadPath = Path.GetDirectoryName(file) });
+        await page.Click(control);
+        await Eventually.Holds(() => File.Exists(file));
     }
 }

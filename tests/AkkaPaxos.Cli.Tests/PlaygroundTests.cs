@@ -234,6 +234,81 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
         await page.WaitFor("#scene", "★ active");
     }
 
+    [TheoryWithBrowser]
+    [InlineData("crash n3\npropose c -> r1 X\nrun until quiet\nrestart n3\n")]
+    [InlineData("partition n3 | n1 n2\npropose c -> r1 X\nrun until quiet\nheal\n")]
+    [InlineData("propose c -> r1 X\ndeliver Request\ndeliver Propose\ndrop all\n")]
+    [InlineData("propose c -> r2 X\ndeliver Request\ndrop all\n")]
+    public async Task Play_waits_until_every_replica_has_caught_up(string fault)
+    {
+        await using var page = await browser.Open(PlaygroundPage.LinkTo(Beginnings.MultiPaxos(3) + fault));
+        await page.Tab.SelectAsync("#speed", "150");
+
+        await page.Click("#play");
+
+        await page.WaitFor("#say", "No messages are in flight.");
+        Assert.Equal(3, await page.Count("#grid .executed"));
+    }
+
+    [FactWithBrowser]
+    public async Task Play_waits_until_a_restarted_learner_has_learned_the_value()
+    {
+        await using var page = await browser.Open(PlaygroundPage.LinkTo(
+            Beginnings.Synod("synod") + "crash l1\npropose c1 -> p1 X\nrun until quiet\nrestart l1\n"));
+        await page.Tab.SelectAsync("#speed", "150");
+
+        await page.Click("#play");
+
+        await page.WaitFor("#say", "No messages are in flight.");
+        Assert.Contains("chosen 1.1:X", await page.Text("[data-node=l1]"));
+    }
+
+    [FactWithBrowser]
+    public async Task Scout_and_commander_are_drawn_below_their_leader_with_their_messages()
+    {
+        const string Senders = """
+            [...document.querySelectorAll('.arrow')].map(arrow => {
+              const tail = arrow.getPointAtLength(0);
+              return [...document.querySelectorAll('.child')].find(child => {
+                const { x, y, width, height } = child.querySelector('rect').getBBox();
+                return tail.x > x - 12 && tail.x < x + width + 12 && tail.y > y - 12 && tail.y < y + height + 12;
+              })?.querySelector('.name').textContent;
+            })
+            """;
+        await using var page = await browser.Open("#lesson=8");
+
+        await page.ClickSteps("elect l2");
+
+        Assert.Equal(["commander", "slot 1: V · 0 votes"], await page.Texts("[data-node=n1] .child text"));
+        Assert.Equal(["scout", "ballot 2.2 · 0 promises"], await page.Texts("[data-node=n2] .child text"));
+        Assert.Equal(Enumerable.Repeat("commander", 3).Concat(Enumerable.Repeat("scout", 3)),
+            await page.Tab.EvaluateExpressionAsync<string[]>(Senders));
+        await page.ClickSteps("run until quiet");
+        Assert.Equal(0, await page.Count(".child"));
+    }
+
+    [TheoryWithBrowser]
+    [InlineData(3, 768)]
+    [InlineData(3, 650)] // what a browser's toolbars leave of 768
+    [InlineData(5, 768)]
+    [InlineData(9, 768)]
+    public async Task Newest_slot_of_the_log_grid_is_visible_without_scrolling(int nodes, int height)
+    {
+        await using var page = await browser.Open(PlaygroundPage.LinkTo(
+            Beginnings.MultiPaxos(nodes) + string.Concat("ABCDEFGHI".Select(value => $"propose c -> r1 {value}\nrun until quiet\n"))));
+        await page.Tab.SetViewportAsync(new() { Width = 1366, Height = height });
+        await page.Tab.ReloadAsync();
+        await page.WaitFor("#grid td");
+
+        Assert.Equal("Ichosen", await page.Tab.EvaluateExpressionAsync<string>(
+            """
+            (() => {
+              const { right, bottom } = document.querySelector('#grid tr:last-child td:last-child').getBoundingClientRect();
+              return document.elementFromPoint(right - 4, bottom - 2)?.closest('td')?.textContent;
+            })()
+            """));
+    }
+
     [FactWithBrowser]
     public async Task Log_grid_marks_slots_in_a_snapshot_and_truncated_slots()
     {
@@ -352,6 +427,9 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
     public async Task Documentation_has_a_picture_of_the_page()
     {
         await using var page = await browser.Open(BusyCluster);
+        await page.ClickSteps("elect l2");
+        await page.Tab.EvaluateExpressionAsync("scrollTo(0, 0)");
+        await page.Tab.Mouse.MoveAsync(0, 0);
         var picture = await page.Tab.ScreenshotDataAsync();
         var file = Repository.PathOf("docs", "lab", "playground.png");
         if (Environment.GetEnvironmentVariable("AKKAPAXOS_REWRITE") == "1") await File.WriteAllBytesAsync(file, picture);

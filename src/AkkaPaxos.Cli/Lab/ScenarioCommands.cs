@@ -1,5 +1,6 @@
 using System.CommandLine;
 using AkkaPaxos.TestKit.Diagrams;
+using AkkaPaxos.TestKit.Playground;
 using AkkaPaxos.TestKit.Scenarios;
 
 namespace AkkaPaxos.Cli;
@@ -8,7 +9,7 @@ namespace AkkaPaxos.Cli;
 internal static class ScenarioCommands
 {
     public static Command Create(Terminal terminal) =>
-        new("scenario", "Runs or draws a scenario file: Paxos step by step.") { Run(terminal), Draw(terminal) };
+        new("scenario", "Runs, draws or exports a scenario file: Paxos step by step.") { Run(terminal), Draw(terminal), Export(terminal) };
 
     private static Command Run(Terminal terminal)
     {
@@ -45,6 +46,54 @@ internal static class ScenarioCommands
             Report(terminal, path, run.Problems.Where(p => !p.IsOutput));
         });
         return command;
+    }
+
+    private static Command Export(Terminal terminal)
+    {
+        var files = new Argument<string[]>("files") { Description = "Scenario files.", HelpName = "FILE", Arity = ArgumentArity.OneOrMore };
+        var output = CliOption.Text("--out", "FILE|DIR",
+            "The HTML file, or an existing directory for NAME.html. Default: the current directory.");
+        var load = new LoadOption();
+        var command = new Command("export", "Writes a scenario as one HTML file that plays by itself, offline.") { files, output, load };
+        command.SetAction(parsed =>
+        {
+            load.Load(parsed);
+            var paths = parsed.GetRequiredValue(files);
+            foreach (var (path, page) in paths.Zip(PagesOf(paths, parsed.GetValue(output)))) Export(terminal, path, page);
+        });
+        return command;
+    }
+
+    private static List<string> PagesOf(string[] scenarios, string? output)
+    {
+        if (scenarios.Contains("") || output is "") throw new CliException("a path is empty: name a file", 2);
+        var isFolder = output is null || Directory.Exists(output);
+        if (!isFolder && scenarios.Length > 1) throw new CliException($"--out: several files need an existing directory, not {output}", 2);
+        List<string> pages =
+            [.. scenarios.Select(s => isFolder ? Path.Combine(output ?? "", $"{Path.GetFileNameWithoutExtension(s)}.html") : output!)];
+        var taken = scenarios.Select(s => Path.GetFullPath(s)).ToHashSet();
+        return pages.Find(page => !taken.Add(Path.GetFullPath(page))) is not { } clash ? pages
+            : throw new CliException($"{clash} would overwrite a scenario or another page: export one file at a time, with --out FILE", 2);
+    }
+
+    // The title is the file's name, and the description its first comment.
+    private static void Export(Terminal terminal, string path, string page)
+    {
+        var file = ExploreCommand.Reading(path, () => LoadOption.ReadScenario(path));
+        var replay = ExploreCommand.Reading(path, () => Replay.Of(file));
+        var title = Path.GetFileNameWithoutExtension(path).Replace('-', ' ');
+        if (title is [var initial, .. var rest]) title = char.ToUpperInvariant(initial) + rest;
+        var comment = file.Parts.TakeWhile(part => part.Text.StartsWith('#')).Select(part => part.Text.TrimStart('#', ' '));
+        try
+        {
+            File.WriteAllText(page, ExportedPage.Of(replay, title, [string.Join(' ', comment)]));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException($"cannot write {page}; choose another path with --out: {e.Message}", 2);
+        }
+        terminal.Text.WriteLine(page);
+        Report(terminal, path, replay.Problems);
     }
 
     private static void Report(Terminal terminal, string path, IEnumerable<ScenarioProblem> problems)

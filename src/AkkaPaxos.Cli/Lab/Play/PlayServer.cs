@@ -13,7 +13,8 @@ namespace AkkaPaxos.Cli;
 /// <summary>
 /// Serves the playground on the loopback interface. The page holds the run as a scenario's text. <c>POST /run</c> plays a text and returns
 /// the moment after its last line, <c>POST /find</c> searches onward from it for a violation, and <c>POST /grade</c> grades its acceptor.
-/// The only state is the last run, which a longer text continues, or a recording, which is made whenever the page loads.
+/// <c>POST /export</c> returns the run as an <see cref="ExportedPage"/>. The only state is the last run, which a longer text continues, or
+/// a recording, which is made whenever the page loads.
 /// </summary>
 /// <remarks>
 /// A scenario may name classes to load, so other sites must not be able to post one. Requests with a foreign Host or Origin are rejected.
@@ -22,16 +23,12 @@ internal sealed class PlayServer : IAsyncDisposable
 {
     private const int MostBytes = 1 << 20;
 
-    private static readonly JsonSerializerOptions Json =
-        new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
     private static readonly Dictionary<string, string> ContentTypes = new()
     {
         [".html"] = "text/html",
         [".css"] = "text/css",
         [".js"] = "text/javascript",
     };
-
-    private static readonly HashSet<string> Resources = [.. typeof(PlayServer).Assembly.GetManifestResourceNames()];
 
     private readonly WebApplication _application;
     private readonly string? _start;
@@ -55,10 +52,18 @@ internal sealed class PlayServer : IAsyncDisposable
         _application.Run(Serve);
     }
 
+    /// <summary>The page's JSON format.</summary>
+    public static JsonSerializerOptions Json { get; } = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
+
+    /// <summary>The names of the embedded files.</summary>
+    public static IReadOnlySet<string> Resources { get; } = typeof(PlayServer).Assembly.GetManifestResourceNames().ToHashSet();
+
     /// <summary>Where the page is.</summary>
     public string Address { get; private set; } = "";
 
-    private sealed record Order(string Text, IReadOnlyList<string>? Task);
+    private sealed record Order(string Text, IReadOnlyList<string>? Task, string? Title, IReadOnlyList<string>? Paragraphs);
+
+    private sealed record Export(string Html);
 
     private sealed record Course(
         string Start, bool HasStart, bool IsRecording, IReadOnlyList<Beginning> Beginnings, IReadOnlyList<Lesson> Lessons);
@@ -133,7 +138,7 @@ internal sealed class PlayServer : IAsyncDisposable
                     Beginnings.All, _lessons);
             });
         }
-        else if (HttpMethods.IsPost(request.Method) && path is "/run" or "/find" or "/grade")
+        else if (HttpMethods.IsPost(request.Method) && path is "/run" or "/find" or "/grade" or "/export")
         {
             await InTurn(context, async () =>
             {
@@ -173,6 +178,11 @@ internal sealed class PlayServer : IAsyncDisposable
     private object Execute(string path, Order order, CancellationToken cancellationToken)
     {
         if (path == "/run") return _recording?.Play(order.Text) ?? _stage.Play(order.Text, order.Task);
+        if (path == "/export")
+        {
+            var replay = _recording is null ? Replay.Of(ScenarioFile.Parse("run", order.Text)) : Replay.Of(_recording);
+            return new Export(ExportedPage.Of(replay, order.Title ?? "Scenario", order.Paragraphs ?? []));
+        }
         var file = ScenarioFile.Parse("run", order.Text);
         var finding = path == "/find"
             ? ViolationSearch.Find(file, cancellationToken: cancellationToken)

@@ -3,7 +3,7 @@ import { colorOf } from './colors.js';
 import { $, actionButton, fill, make } from './dom.js';
 import { act, go, run } from './run.js';
 import { isComment } from './steps.js';
-import { collapsed } from './wording.js';
+import { collapsed, endsOf } from './wording.js';
 
 const heartbeatSwitch = () => run.moment.hands.find(hand => /^(show|hide) heartbeats$/.test(hand.line));
 const row = (title, ...controls) => make('div', [make('span', title), ...controls], { class: 'buttons' });
@@ -24,7 +24,7 @@ function clientControls({ name, hands, suggestion }) {
 }
 
 function messageRow({ message, color, delay }) {
-  const ends = make('span', `${message.from} → ${message.to} `, { class: 'ends' });
+  const ends = make('span', `${endsOf(message, run.moment.nodes)} `, { class: 'ends' });
   return make('li', [
     make('span', [ends, make('span', message.text, { class: color }), delay], { class: 'what' }), ...message.hands.map(actionButton),
   ], { 'data-message': message.id });
@@ -56,7 +56,7 @@ export function renderActions(moment, values) {
   fill($('messages'), collapsed(moment.messages).map(message => ({
     message, color: colorOf(message.text, values), delay: message.due === null ? '' : ` in ${Math.round(message.due - moment.now)} ms`,
   })), messageRow, ({ message, color, delay }) =>
-    [message.id, message.text, message.hands[0]?.line, message.hands.at(-1)?.text, color, delay].join());
+    [message.id, message.fromChild, message.text, message.hands[0]?.line, message.hands.at(-1)?.text, color, delay].join());
 }
 
 // Highlights a message both on the stage and in the list.

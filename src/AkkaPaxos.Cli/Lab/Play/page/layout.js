@@ -1,9 +1,21 @@
 // The geometry of the stage, in CSS pixels, so that text keeps its size on every screen. Each kind of role has a row, and the roles of one
 // node share a column.
 
-const cardHeight = 52, maxCardWidth = 128, minColumnWidth = 48, frameHeader = 26, samples = 40;
-const laneHeight = 26, arrowRoom = 10;
+const maxCardWidth = 128, minColumnWidth = 48, frameHeader = 24, samples = 40;
+const childHeight = 32, childGap = 7, minChildWidth = 44, maxChildWidth = 168;
+const laneHeight = 26;
 export const labelHeight = 24;
+
+// In a recording a node has only the roles that take part, so the first node does not give their order.
+const multiPaxosRows = ['client', 'replica', 'leader', 'scout', 'commander', 'confirmer', 'acceptor'];
+
+// From roomy to tight. `spared` is the number of lanes that each gap between rows gives up.
+const densities = [
+  { cardHeight: 52, arrowRoom: 10, spared: 0 },
+  { cardHeight: 38, arrowRoom: 8, spared: 0 },
+  { cardHeight: 38, arrowRoom: 8, spared: 1 },
+  { cardHeight: 34, arrowRoom: 4, spared: 1 },
+];
 
 const overlap = (a, b, gap = 0) =>
   Math.abs(a.x - b.x) < (a.width + b.width) / 2 + gap && Math.abs(a.y - b.y) < (a.height + b.height) / 2 + gap;
@@ -15,16 +27,26 @@ function laneCount(above, below, isLeaderless) {
   return below.kind === 'acceptor' ? 4 : 2;
 }
 
-/** Places a card for each role and a frame around each node that hosts roles. All boxes are given by their center and size. */
-export function layOut({ nodes, logs }, availableWidth) {
+/** Lines up a role's scouts and commanders below its card. If there are too many, the last card represents all that remain. */
+function placeChildren(cards, children, parent, room) {
+  const count = Math.min(children.length, Math.max(Math.floor(room / minChildWidth), 1));
+  const step = Math.min(room / count, maxChildWidth), y = parent.y + parent.height / 2 + childGap + childHeight / 2;
+  const boxes = Array.from({ length: count }, (_, i) =>
+    ({ x: parent.x + (i - (count - 1) / 2) * step, y, width: step - 3, height: childHeight, row: parent.row + .5 }));
+  children.forEach((child, i) => cards.set(child.name, boxes[Math.min(i, count - 1)]));
+}
+
+function layOutAt({ cardHeight, arrowRoom, spared }, { nodes, logs }, availableWidth) {
   const servers = nodes.filter(node => node.name !== node.roles[0].name);
   const roles = nodes.flatMap(node => node.roles.map(role => ({ node, role })));
-  const rows = [...new Set(roles.map(({ role }) => role.kind))].map(kind => roles.filter(({ role }) => role.kind === kind));
+  const kinds = roles.map(({ role }) => role.kind), first = kinds.includes('leader') ? multiPaxosRows : [];
+  const rows = [...new Set([...first, ...kinds])].map(kind => roles.filter(({ role }) => role.kind === kind)).filter(row => row.length > 0);
   const width = Math.max(availableWidth, minColumnWidth * Math.max(servers.length, ...rows.map(row => row.length)));
   const cards = new Map(), lanes = []; // lanes: the heights between rows at which labels are placed
   const isLeaderless = logs.length === 0 && roles.some(({ role }) => role.kind === 'replica' && role.state.length > 0);
   let top = 4, isInFrame = false;
-  const addLanes = count => {
+  const addLanes = wanted => {
+    const count = wanted - spared;
     for (let i = 0; i < count; i++) lanes.push(top + arrowRoom + (i + .5) * laneHeight);
     top += count * laneHeight + 2 * arrowRoom;
   };
@@ -38,16 +60,28 @@ export function layOut({ nodes, logs }, availableWidth) {
       const step = width / columns, cardWidth = Math.min(maxCardWidth, step - (step > 100 ? 16 : 10));
       cards.set(role.name,
         { x: (column + .5) * step, y: top + cardHeight / 2, width: cardWidth, height: cardHeight, row: index, kind: role.kind });
+      placeChildren(cards, role.children, cards.get(role.name), step - 8);
     });
     top += cardHeight;
+    // Leaders always have room for children, so that the rows stay in place when one starts.
+    if (row.some(({ role }) => role.kind === 'leader' || role.children.length > 0)) top += childGap + childHeight;
   });
   if (isLeaderless && rows.at(-1)[0].role.kind === 'replica') addLanes(laneCount(rows.at(-1)[0].role, null, isLeaderless));
   const frames = new Map(servers.map(node => {
     const own = node.roles.map(role => cards.get(role.name)), ys = own.map(card => card.y);
-    const [from, to] = [Math.min(...ys) - cardHeight / 2 - frameHeader, Math.max(...ys) + cardHeight / 2 + 8];
+    const [from, to] = [Math.min(...ys) - cardHeight / 2 - frameHeader, Math.max(...ys) + cardHeight / 2 + 6];
     return [node.name, { x: own[0].x, y: (from + to) / 2, width: width / servers.length - 6, height: to - from }];
   }));
-  return { cards, frames, lanes, width, height: top + 14, routes: new Map() };
+  return { cards, frames, lanes, width, height: top + 8, routes: new Map() };
+}
+
+/**
+ * Places a card for each role and child, and a frame around each node that hosts roles. All boxes are given by their center and size. The
+ * layout is the roomiest that fits the height, or else the tightest.
+ */
+export function layOut(moment, width, height) {
+  const layouts = densities.map(density => layOutAt(density, moment, width));
+  return layouts.find(layout => layout.height <= height) ?? layouts.at(-1);
 }
 
 function curve(from, to, bend) {
@@ -65,12 +99,13 @@ const loop = ({ x, y, height }) => Array.from({ length: 13 }, (_, i) =>
 
 // An arrow within a row arcs through the lanes below it, or above it if it has none. Each direction has half of them; long arcs are deeper.
 function bends(layout, from, to) {
-  if (from.row !== to.row) return [16, 70, -70, 120, -120, 170, -170];
+  if (from.row !== to.row) return [16, 70, -70, 120, -120, 170, -170, 220, -220];
   const cards = [...layout.cards.values()], next = cards.find(card => card.row === from.row + 1), direction = Math.sign(to.x - from.x);
   const below = layout.lanes.filter(y => y > from.y && y < (next?.y ?? Infinity)).length, half = below / 2 || 1;
   const skipped = cards.filter(card => card.row === from.row && (card.x - from.x) * (card.x - to.x) < 0).length;
-  const lane = Math.min(skipped, half - 1) + (direction < 0 ? half : 0);
-  return [(below > 0 ? 2 : -2) * direction * (cardHeight / 2 + arrowRoom + (lane + .5) * laneHeight)];
+  const lane = Math.max(Math.min(skipped, half - 1), 0) + (direction < 0 ? Math.floor(half) : 0);
+  const firstLane = below > 0 ? layout.lanes.find(y => y > from.y) - from.y : from.height / 2 + laneHeight;
+  return [(below > 0 ? 2 : -2) * direction * (firstLane + lane * laneHeight)];
 }
 
 /** The points of an arrow between two roles. It avoids other cards, and bends so that it does not cover the opposite arrow. */

@@ -6,11 +6,12 @@ import { enqueue, load, run, start } from './run.js';
 import { search } from './search.js';
 import { download } from './sharing.js';
 
-/** Shows a title and paragraphs without a task, as for free play. */
-export function renderDescription(title, paragraphs) {
+/** Shows a title and paragraphs without a task, as for free play. An exported run has those, but not the instruction. */
+export function renderDescription(title, paragraphs, instruction) {
   document.title = `${title} · Paxos playground`;
   $('title').textContent = title;
-  $('text').replaceChildren(...paragraphs.map(paragraph => make('p', paragraph)));
+  $('text').replaceChildren(...paragraphs.map(paragraph => make('p', paragraph)),
+    ...instruction ? [make('p', instruction, { class: 'instruction' })] : []);
   $('part').textContent = $('task').textContent = '';
   $('help').hidden = $('exercise').hidden = $('next').hidden = true;
 }

@@ -3,6 +3,8 @@ import { colorOf } from './colors.js';
 import { $, fill, make } from './dom.js';
 
 const minSlots = 4, maxSlots = 50;
+const rowHeight = 40, heightOfRest = 570; // in pixels: of a row with two lines, and of the page above the rows
+let shownLast = 0;
 
 function cell(entry, values) {
   if (!entry) return make('td');
@@ -13,13 +15,15 @@ function cell(entry, values) {
 
 export function renderLogs(moment, values) {
   $('logs').hidden = moment.logs.length === 0;
+  if (moment.logs.length === 0) return;
   const chosen = [...new Set(moment.chosen.map(one => one.slot))].map(slot => ({
     slot, state: 'chosen', value: [...new Set(moment.chosen.filter(one => one.slot === slot).map(one => one.value))].join(' ≠ '),
   }));
-  const rows = moment.logs.length === 0 ? [] : [
+  const rows = [
     ...moment.logs.map(({ node, entries }) => ({ name: node, isDown: !moment.nodes.find(one => one.name === node).isUp, entries })),
     { name: 'Quorum', entries: chosen },
   ];
+  $('logs').classList.toggle('compact', heightOfRest + rows.length * rowHeight > document.documentElement.clientHeight);
   const last = rows.flatMap(row => row.entries).reduce((max, entry) => Math.max(max, entry.slot), minSlots);
   const slots = Array.from({ length: Math.min(last, maxSlots) }, (_, i) => Math.max(last - maxSlots, 0) + i + 1);
   fill($('slots'), ['Slot', ...slots], slot => make('th', `${slot}`, { scope: 'col' }));
@@ -27,4 +31,6 @@ export function renderLogs(moment, values) {
     make('th', isDown ? [name, make('small', 'crashed')] : name, { scope: 'row' }),
     ...slots.map(slot => cell(entries.find(entry => entry.slot === slot), values)),
   ], { 'data-log': name }));
+  if (last !== shownLast) $('logs').scrollLeft = $('logs').scrollWidth; // to the newest slot
+  shownLast = last;
 }

@@ -7,7 +7,7 @@ import { renderInvariants, renderOutcome } from './invariants.js';
 import { renderChecklist, renderDescription, renderLesson } from './lesson.js';
 import { unpack } from './links.js';
 import { renderLogs } from './logs.js';
-import { renderPlayer, stop } from './player.js';
+import { play, renderPlayer, stop } from './player.js';
 import { renderRoles } from './roles.js';
 import { enqueue, events, load, run, start } from './run.js';
 import { resetSearch } from './search.js';
@@ -27,10 +27,10 @@ function render({ command, isNew }) {
   const { moment, lines } = run, values = proposedValues(lines);
   showView('playground');
   keepingFocus(() => {
-    drawStage(moment, values, command);
     renderOutcome(moment, values);
     renderLogs(moment, values);
     renderInvariants(moment, lines);
+    drawStage(moment, values, command); // after those, because it takes the height that they leave
     renderActions(moment, values);
     renderRoles(moment, command !== undefined);
     renderSteps(run, start());
@@ -57,8 +57,14 @@ function askToRun(text, address) {
 async function open() {
   const address = location.hash, mayRun = isTrusted(), link = new URLSearchParams(address.slice(1));
   const lesson = course.lessons.find(one => one.number === +link.get('lesson')) ?? null;
+  if (course.exported) {
+    renderDescription(course.exported.title, course.exported.paragraphs);
+    $('speed').selectedIndex = 0;
+    await load(course.start, 0);
+    return void play({ showsStart: true });
+  }
   if (course.isRecording) {
-    renderDescription('Recording', [course.start.split('\n')[0].slice(2), 'Press Play, or step through the events.']);
+    renderDescription('Recording', [course.start.split('\n')[0].slice(2)], 'Press Play, or step through the events.');
     return load(course.start, 0);
   }
   const shared = link.has('run') ? await unpack(link.get('run')) : null;
@@ -67,7 +73,7 @@ async function open() {
     ?? course.beginnings.findLast(one => (shared ?? course.start).startsWith(one.text));
   if (!lesson && !shared && !link.has('play') && (link.has('home') || !course.hasStart)) return openHome();
   if (lesson) renderLesson(lesson, course.lessons[course.lessons.indexOf(lesson) + 1]);
-  else renderDescription(beginning?.title ?? 'Scenario', beginning?.summary ? [beginning.summary, freePlay] : [freePlay]);
+  else renderDescription(beginning?.title ?? 'Scenario', beginning?.summary ? [beginning.summary] : [], freePlay);
   if (shared) return load(shared, +link.get('at') || undefined, lesson);
   if (lesson || link.has('play')) return load(lesson?.start ?? beginning?.text ?? course.start, undefined, lesson);
   // A scenario opens at its first command, unless all it does is elect the first leader.
@@ -83,6 +89,7 @@ function navigate() {
     course ??= await request('course');
     course.lessons.sort((a, b) => a.place - b.place).forEach((lesson, index) => { lesson.position = index + 1; });
     document.body.classList.toggle('recorded', course.isRecording);
+    document.body.classList.toggle('exported', 'exported' in course);
     await open().catch(error => {
       if (!course.isRecording) openHome();
       throw error;
@@ -99,5 +106,10 @@ $('accept').addEventListener('click', () => {
   navigate();
 });
 addEventListener('hashchange', navigate);
-addEventListener('resize', () => { if (!$('playground').hidden) drawStage(run.moment, proposedValues(run.lines)); });
+addEventListener('resize', () => {
+  if ($('playground').hidden) return;
+  const values = proposedValues(run.lines);
+  renderLogs(run.moment, values);
+  drawStage(run.moment, values);
+});
 navigate();

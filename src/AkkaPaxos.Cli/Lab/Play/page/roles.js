@@ -11,14 +11,18 @@ const buttons = hands => make('div', hands.map(actionButton), { class: 'buttons'
 const items = value => !value.startsWith('[') ? value
   : value === '[]' ? 'none' : value.slice(1, -1).split('; ').map(item => make('span', item, { class: 'chip' }));
 
+const list = state =>
+  make('dl', state.flatMap(v => [make('dt', v.name), make('dd', items(v.value), { class: v.isChanged ? 'changed' : '' })]));
+
 function card(node) {
   const title = (name, note) => make('h3', [`${name} `, make('span', note)]);
   return make('article', [
     ...node.roles.length > 1 ? [title(node.name, node.isUp ? 'node' : 'node, crashed')] : [],
     ...node.roles.flatMap(role => [
       title(role.name, node.isUp ? role.kind : `${role.kind}, crashed`),
-      make('dl', role.state.flatMap(v => [make('dt', v.name), make('dd', items(v.value), { class: v.isChanged ? 'changed' : '' })])),
+      list(role.state),
       buttons(role.hands.filter(hand => !/^(propose|ask|elect) /.test(hand.line))),
+      ...role.children.filter(child => !child.outcome).flatMap(child => [title(child.kind, `of ${role.name}`), list(child.state)]),
     ]),
     buttons(node.hands),
   ]);

@@ -1,7 +1,8 @@
-// Exports the run: as a link, to the clipboard, or as a file.
+// Exports the run: as a link, to the clipboard, as a scenario file, or as a page that plays by itself.
 import { $, make, say } from './dom.js';
 import { pack } from './links.js';
-import { run, textUpTo } from './run.js';
+import { enqueue, run, textUpTo } from './run.js';
+import { request } from './server.js';
 
 const trusted = 'trusted';
 let address = location.hash, timer = null;
@@ -41,3 +42,8 @@ const copy = (text, what) => navigator.clipboard.writeText(text)
 $('link').addEventListener('click', () => updateAddress().then(() => copy(location.href, 'The link')));
 $('copy').addEventListener('click', () => copy(run.moment.file, 'The scenario'));
 $('save').addEventListener('click', () => download('run.scenario', run.moment.file));
+$('export').addEventListener('click', () => enqueue(async () => {
+  const title = run.lesson?.title ?? $('title').textContent;
+  const paragraphs = run.lesson ? [run.lesson.summary] : [...$('text').querySelectorAll(':not(.instruction)')].map(p => p.textContent);
+  download('run.html', (await request('export', { text: textUpTo(run.lines.length), title, paragraphs })).html);
+}));

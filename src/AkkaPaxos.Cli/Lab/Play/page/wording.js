@@ -11,4 +11,11 @@ export function collapsed(messages) {
   return [...groups.values()].map(message => message.count > 1 ? { ...message, text: `${message.count}× ${message.text}` } : message);
 }
 
+/** The sender and receiver of a message, as in "l1's scout → a2". */
+export function endsOf({ from, fromChild, to, toChild }, nodes) {
+  const children = () => nodes.flatMap(node => node.roles.flatMap(role => role.children));
+  const end = (role, name) => name ? `${role}'s ${children().find(child => child.name === name).kind}` : role;
+  return `${end(from, fromChild)} → ${end(to, toChild)}`;
+}
+
 export const valueOf = ({ name, value }) => name === 'phase' && value === 'Resting' ? 'Backing off' : value;
