@@ -37,6 +37,15 @@ public sealed class DocumentationTests
         Assert.True(problems.Length == 0, $"{problems}\nif this is what should happen now: AKKAPAXOS_REWRITE=1 scripts/test");
     }
 
+    /// <summary>scripts/docs exports the runs that the manual links to.</summary>
+    [Fact]
+    public void Every_classic_run_is_linked_from_the_playground_page()
+    {
+        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(Page)!, "playground.md"));
+
+        Assert.All(ScenarioTests.Files(), (string file) => Assert.Contains($"/{file.Replace('\\', '/')})", page));
+    }
+
     [Fact]
     public void Every_word_of_the_language_is_on_the_page()
     {
