@@ -49,7 +49,7 @@ internal static class ExploreCommand
             if (budget is not null && parsed.GetValue(widen)) throw new CliException($"--widen chooses the budgets; omit {budget.Name}", 2);
             int? maxDepth = parsed.GetValue(depth) is { } deviations ? Checked(depth, deviations, 100) : null;
             if (budget is not null && maxDepth is not null) throw new CliException($"--depth limits all faults; omit {budget.Name}", 2);
-            var scenario = Reading(path, () => LoadOption.ReadScenario(path));
+            var scenario = Reading(path, () => ScenarioLoader.Read(path));
             var (draft, limits) = (new ScenarioDraft(scenario), new SearchLimits { Time = limit, Depth = maxDepth });
             if (parsed.GetValue(widen) || maxDepth is not null || (budget is null && Reading(path, () => ChoosesBounds(draft))))
             {

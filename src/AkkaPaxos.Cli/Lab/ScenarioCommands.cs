@@ -79,7 +79,7 @@ internal static class ScenarioCommands
     // The title is the file's name, and the description its first comment.
     private static void Export(Terminal terminal, string path, string page)
     {
-        var file = ExploreCommand.Reading(path, () => LoadOption.ReadScenario(path));
+        var file = ExploreCommand.Reading(path, () => ScenarioLoader.Read(path));
         var replay = ExploreCommand.Reading(path, () => Replay.Of(file));
         var title = Path.GetFileNameWithoutExtension(path).Replace('-', ' ');
         if (title is [var initial, .. var rest]) title = char.ToUpperInvariant(initial) + rest;
@@ -105,5 +105,5 @@ internal static class ScenarioCommands
 
     private static Argument<string> FileArgument() => new("file") { Description = "A scenario file.", HelpName = "FILE" };
 
-    private static ScenarioRun Of(string path) => ExploreCommand.Reading(path, () => ScenarioRun.Of(LoadOption.ReadScenario(path)));
+    private static ScenarioRun Of(string path) => ExploreCommand.Reading(path, () => ScenarioRun.Of(ScenarioLoader.Read(path)));
 }

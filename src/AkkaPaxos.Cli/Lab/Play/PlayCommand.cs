@@ -119,7 +119,7 @@ internal static class PlayCommand
     {
         try
         {
-            var file = LoadOption.ReadScenario(path);
+            var file = ScenarioLoader.Read(path);
             var text = ScenarioText.WithFullPaths(File.ReadAllText(path), file.Name);
             new Stage().Play(text);
             return text;
