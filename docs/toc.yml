@@ -37,6 +37,7 @@
     - { name: Writing lessons, href: lab/lessons.md }
     - { name: Testing the protocol, href: lab/testing.md }
     - { name: Scenarios, href: lab/scenarios.md }
+    - { name: Scenario tests, href: lab/scenario-tests.md }
     - { name: Simulation, href: lab/simulation.md }
     - { name: Linearizability checker, href: lab/linearizability.md }
     - { name: Experiments, href: lab/experiments.md }

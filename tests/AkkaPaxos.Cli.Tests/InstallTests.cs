@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>
-/// Does what the packages' readmes say, in a folder outside the checkout, with the packages of <c>scripts/pack</c> and an empty cache.
+/// Does what README.md and the packages' readmes say, in a folder outside the checkout, with an empty package cache.
 /// </summary>
 [Trait("Circle", "outer")]
 public sealed class InstallTests : IDisposable
@@ -14,6 +14,32 @@ public sealed class InstallTests : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => TestLogs.KeepAndDelete(_folder);
+
+    [Fact]
+    public async Task The_front_page_launches_a_cluster_and_shows_a_scout_and_a_commander()
+    {
+        var lines = FrontPageCommands("Launch a cluster");
+        await WhileRunning([.. lines[0], "--directory", _folder], "transport: ", async stack =>
+        {
+            Assert.Equal("transport: Akka remoting; journal: Akka.Persistence.Sql on SQLite", stack);
+            Assert.Matches(@"(?s)OK\n.*Scout.*Prepare\(.*Adopted\(.*Commander.*Accept\(", await RunAll(lines[1..]));
+        });
+    }
+
+    [Fact]
+    public async Task The_front_page_runs_scenario_tests_and_a_new_role()
+    {
+        Assert.Contains("Passed:     4", await RunAll(FrontPageCommands("Test with scenarios")));
+        Assert.Contains("Milestone(2, 1)", await RunAll(FrontPageCommands("Extend it with a role"))); // installs a second time
+        var version = (await Run(".dotnet/tools/akkapaxos", "--version")).Trim();
+        Assert.Contains($"Version=\"{version}\"", await File.ReadAllTextAsync(Path.Combine(_folder, "MyTests/MyTests.csproj")));
+
+        await RunAll([[Repository.PathOf("scripts/install"), "--remove"]]);
+
+        Assert.False(File.Exists(Path.Combine(_folder, ".dotnet/tools/akkapaxos")));
+        Assert.DoesNotContain("akkapaxos [", await Run("dotnet", "nuget", "list", "source"));
+        Assert.DoesNotContain("AkkaPaxos.Templates", await Run("dotnet", "new", "uninstall"));
+    }
 
     [Fact]
     public async Task What_the_readmes_say_works()
@@ -77,14 +103,14 @@ public sealed class InstallTests : IDisposable
         Assert.Contains("MyIdea, 3 nodes, seeds 1 to 20: no violation", check);
         Assert.Matches(@"mutant announces-too-early, .+ violates X1", check);
         Assert.Contains("Milestone(2, 1)", await Run(InProject(Line("akkapaxos experiment MyIdea.conf --draw"))));
-        await WhileRunning([.. Line("akkapaxos experiment MyIdea.conf --play"), "--port", "0"], "http://", async line =>
+        await WhileRunning(InProject([.. Line("akkapaxos experiment MyIdea.conf --play"), "--port", "0"]), "http://", async line =>
         {
             using var http = new HttpClient { BaseAddress = new Uri(line.Split(' ')[0]) };
             var text = await File.ReadAllTextAsync(Path.Combine(_folder, "MyIdea/MyIdea.scenario"));
             using var answer = await http.PostAsJsonAsync("run", new { text });
             Assert.Contains("Milestone(2, 1)", await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
         });
-        await WhileRunning(Line("akkapaxos experiment MyIdea.conf --cluster"), "export ", async line =>
+        await WhileRunning(InProject(Line("akkapaxos experiment MyIdea.conf --cluster")), "export ", async line =>
         {
             Assert.Equal("OK\n", await Run(InProject([.. Line("akkapaxos put"), "--endpoints", line.Split('=')[1]])));
             var log = Path.Combine(_folder, "MyIdea/.run/node1/node.log");
@@ -105,10 +131,29 @@ public sealed class InstallTests : IDisposable
     /// <summary>A command line that runs in the experiment's directory, with the installed tool on the path.</summary>
     private static string[] InProject(string[] line) => ["/bin/sh", "-c", "PATH=$PWD/tools:$PATH; cd MyIdea && exec \"$@\"", "sh", .. line];
 
-    /// <summary>Starts a command in the experiment's directory, and passes its line that begins with a text to the test.</summary>
-    private async Task WhileRunning(string[] command, string start, Func<string, Task> test)
+    /// <summary>The commands in a section of README.md. The user's folder takes the place of the checkout's parent.</summary>
+    private string[][] FrontPageCommands(string heading)
     {
-        var line = InProject(command);
+        var block = File.ReadAllText(Repository.PathOf("README.md")).Split($"## {heading}\n")[1].Split("```sh\n")[1].Split("\n```")[0];
+        return [.. block.Split('\n').Select(line => line.Split('#')[0].Trim().Split(' ').Select(Locate).ToArray())];
+
+        string Locate(string word) => word.StartsWith("../", StringComparison.Ordinal) ? Path.Combine(_folder, word[3..])
+            : word.Contains('/') ? Repository.PathOf(word) : word;
+    }
+
+    /// <summary>Runs commands in turn. The checkout's scripts keep its package cache, because they build it.</summary>
+    private async Task<string> RunAll(string[][] lines)
+    {
+        var cache = (await RunWith([], ["dotnet", "nuget", "locals", "global-packages", "--list"])).Split(": ")[^1].Trim();
+        var output = "";
+        foreach (var line in lines)
+            output += await (line[0] == "dotnet" ? Run(line) : RunWith([("NUGET_PACKAGES", cache), ("DOTNET_CLI_HOME", _folder)], line));
+        return output;
+    }
+
+    /// <summary>Starts a command, and passes its line that begins with a text to the test.</summary>
+    private async Task WhileRunning(string[] line, string start, Func<string, Task> test)
+    {
         using var process = Process.Start(
             new ProcessStartInfo(line[0], line[1..]) { WorkingDirectory = _folder, RedirectStandardOutput = true })!;
         try
@@ -117,7 +162,7 @@ public sealed class InstallTests : IDisposable
             string? printed;
             do printed = await process.StandardOutput.ReadLineAsync(deadline.Token);
             while (printed?.StartsWith(start, StringComparison.Ordinal) == false);
-            Assert.True(printed is not null, $"{string.Join(' ', command)} exited");
+            Assert.True(printed is not null, $"{string.Join(' ', line)} exited");
             await test(printed);
         }
         finally

@@ -116,6 +116,16 @@ public sealed class CodeBlockTests
         AssertCompiles(Blocks(Tutorial));
     }
 
+    // AkkaPaxos.Scenarios runs the template's tests.
+    [Fact]
+    public void The_scenario_tests_are_those_of_the_template()
+    {
+        Assert.Equal([Template("ScriptTests.cs"), Template("TakeoverTests.cs")], Blocks("docs/lab/scenario-tests.md"));
+        Assert.Contains(Template("TakeoverTests.cs"), Blocks("README.md"));
+
+        static string Template(string file) => File.ReadAllText(Repository.PathOf("src/AkkaPaxos.Templates/templates/scenarios", file));
+    }
+
     // The solution compiles the sample.
     [Fact]
     public void The_guide_to_messages_builds_the_Market_sample() => Assert.Equal(
