@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Akka.Persistence;
 using Akka.TestKit;
 using AkkaPaxos.Consensus;
@@ -38,7 +39,7 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
     /// <exception cref="ArgumentOutOfRangeException">The node count is below 1.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "The first parameter tells the two constructors apart.")]
     protected RoleTestBase(int nodes, string hocon = "", bool virtualTime = false)
-        : base(Config(hocon, virtualTime), "test")
+        : base(CreateSystem(Config(hocon, virtualTime)))
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
         Settings = new ProtocolSettings(Defaults.GetConfig("akkapaxos"));
@@ -70,6 +71,23 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
                 """)
             .WithFallback(Defaults)
             .WithFallback(DefaultConfig);
+    }
+
+    // Unless a system's configuration has exactly TestKit's defaults, each new probe rebuilds it with one more fallback, which slows every
+    // later lookup. So the system keeps the default timeouts, and TestKit gets ours through its extension.
+    private static ActorSystem CreateSystem(Config config)
+    {
+        var timeouts = ConfigurationFactory.ParseString(string.Concat(
+            from key in (string[])["akka.test.default-timeout", "akka.test.single-expect-default"]
+            select $"{key} = {DefaultConfig.GetString(key)}\n"));
+        var system = ActorSystem.Create("test", new Config(new HoconRoot(timeouts.WithFallback(config).Root)));
+        system.RegisterExtension(new FixedSettings(new TestKitSettings(config)));
+        return system;
+    }
+
+    private sealed class FixedSettings(TestKitSettings settings) : ExtensionIdProvider<TestKitSettings>
+    {
+        public override TestKitSettings CreateExtension(ExtendedActorSystem system) => settings;
     }
 
     /// <summary>The role context of node <paramref name="self"/>.</summary>

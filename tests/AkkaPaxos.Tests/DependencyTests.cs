@@ -62,10 +62,10 @@ public class DependencyTests
 
     private static IEnumerable<(string Folder, IType Type, IType Target)> Uses =>
         from type in Library.Types
-        from dependency in type.Dependencies
         let folder = FolderOf(type)
         where folder is not null
-        select (folder, type, dependency.Target);
+        from target in type.Dependencies.Select(dependency => dependency.Target).DistinctBy(target => target.FullName)
+        select (folder, type, target);
 
     [Fact]
     public void No_folder_uses_one_that_it_has_no_arrow_to() => Assert.Empty(
