@@ -70,6 +70,8 @@ public sealed class InstallTests : IDisposable
     {
         var packages = await Packages();
         await Run("dotnet", "new", "install", Assert.Single(Directory.GetFiles(packages, "AkkaPaxos.Templates.*.nupkg")));
+        await File.WriteAllTextAsync(Path.Combine(_folder, "Directory.Packages.props"),
+            "<Project><PropertyGroup><ManagePackageVersionsCentrally>true</ManagePackageVersionsCentrally></PropertyGroup></Project>");
         await Run("dotnet", "new", "akkapaxos-service", "--output", "Shop.Orders");
         await Run("dotnet", "new", "akkapaxos-tests", "--output", "Shop.Orders.Tests");
         await Run("dotnet", "build", "Shop.Orders", "-o", "built");

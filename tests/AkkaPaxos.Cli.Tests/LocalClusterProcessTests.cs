@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace AkkaPaxos.Cli.Tests;
 
@@ -91,6 +93,7 @@ public sealed class LocalClusterProcessTests : IDisposable
             var all = string.Join(',', ports[3..].Select(port => $"127.0.0.1:{port}"));
             await Eventually.Holds(async () => await Programs.Run(_folder, trace, ("AKKAPAXOS__GATEWAY__PORT", $"{ports[3]}"))
                 == await Programs.Run(_folder, [.. trace, "--endpoints", all]));
+            await AssertLivePlaygroundHasAllAcceptors(ports[3], ids);
             var (code, refusal) = await Programs.Run(_folder, line);
             Assert.Equal(1, code);
             Assert.Contains("a cluster is still running", refusal);
@@ -99,6 +102,25 @@ public sealed class LocalClusterProcessTests : IDisposable
         {
             command.Kill(entireProcessTree: true);
             await command.WaitForExitAsync();
+        }
+    }
+
+    private static async Task AssertLivePlaygroundHasAllAcceptors(int localPort, int[] ids)
+    {
+        string[] line = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "play", "--live", "--port", "0"];
+        var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardOutput = true };
+        start.Environment["AKKAPAXOS__GATEWAY__PORT"] = $"{localPort}";
+        using var play = Process.Start(start)!;
+        try
+        {
+            var address = (await play.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Split(' ')[0];
+            using var http = new HttpClient { BaseAddress = new(address) };
+            await Eventually.Holds(async () => $"{JsonNode.Parse(await http.GetStringAsync("course"))!["start"]}" is var run
+                && ids.All(id => Regex.IsMatch(run, $@"\ba{id} .*-> .*Accepted")));
+        }
+        finally
+        {
+            play.Kill();
         }
     }
 

@@ -166,6 +166,18 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
     }
 
     [FactWithBrowser]
+    public async Task Crashed_node_restarts_on_a_click_between_its_roles()
+    {
+        await using var page = await browser.Open(PlaygroundPage.LinkTo(Beginnings.MultiPaxos(3) + "crash n2\n"));
+        await page.WaitFor("[data-node=n2].down");
+        var frame = await (await page.Tab.QuerySelectorAsync("[data-node=n2] .frame")).BoundingBoxAsync();
+
+        await page.Tab.Mouse.ClickAsync(frame.X + frame.Width - 10, frame.Y + 10);
+
+        await page.WaitFor("[data-node=n2]:not(.down)");
+    }
+
+    [FactWithBrowser]
     public async Task Heartbeats_are_delivered_and_hidden_until_the_switch_shows_them()
     {
         await using var page = await browser.Open(MultiPaxos);

@@ -29,7 +29,7 @@ internal sealed class LatestElection(IReadOnlyList<ElectionReport> reports, IRea
                     silent.Add($"{endpoint}: {await WhyUnknownRoute(endpoints.Only([endpoint]), cancel)}");
                 else silent.Add($"{endpoint}: {failure}");
         return reports.Count > 0 ? new([.. reports.DistinctBy(report => report.Node)], silent)
-            : throw new CliException($"no node reports its elections: {string.Join("; ", silent)}");
+            : throw TraceCommand.NoAnswer("no node reports its elections", silent);
     }
 
     // Every release serves /status.

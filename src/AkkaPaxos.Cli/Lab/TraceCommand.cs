@@ -36,8 +36,7 @@ internal static class TraceCommand
             if (isElection && range is not null) throw new CliException("--election and --slots cannot be combined", 2);
             if (!isElection && given.Group is not null)
                 throw new CliException("--group needs --election: slots are traced only in the store's group", 2);
-            using var peers = endpointOptions.AreDefault(parsed) && await PeerUrls(given, cancel) is [_, ..] urls
-                ? endpointOptions.Open(parsed, string.Join(',', urls)) : null;
+            using var peers = await OpenPeers(endpointOptions, parsed, given, cancel);
             Endpoints[] nodes = peers is null ? [given] : [given, peers];
             if (isElection)
             {
@@ -59,10 +58,17 @@ internal static class TraceCommand
         static string Lacks(IEnumerable<string> silent) => $"the diagram lacks the messages of these nodes: {string.Join("; ", silent)}";
     }
 
-    /// <summary>The client URLs that the other members of the first endpoint's group advertise.</summary>
-    private static async Task<List<string>> PeerUrls(Endpoints endpoints, CancellationToken cancel) =>
-        (await endpoints.Status(cancel))[0].Answer is { } node
-            ? [.. node.Peers.Where(peer => peer.Node != node.Node).Select(peer => peer.ClientUrl).OfType<string>()] : [];
+    /// <summary>Opens the client URLs that the local node's peers advertise; null if the user has listed the endpoints.</summary>
+    public static async Task<Endpoints?> OpenPeers(EndpointOptions options, ParseResult parsed, Endpoints local, CancellationToken cancel)
+    {
+        if (!options.AreDefault(parsed) || (await local.Status(cancel))[0].Answer is not { } node) return null;
+        var urls = node.Peers.Where(peer => peer.Node != node.Node).Select(peer => peer.ClientUrl).OfType<string>().ToList();
+        return urls.Count == 0 ? null : options.Open(parsed, string.Join(',', urls));
+    }
+
+    /// <summary>The error if no endpoint has answered.</summary>
+    public static CliException NoAnswer(string problem, IEnumerable<string> failures) =>
+        new($"{problem}: {string.Join("; ", failures)}; list the running nodes in --endpoints");
 
     /// <summary>The option <c>--format</c> of the commands that draw.</summary>
     public static Option<DiagramFormat> Format() => new("--format")
@@ -80,19 +86,20 @@ internal static class TraceCommand
 
     /// <summary>Records the latest slots on the playground's stage, as the nodes remember them.</summary>
     /// <inheritdoc cref="Draw"/>
-    public static async Task<Recording> Record(Endpoints endpoints, int slots, CancellationToken cancel)
+    public static async Task<Recording> Record(Endpoints endpoints, Endpoints? peers, int slots, CancellationToken cancel)
     {
         var (from, last) = await LatestSlots(endpoints, slots, cancel);
-        var (diagram, silent) = await Diagram([endpoints], from, last, cancel);
+        var (diagram, silent) = await Diagram(peers is null ? [endpoints] : [endpoints, peers], from, last, cancel);
+        var nodes = string.Join(", ", endpoints.All) + (peers is null ? "" : " and its peers");
         var missing = silent.Count == 0 ? "" : $", without messages from these nodes: {string.Join("; ", silent)}";
-        return new Recording($"Slots {from} to {last} of {string.Join(", ", endpoints.All)}{missing}", diagram);
+        return new Recording($"Slots {from} to {last} of {nodes}{missing}", diagram);
     }
 
     private static async Task<(long From, long To)> LatestSlots(Endpoints endpoints, int count, CancellationToken cancel)
     {
         var answers = await endpoints.Status(cancel);
         if (answers.All(a => a.Answer is null))
-            throw new CliException($"no node is reachable: {string.Join("; ", answers.Select(a => $"{a.Endpoint}: {a.Failure}"))}");
+            throw NoAnswer("no node is reachable", answers.Select(a => $"{a.Endpoint}: {a.Failure}"));
         var last = Math.Max(1, answers.Max(a => a.Answer?.SlotOut ?? 0) - 1);
         return (Math.Max(1, last - count + 1), last);
     }
@@ -103,7 +110,7 @@ internal static class TraceCommand
         var answers = (await Task.WhenAll(nodes.Select(n => n.GetAll<TraceReport>($"/trace?from={from}&to={to}", cancel))))
             .SelectMany(some => some).ToList();
         var silent = answers.Where(a => a.Answer is null).Select(a => $"{a.Endpoint}: {a.Failure}").ToList();
-        if (silent.Count == answers.Count) throw new CliException($"no node is reachable: {string.Join("; ", silent)}");
+        if (silent.Count == answers.Count) throw NoAnswer("no node is reachable", silent);
         // The events of one node come in their order; events of different nodes are ordered by the nodes' clocks.
         var events = answers.Select(a => a.Answer).OfType<TraceReport>().DistinctBy(report => report.Node)
             .SelectMany(report => report.Events).OrderBy(e => e.At).ToList();

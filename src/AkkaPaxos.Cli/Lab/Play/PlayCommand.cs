@@ -81,10 +81,11 @@ internal static class PlayCommand
             var start = path is not null ? Read(path) : nodes is { } n ? Beginnings.MultiPaxos(n)
                 : parsed.GetValue(synod) ? Beginnings.Synod("synod") : null;
             using var endpoints = isLive ? endpointOptions.Open(parsed) : null;
+            using var peers = endpoints is null ? null : await TraceCommand.OpenPeers(endpointOptions, parsed, endpoints, cancel);
             var simulated = run is null ? null : Record(run);
             Func<CancellationToken, Task<Recording>>? record =
                 simulated is not null ? _ => Task.FromResult(simulated)
-                : endpoints is not null ? loading => TraceCommand.Record(endpoints, LiveSlots, loading) : null;
+                : endpoints is not null ? loading => TraceCommand.Record(endpoints, peers, LiveSlots, loading) : null;
             if (record is not null) await record(cancel); // what is wrong with it is said here
             await using var server = await PlayServer.Start(parsed.GetValue(port), start, record, course.Lessons);
             terminal.Text.WriteLine($"{server.Address} (press Ctrl-C to stop)");

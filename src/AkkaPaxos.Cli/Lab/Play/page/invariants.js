@@ -2,6 +2,9 @@
 import { colorOf } from './colors.js';
 import { $, fill, make } from './dom.js';
 
+// An exported run has more steps than its file has lines.
+const stepName = line => document.body.classList.contains('exported') ? 'A step' : `Line ${line.number}`;
+
 export function renderInvariants(moment, lines) {
   $('safety').hidden = moment.invariants.length === 0;
   const lamps = moment.invariants.map(({ name, rule, problem }) => ({ name, rule, isViolated: problem !== null }));
@@ -14,7 +17,7 @@ export function renderInvariants(moment, lines) {
     ({ rule: rule || name, problem, steps: numbers.map(number => `“${lines[number - 1].trim()}”`).join(' and then ') }));
   fill($('broken'), [
     ...violations.map(({ rule, problem, steps }) => [`Violated: ${rule}`, problem, steps && `Caused by ${steps}.`]),
-    ...moment.lines.filter(line => line.problem).map(line => [`Line ${line.number} failed: ${line.text}`, line.problem, '']),
+    ...moment.lines.filter(line => line.problem).map(line => [`${stepName(line)} failed: ${line.text}`, line.problem, '']),
   ], ([title, problem, cause]) => make('p', [make('b', title), make('span', problem), make('small', cause)]));
 }
 
