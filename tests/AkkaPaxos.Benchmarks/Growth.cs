@@ -28,7 +28,7 @@ internal static class Growth
         new("clients", "clients", o => [("", o with { Clients = [.. Enumerable.Range(0, 11).Select(i => 1 << i)] })]),
     ];
 
-    private sealed record Point(string Step, string Contender, double PerSecond, double P50Ms, double P99Ms, long Errors);
+    internal sealed record Point(string Step, string Contender, double PerSecond, double P50Ms, double P99Ms, long Errors);
 
     /// <summary>Measures all, and draws.</summary>
     /// <param name="options">What is measured beside what grows.</param>
@@ -57,17 +57,17 @@ internal static class Growth
                 table.AddRow(thing.What, p.Step, p.Contender, Text(p.PerSecond),
                     $"{p.P50Ms.ToString("0.00", CultureInfo.InvariantCulture)}",
                     $"{p.P99Ms.ToString("0.0", CultureInfo.InvariantCulture)}", $"{p.Errors}");
-            Draw(thing, points, Path.Combine(folder, $"{thing.File}.svg"));
+            Draw(thing.What, points, Path.Combine(folder, $"{thing.File}.svg"));
         }
         Report.Console(to).Write(table);
     }
 
     private static string Text(double number) => number.ToString("#,0", CultureInfo.InvariantCulture);
 
-    private static void Draw(Thing thing, List<Point> points, string file)
+    internal static void Draw(string what, List<Point> points, string file)
     {
         var steps = points.Select(p => p.Step).Distinct().ToList();
-        var plot = new LinePlot($"put: {thing.What}", new CategoryAxis { Title = thing.What, ItemsSource = steps, IsTickCentered = true },
+        var plot = new LinePlot($"put: {what}", new CategoryAxis { Title = what, ItemsSource = steps, IsTickCentered = true },
             LabeledLogAxis("operations per second"));
         foreach (var line in points.GroupBy(p => p.Contender))
             plot.AddLabeled(line.Key, [.. line.Select(p => ((double)steps.IndexOf(p.Step), Math.Max(1, p.PerSecond), Text(p.PerSecond)))]);

@@ -154,6 +154,16 @@ public class BenchTests : RealProcesses
         Assert.Equal((perSecond, failed, firstError), CheckPerf.Parse(new ToolRun(1, output, "")));
 
     [Fact]
+    public void Growth_plot_names_each_step_contender_and_rate()
+    {
+        var file = Path.Combine(Folder, "keys.svg");
+
+        Growth.Draw("keys", [new("few", "ours", 1234, 1, 2, 0), new("many", "ours", 567, 1, 2, 0), new("few", "etcd", 0, 1, 2, 9)], file);
+
+        Assert.All((string[])["few", "many", "ours", "etcd", "1,234", "567"], text => Assert.Contains($">{text}<", File.ReadAllText(file)));
+    }
+
+    [Fact]
     public void A_soak_names_what_has_grown_and_takes_no_wait_for_other_programs_for_it()
     {
         var tenth = new Soak.Taken(200_000, 10_000, Disk: 100, Memory: 100, Restart: 2, RestartWork: 3);
