@@ -135,7 +135,8 @@ public sealed class GroupAdminTests : IAsyncLifetime
             Assert.Contains("the node does not support --group", await Fails(old.Address, command));
         await Succeeds($"{old.Address},{Endpoint}", $"member add 2 {Address(2)} --group rooms");
         Assert.Empty(old.Posts);
-        Assert.EndsWith("an earlier release, which records no elections: upgrade it", await Fails(old.Address, "trace --election"));
+        Assert.Matches("--endpoints.*an earlier release, which records no elections: upgrade it$",
+            await Fails(old.Address, "trace --election"));
         await Succeeds(old.Address, $"member add 3 {Address(3)}");
         Assert.Single(old.Posts);
         Assert.Equal(("1, learner 3", "1, learner 2"), (Members("default"), Members("rooms")));

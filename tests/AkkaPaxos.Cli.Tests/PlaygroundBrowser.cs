@@ -32,9 +32,9 @@ public sealed class PlaygroundBrowser : IAsyncLifetime, ICollectionFixture<Playg
     }
 
     /// <summary>Opens the page, and accepts the scenario of a shared link.</summary>
-    internal async Task<PlaygroundPage> Open(string fragment, PlayServer? server = null)
+    internal async Task<PlaygroundPage> Open(string fragment, PlayServer? server = null, ViewPortOptions? window = null)
     {
-        var page = await Visit(fragment, server);
+        var page = await Visit(fragment, server, window);
         if (await page.Count("#shared:not([hidden])") == 0) return page;
         await page.Click("#accept");
         await page.WaitFor("main:not([hidden], #shared)");
@@ -42,13 +42,14 @@ public sealed class PlaygroundBrowser : IAsyncLifetime, ICollectionFixture<Playg
     }
 
     /// <summary>Opens the page with empty browser storage, on the shared server unless another one is given.</summary>
-    internal async Task<PlaygroundPage> Visit(string fragment, PlayServer? server = null)
+    internal async Task<PlaygroundPage> Visit(string fragment, PlayServer? server = null, ViewPortOptions? window = null)
     {
         var address = (server ?? _server!).Address;
         var context = await _browser!.CreateBrowserContextAsync();
         await context.SetPermissionAsync(address.TrimEnd('/'),
             new PermissionEntry { Permission = new() { Name = "clipboard-read" }, State = PermissionState.Granted });
         var page = new PlaygroundPage(await context.NewPageAsync());
+        if (window is not null) await page.Tab.SetViewportAsync(window);
         await page.Tab.EmulateFocusedPageAsync(true);
         // A click could miss a moving label.
         await page.Tab.EmulateMediaFeaturesAsync([new() { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" }]);

@@ -306,10 +306,8 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
     [InlineData(9, 768)]
     public async Task Newest_slot_of_the_log_grid_is_visible_without_scrolling(int nodes, int height)
     {
-        await using var page = await browser.Open(PlaygroundPage.LinkTo(
-            Beginnings.MultiPaxos(nodes) + string.Concat("ABCDEFGHI".Select(value => $"propose c -> r1 {value}\nrun until quiet\n"))));
-        await page.Tab.SetViewportAsync(new() { Width = 1366, Height = height });
-        await page.Tab.ReloadAsync();
+        var run = Beginnings.MultiPaxos(nodes) + string.Concat("ABCDEFGHI".Select(value => $"propose c -> r1 {value}\nrun until quiet\n"));
+        await using var page = await browser.Open(PlaygroundPage.LinkTo(run), window: new() { Width = 1366, Height = height });
         await page.WaitFor("#grid td");
 
         Assert.Equal("Ichosen", await page.Tab.EvaluateExpressionAsync<string>(

@@ -68,7 +68,7 @@ internal static class TraceCommand
 
     /// <summary>The error if no endpoint has answered.</summary>
     public static CliException NoAnswer(string problem, IEnumerable<string> failures) =>
-        new($"{problem}: {string.Join("; ", failures)}; list the running nodes in --endpoints");
+        new($"{problem} (list the running nodes in --endpoints): {string.Join("; ", failures)}");
 
     /// <summary>The option <c>--format</c> of the commands that draw.</summary>
     public static Option<DiagramFormat> Format() => new("--format")
