@@ -58,6 +58,7 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
         await page.Click("#accept");
         await page.WaitFor("#playground:not([hidden])");
         Assert.NotEqual(0, await page.Tab.EvaluateExpressionAsync<int>(Runs));
+        await page.Tab.WaitForFunctionAsync("() => location.hash.includes('at=')"); // the page rewrites its address after a delay
         await page.Tab.ReloadAsync();
         await page.WaitFor("#playground:not([hidden])");
 
