@@ -85,7 +85,7 @@ internal static class PlayCommand
             var simulated = run is null ? null : Record(run);
             Func<CancellationToken, Task<Recording>>? record =
                 simulated is not null ? _ => Task.FromResult(simulated)
-                : endpoints is not null ? loading => TraceCommand.Record(endpoints, peers, LiveSlots, loading) : null;
+                : endpoints is not null ? loading => RecordLiveAsync(endpoints, peers, loading) : null;
             if (record is not null) await record(cancel); // what is wrong with it is said here
             await using var server = await PlayServer.Start(parsed.GetValue(port), start, record, course.Lessons);
             terminal.Text.WriteLine($"{server.Address} (press Ctrl-C to stop)");
@@ -133,5 +133,11 @@ internal static class PlayCommand
         {
             throw new CliException($"{path}: {e.Message}", 2);
         }
+    }
+
+    private static async Task<Recording> RecordLiveAsync(Endpoints endpoints, Endpoints? peers, CancellationToken cancel)
+    {
+        var (title, diagram) = await TraceCommand.TraceLatestAsync(endpoints, peers, LiveSlots, cancel);
+        return new Recording(title, diagram);
     }
 }

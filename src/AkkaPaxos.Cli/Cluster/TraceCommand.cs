@@ -1,7 +1,6 @@
 using System.CommandLine;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.TestKit.Diagrams;
-using AkkaPaxos.TestKit.Playground;
 
 namespace AkkaPaxos.Cli;
 
@@ -84,15 +83,16 @@ internal static class TraceCommand
     public static async Task<string> Draw(Endpoints endpoints, long from, long to, CancellationToken cancel) =>
         (await Diagram([endpoints], from, to, cancel)).Diagram.Draw(DiagramFormat.Text);
 
-    /// <summary>Records the latest slots on the playground's stage, as the nodes remember them.</summary>
+    /// <summary>Returns a diagram of the latest slots, as the nodes remember them, and a title that names its sources.</summary>
     /// <inheritdoc cref="Draw"/>
-    public static async Task<Recording> Record(Endpoints endpoints, Endpoints? peers, int slots, CancellationToken cancel)
+    public static async Task<(string Title, Diagram Diagram)> TraceLatestAsync(Endpoints endpoints, Endpoints? peers, int slots,
+        CancellationToken cancel)
     {
         var (from, last) = await LatestSlots(endpoints, slots, cancel);
         var (diagram, silent) = await Diagram(peers is null ? [endpoints] : [endpoints, peers], from, last, cancel);
         var nodes = string.Join(", ", endpoints.All) + (peers is null ? "" : " and its peers");
         var missing = silent.Count == 0 ? "" : $", without messages from these nodes: {string.Join("; ", silent)}";
-        return new Recording($"Slots {from} to {last} of {nodes}{missing}", diagram);
+        return ($"Slots {from} to {last} of {nodes}{missing}", diagram);
     }
 
     private static async Task<(long From, long To)> LatestSlots(Endpoints endpoints, int count, CancellationToken cancel)
