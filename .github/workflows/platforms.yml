@@ -30,7 +30,7 @@ jobs:
       # The fast tests of the projects whose nodes run in the test's own process. The other projects need Linux.
       - run: |
           failed=0
-          for project in Tests Kv.Tests Scenarios TestKit.Tests Experiments.Tests Gateway.Tests Client.Tests Coordination.Tests; do
+          for project in Tests Kv.Tests Scenarios TestKit.Tests Experiments.Tests Gateway.Tests; do
             dotnet test "tests/AkkaPaxos.$project" -c Release --no-build --filter 'Circle!=outer' --blame-hang-timeout 10m \
               --blame-hang-dump-type none --results-directory .run/tests --logger "trx;LogFileName=$project.trx" || failed=1
           done

@@ -2,7 +2,7 @@
 # of the report) and, for a project, NAME.trx in the directory $results.
 
 # The processes of tests are short-lived, so profiling hot code costs much more CPU time than it saves.
-export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x400 DOTNET_EnableWriteXorExecute=0
 
 test_projects() { grep -l '<IsTestProject>true' tests/*/*.csproj | cut -d / -f 2; }
 
@@ -27,9 +27,16 @@ run_project() {
   # A precompiled node is best left as it is. A larger first generation saves a tenth.
   if [[ $project == AkkaPaxos.Cluster.Tests ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
+  # The other projects share the cores, so a thread that spins for work only delays them.
+  if [[ $project != AkkaPaxos.Cluster.Tests ]]; then export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0; fi
+  # The hang detector is a process of its own. The fast suite is short enough for one deadline per project, and xunit names slow tests.
+  local hangs=(--blame-hang-timeout "${hang_timeout:-10m}" --blame-hang-dump-type none)
+  if [[ -n ${project_timeout_minutes:-} ]]; then
+    hangs=(-- "RunConfiguration.TestSessionTimeout=$(( project_timeout_minutes * 60000 ))" xUnit.DiagnosticMessages=true
+      xUnit.LongRunningTestSeconds=120)
+  fi
   dotnet test "tests/$project/bin/Release/net10.0/$project.dll" --nologo --results-directory "$results" \
-    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" \
-    --blame-hang-timeout "${hang_timeout:-10m}" --blame-hang-dump-type none "$@" >"$log" 2>&1
+    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" "$@" "${hangs[@]}" >"$log" 2>&1
   code=$?
   read -r total passed failed < <(
     sed -nE 's/.*<Counters total="([0-9]*)" executed="[0-9]*" passed="([0-9]*)" failed="([0-9]*)".*/\1 \2 \3/p' "$trx" 2>/dev/null)

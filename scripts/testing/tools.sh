@@ -1,23 +1,32 @@
 # Part of scripts/test: builds the tests, and provides the programs that they need.
 
-# need PROGRAM PACKAGE TESTS: installs Debian's PACKAGE unless PROGRAM, a command or a path, exists.
+# need PROGRAM PACKAGE TESTS: marks Debian's PACKAGE for install_needed unless PROGRAM, a command or a path, exists.
 need() {
-  if [[ $EUID -ne 0 || -e $1 ]] || command -v "$1" >/dev/null || ! command -v apt-get >/dev/null; then return; fi
-  if [[ -z ${has_package_lists:-} ]]; then apt-get update -qq >/dev/null 2>&1; has_package_lists=yes; fi
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$2" >/dev/null 2>&1 || cannot_install "$2" "$3"
+  if [[ ! -e $1 ]] && ! command -v "$1" >/dev/null; then needed_by[$2]=$3; fi
+}
+
+# Installs the packages together, which is faster, or else each one that is available.
+install_needed() {
+  if [[ ${#needed_by[@]} -eq 0 || $EUID -ne 0 ]] || ! command -v apt-get >/dev/null; then return; fi
+  local package install=(env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq)
+  apt-get update -qq >/dev/null 2>&1
+  if "${install[@]}" "${!needed_by[@]}" >/dev/null 2>&1; then return; fi
+  for package in "${!needed_by[@]}"; do
+    "${install[@]}" "$package" >/dev/null 2>&1 || cannot_install "$package" "${needed_by[$package]}"
+  done
 }
 
 cannot_install() { echo "scripts/test: $1 could not be installed: $2 will be skipped"; }
 
 # install_tools SUITE
 install_tools() {
+  local -A needed_by=()
   need ip iproute2 "the tests with partitions"
   need etcd etcd-server "the comparison with etcd"
   need etcdctl etcd-client "the tests with etcd's command line"
   need pg_ctlcluster postgresql "the tests on PostgreSQL"
-  if [[ $1 == fast ]]; then return; fi
-  need chromium chromium "the tests with a browser"
-  if [[ $1 != full ]]; then return; fi
+  if [[ $1 != fast ]]; then need chromium chromium "the tests with a browser"; fi
+  if [[ $1 != full ]]; then install_needed; return; fi
   need h2load nghttp2-client "the test of the benchmark against etcd"
   need /usr/sbin/debootstrap debootstrap "the test of the Dockerfile"
   need /usr/share/gocode/src/go.etcd.io/etcd/clientv3 golang-etcd-server-dev "the test with etcd's client for Go"
@@ -25,6 +34,7 @@ install_tools() {
   need /usr/lib/wine/wine64 wine64 "the test of the Windows build"
   need qemu-aarch64 qemu-user "the test of the arm64 build"
   need /usr/aarch64-linux-gnu/lib/libstdc++.so.6 libstdc++6-arm64-cross "the test of the arm64 build"
+  install_needed
   scripts/unpack arm64
   scripts/unpack etcd
   scripts/unpack prometheus
