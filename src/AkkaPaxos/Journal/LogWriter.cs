@@ -12,6 +12,7 @@ namespace AkkaPaxos.Journal;
 /// </remarks>
 internal sealed class LogWriter : IDisposable, IThreadPoolWorkItem
 {
+    private const int MaxShortReplay = 16; // entries
     // A larger commit would take so long that others should not wait for it.
     private const long CommitBytes = 8 << 20;
 
@@ -29,6 +30,7 @@ internal sealed class LogWriter : IDisposable, IThreadPoolWorkItem
     private readonly Func<SegmentedLog> _open;
     private readonly Action<LogCorruptException> _corrupt;
     private readonly Thread _thread;
+    private readonly SemaphoreSlim _replaying = new(1);
     private readonly List<LogRecord> _records = [];
     private readonly List<LogChange> _changes = [];
     private readonly Dictionary<string, long> _highest = new(StringComparer.Ordinal); // the highest sequence numbers of the next commit
@@ -105,12 +107,16 @@ internal sealed class LogWriter : IDisposable, IThreadPoolWorkItem
             log.Hold();
             return (log, found);
         });
+        // Long replays take turns, or the entries of all recovering actors would wait in their mailboxes at once.
+        var isLong = persistenceId is not null && places.Count > MaxShortReplay;
+        if (isLong) await _replaying.WaitAsync();
         try
         {
             await Task.Run(() => SegmentedLog.Read(places, persistenceId, read));
         }
         finally
         {
+            if (isLong) _replaying.Release();
             held.Release();
         }
     }

@@ -52,6 +52,8 @@ internal sealed class SegmentScan(Segment segment)
     {
         if (at < _from || at + size > _from + _filled)
         {
+            // A replay skips the frames of other groups. Reading ahead would make each group read the whole journal.
+            if (at > _from + _filled + MinRead) _readSize = MinRead;
             _from = at;
             _filled = (int)Math.Min(Math.Max(size, _readSize), Segment.File.Length - at);
             _readSize = size > MaxRead ? MinRead : Math.Min(2 * _readSize, MaxRead);
