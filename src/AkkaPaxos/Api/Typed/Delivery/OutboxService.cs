@@ -7,8 +7,6 @@ namespace AkkaPaxos.Typed;
 internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan ThreadTimeout = TimeSpan.FromSeconds(30);
-    private static readonly SemaphoreSlim HandlerThreads = new(256); // for the whole process
 
     private readonly WakeUp _messages = new();
     private readonly WakeUp _effects = new();
@@ -25,23 +23,7 @@ internal sealed class OutboxService(Paxos group, BackgroundLoops loops)
         loops.Repeat(() => PollAsync(OutboxWork.Effects, _effects, () => runner.PollAsync(loops.Stopping)));
 
         Task<ICommand?> Handle(object effect, EffectContext context, CancellationToken cancellationToken) =>
-            StartOnOwnThreadAsync(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken).Unwrap();
-    }
-
-    // A handler may block before its first await. On the thread pool, a few of them would stall the whole node.
-    private static async Task<T> StartOnOwnThreadAsync<T>(Func<T> start, CancellationToken cancellationToken)
-    {
-        if (!await HandlerThreads.WaitAsync(ThreadTimeout, cancellationToken).ConfigureAwait(false))
-            throw new TimeoutException("other handlers block all threads for effects; make their I/O asynchronous, or give it a timeout");
-        try
-        {
-            return await Task.Factory.StartNew(start, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .ConfigureAwait(false);
-        }
-        finally
-        {
-            HandlerThreads.Release();
-        }
+            HandlerThreads.Shared.RunAsync(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken).Unwrap();
     }
 
     // The subscription ends whenever the replica replaces its state.
