@@ -1,3 +1,4 @@
+using AkkaPaxos.Node;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,7 +13,8 @@ public static class PaxosExceptionHandler
     /// <summary>
     /// Answers a request whose handler throws a <see cref="PaxosException"/> with problem details (RFC 9457). The status is 422 for a
     /// <see cref="HandlerException"/>, 409 for a refused command, and 503 if a retry through another node may succeed. The member
-    /// <c>outcomeUnknown</c> is <see cref="PaxosException.IsOutcomeUnknown"/>. Other exceptions pass through.
+    /// <c>outcomeUnknown</c> is <see cref="PaxosException.IsOutcomeUnknown"/>. An overloaded group adds <c>Retry-After</c>.
+    /// Other exceptions pass through.
     /// </summary>
     /// <remarks>
     /// Call it after <c>UseExceptionHandler</c>, if you use that. The exception is logged. Its message may name nodes and data, so the
@@ -23,6 +25,7 @@ public static class PaxosExceptionHandler
     {
         var log = app.ApplicationServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(PaxosExceptionHandler));
         var showsReason = app.ApplicationServices.GetService<IHostEnvironment>()?.IsDevelopment() == true;
+        var quietUntil = 0L; // an overloaded group refuses thousands of requests a second
         return app.Use(async (context, next) =>
         {
             try
@@ -31,9 +34,12 @@ public static class PaxosExceptionHandler
             }
             catch (PaxosException e) when (!context.Response.HasStarted)
             {
-                log.LogWarning("{Method} {Path} failed with {Exception}: {Reason}", context.Request.Method, context.Request.Path,
-                    e.GetType().Name, e.Message);
+                var isRepeated = e is OverloadedException && Environment.TickCount64 < Volatile.Read(ref quietUntil);
+                if (e is OverloadedException && !isRepeated) Volatile.Write(ref quietUntil, Environment.TickCount64 + 1000);
+                log.Log(isRepeated ? LogLevel.Debug : LogLevel.Warning, "{Method} {Path} failed with {Exception}: {Reason}",
+                    context.Request.Method, context.Request.Path, e.GetType().Name, e.Message);
                 context.Response.Clear();
+                if (e is OverloadedException) context.Response.Headers.RetryAfter = "1";
                 context.Response.Headers.CacheControl = "no-store";
                 await Problem(e, showsReason).ExecuteAsync(context);
             }

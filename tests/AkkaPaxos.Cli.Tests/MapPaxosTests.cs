@@ -167,6 +167,7 @@ public sealed class MapPaxosTests : WebServiceTestBase
             Assert.Equal((HttpStatusCode.ServiceUnavailable, "application/problem+json", isUnknown),
                 (response.StatusCode, response.Content.Headers.ContentType?.MediaType, (bool)JsonNode.Parse(body)!["outcomeUnknown"]!));
             Assert.DoesNotContain("10.0.0.1", body);
+            Assert.Equal(isUnknown ? null : TimeSpan.FromSeconds(1), response.Headers.RetryAfter?.Delta);
         }
         foreach (var status in (int[])[422, 409, 503, 500])
         {

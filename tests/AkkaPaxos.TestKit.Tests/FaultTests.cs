@@ -69,6 +69,19 @@ public sealed class FaultTests
     }
 
     [Fact]
+    public void Invariants_hold_with_a_tiny_memory_budget()
+    {
+        foreach (var seed in Enumerable.Range(1, Circles.AreAll ? 40 : 2))
+        {
+            var protocol = MultiPaxosNode.Settings() with { Memory = 64 << 10 };
+            var settings = SimulationSettings.Swarm(seed) with { Protocol = protocol, Groups = 2 };
+            var cluster = SimulatedCluster.Start(seed, 3, settings).Run(TimeSpan.FromSeconds(6));
+            Assert.Empty(cluster.Violations);
+            Assert.True(seed > 1 || cluster.Written > 0);
+        }
+    }
+
+    [Fact]
     public void A_clock_that_drifts_is_stood_as_well()
     {
         var cluster = SimulatedCluster.Start(2, 3, new SimulationSettings { ClockDrift = 0.3 }).Run(TimeSpan.FromSeconds(8));

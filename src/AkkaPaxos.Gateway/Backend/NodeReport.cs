@@ -53,7 +53,11 @@ public sealed record NodeReport(
 {
     /// <summary>The node's status in each of its other groups; null if it has none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public IReadOnlyList<NodeReport>? Groups { get; init; }
+    public IReadOnlyList<NodeReport>? Groups { get; init => field = value?.Select(group => group with { Memory = null }).ToList(); }
+
+    /// <summary>The parts of the node's memory budget; null in the reports in <see cref="Groups"/>, or if not reported.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<MemoryReport>? Memory { get; init; }
 
     /// <summary>What needs attention although the node is serving; null if nothing does.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -129,6 +133,7 @@ public sealed record NodeReport(
         SupportedVersion = status.SupportedVersion,
         FailedSlot = status.FailedSlot,
         Outbox = status.Outbox,
+        Memory = MemoryReport.Of(status.Memory),
         IsPlaced = settings.Placed is not null,
     };
 
@@ -137,7 +142,11 @@ public sealed record NodeReport(
     {
         var (settings, durability) = (node.Settings, node.Storage.Stores.Durability);
         return new(settings.NodeId.Value, settings.Address, "", [], $"{Consensus.Ballot.Bottom}", 0, 0, 0, $"{0:x16}", 0, [], null,
-            new DurabilityReport(durability.Word, durability.Detail), settings.Links.Word);
+            new DurabilityReport(durability.Word, durability.Detail), settings.Links.Word)
+        {
+            Memory = MemoryReport.Of(node.Memory.Parts),
+            Warning = node.Memory.Warning,
+        };
     }
 
     /// <summary>This report of a node, with the result of <see cref="PlacementReadiness"/>.</summary>
@@ -154,6 +163,22 @@ public sealed record NodeReport(
 /// <param name="Level"><c>full</c>, <c>relaxed</c>, <c>unverified</c> or <c>in memory</c>.</param>
 /// <param name="Detail">One line that describes the durability of the journal and snapshots.</param>
 public sealed record DurabilityReport(string Level, string Detail);
+
+/// <summary>One part of a node's memory budget, which all of its groups share.</summary>
+public sealed class MemoryReport
+{
+    /// <summary><c>state</c>, <c>log</c>, <c>kept_log</c>, <c>calls</c> or <c>requests</c>.</summary>
+    public required string Part { get; init; }
+
+    /// <summary>An estimate of the bytes in use.</summary>
+    public long UsedBytes { get; init; }
+
+    /// <summary>The bytes from which the node frees memory or refuses work.</summary>
+    public long LimitBytes { get; init; }
+
+    internal static MemoryReport[] Of(IEnumerable<(string Part, long Used, long Limit)> parts) =>
+        [.. parts.Select(part => new MemoryReport { Part = part.Part, UsedBytes = part.Used, LimitBytes = part.Limit })];
+}
 
 /// <summary>A role of a node.</summary>
 /// <param name="Name">Its name in the role registry.</param>

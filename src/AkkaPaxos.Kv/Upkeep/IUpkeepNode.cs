@@ -47,7 +47,8 @@ public sealed class PaxosUpkeepNode(Paxos paxos) : IUpkeepNode
         (await paxos.Status(cancel).ConfigureAwait(false)).Leader == paxos.Settings.NodeId;
 
     /// <inheritdoc/>
-    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel) => paxos.Submit(operation, cancel);
+    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel) =>
+        paxos.Runtime.Session.SubmitInBackground(operation, cancel);
 
     /// <inheritdoc/>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>

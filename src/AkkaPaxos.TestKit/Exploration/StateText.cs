@@ -28,7 +28,8 @@ internal static partial class StateText
     [
         typeof(RoleContext), typeof(ProtocolSettings), typeof(RoleLink), typeof(RoleJournal), typeof(LeaderTimeout), typeof(Takeover),
         typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(ExecutedSlot), typeof(Dictionary<long, ExecutedSlot>),
-        typeof(Delegate), typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink),
+        typeof(Delegate), typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink), typeof(SharedBytes.Share),
+        typeof(CommandCost),
     ];
 
     private static readonly string[] LeftOutNames =

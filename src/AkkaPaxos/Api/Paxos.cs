@@ -126,6 +126,7 @@ public sealed class Paxos : IExtension
     /// <param name="cancellation">Stops waiting. The operation may still be executed later.</param>
     /// <returns>The state machine's answer. The call retries until it has one: without a majority, only cancellation ends it.</returns>
     /// <exception cref="OutcomeUnknownException">The operation may or may not have been executed.</exception>
+    /// <exception cref="OverloadedException">It was not executed: the group gets more operations than it can execute.</exception>
     /// <exception cref="SessionsForgottenException">It was not executed: there are more active clients than sessions.</exception>
     /// <exception cref="NodeFailedException">It was not sent: the group has stopped on this node.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>

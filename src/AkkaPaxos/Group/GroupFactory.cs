@@ -18,12 +18,14 @@ internal class GroupFactory(GroupRuntime group)
     {
         var role = start.Role;
         role.Journal.Clock = group.Node.System.Scheduler;
-        var context = new RoleContext(Settings.NodeId, Settings.Group, Settings.Membership, group.Peers, Settings.Protocol,
+        var protocol = Settings.Protocol with { PageBytes = Math.Min(Settings.Protocol.PageBytes, group.Node.Memory.MaxPageBytes) };
+        var context = new RoleContext(Settings.NodeId, Settings.Group, Settings.Membership, group.Peers, protocol,
             Settings.NewStateMachine, Settings.Seed(role.Name))
         {
             Store = role.Journal,
             Dropped = state.Dropped,
             RecordPhase1 = group.Elections.Add,
+            Memory = group.Memory,
             Master = group.MasterLease,
             Subscriptions = group.Subscriptions,
             Ticks = group.Ticks,

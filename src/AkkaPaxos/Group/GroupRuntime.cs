@@ -18,6 +18,7 @@ internal sealed class GroupRuntime
     public GroupRuntime(NodeRuntime node, PaxosSettings settings, PeerDirectory peers, Release release)
     {
         (Node, Settings, Peers, Release) = (node, settings, peers, release);
+        Memory = node.Memory.AddGroup(WakeIfHeld);
         if (settings.Placed is not { } placed) return;
         placed.Changed += WakeIfHeld;
         Leave();
@@ -34,6 +35,8 @@ internal sealed class GroupRuntime
 
     /// <summary>This node's release of the state machine.</summary>
     public Release Release { get; }
+
+    public GroupMemory Memory { get; }
 
     public MasterLease MasterLease { get; } = new();
 
@@ -84,7 +87,7 @@ internal sealed class GroupRuntime
         if (Settings.Placed is { } placed)
         {
             var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);
-            Session = PaxosSession.Open(Node.System, route, settings, name, draw);
+            Session = PaxosSession.Open(Node.System, route, settings, name, draw, Memory.Calls);
             route.Changed += Session.Reroute;
             Peers.ReplicaStarted += Session.Reroute;
             Peers.ReplicaStopped += Session.Reroute;
@@ -92,7 +95,7 @@ internal sealed class GroupRuntime
         }
         else
         {
-            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw);
+            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw, Memory.Calls);
             Peers.ReplicaStarted += Session.SendOverdue;
         }
         Session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));

@@ -16,6 +16,11 @@ internal abstract class NodeRuntime
     protected NodeRuntime(ExtendedActorSystem system, NodeSettings settings, Waiter waiter, ILoggingAdapter logger)
     {
         (System, Settings, Waiter, Logger) = (system, settings, waiter, logger);
+        Memory = new MemoryBudget(Settings.Groups[0].Protocol.Memory, Settings.Groups.Max(group => group.Protocol.SnapshotBytes))
+        {
+            SpillDirectory = Settings.IsInMemory ? null : Settings.DataDirectory,
+            Warn = warning => logger.Warning("node {0}: {1}", Settings.NodeId, warning),
+        };
         ServingPeers = new ServingPeers(Settings.FixedGroups.Select(group => group.Group));
         LivePeers = new LivePeers(WakeGroupsOf,
             node => AllGroups.Any(group => group.IsHeld && group.Settings.Membership.Latest.Find(node) is not null));
@@ -28,6 +33,8 @@ internal abstract class NodeRuntime
     public Waiter Waiter { get; }
 
     public ILoggingAdapter Logger { get; }
+
+    public MemoryBudget Memory { get; }
 
     /// <summary>The parent of all groups.</summary>
     protected IActorRef Supervisor { get; set; } = ActorRefs.Nobody;

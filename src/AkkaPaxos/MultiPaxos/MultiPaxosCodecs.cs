@@ -94,10 +94,10 @@ internal sealed class MultiPaxosCodecs : ICodecs
         Codec.Of<Progress, Proto.Progress>("Progress/1",
             m => new() { From = m.From.Value, SlotOut = m.SlotOut, SnapshotSlot = m.SnapshotSlot, Checksum = m.Checksum,
                 Disk = m.Disk.Value, AgreedSlot = m.Agreed.Slot, AgreedChecksum = m.Agreed.Checksum,
-                Digest = ToProto(m.Digest), AgreedDigest = ToProto(m.Agreed.Digest) },
+                Digest = ToProto(m.Digest), AgreedDigest = ToProto(m.Agreed.Digest), WantedSnapshot = m.WantedSnapshot },
             p => new(new(p.From), p.SlotOut, p.SnapshotSlot, p.Checksum, new(p.Disk),
                 new(p.AgreedSlot, p.AgreedChecksum) { Digest = ToDigest(p.AgreedDigest) })
-            { Digest = ToDigest(p.Digest) }),
+            { Digest = ToDigest(p.Digest), WantedSnapshot = p.WantedSnapshot }),
         Codec.Of<CatchUp, Proto.CatchUp>("CatchUp/1",
             m => new() { FromSlot = m.FromSlot, Waits = m.Waits, ReadsParts = m.ReadsParts },
             p => new(p.FromSlot, p.Waits, p.ReadsParts)),

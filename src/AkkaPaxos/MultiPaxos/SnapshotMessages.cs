@@ -52,6 +52,9 @@ public sealed record Progress(
 {
     /// <summary>The digest at <see cref="SlotOut"/>.</summary>
     internal ExecutionDigest Digest { get; init; }
+
+    /// <inheritdoc cref="GroupMemory.WantedSnapshot"/>
+    internal long WantedSnapshot { get; init; }
 }
 
 /// <summary>The checksum of a replica's state before a slot is executed, which is equal on all replicas (R3).</summary>

@@ -51,6 +51,9 @@ public sealed record ReplicaStatus(
     /// <summary>Whether it may still get decisions from its own node's journal.</summary>
     internal bool IsRecalling { get; init; }
 
+    /// <inheritdoc cref="ReplayCheck.AwaitsDigests"/>
+    internal bool AwaitsDigests { get; init; }
+
     /// <summary>The digest at <see cref="SlotOut"/>.</summary>
     internal StateMachine.ExecutionDigest Digest { get; init; }
 

@@ -66,8 +66,9 @@ internal static class GroupStatus
             members.Version)
         {
             Queues = [("commands", replica?.Queued ?? 0), ("proposals", replica?.Proposals ?? 0), ("journal", roles?.StoreCalls ?? 0)],
+            Memory = group.Node.Memory.Parts,
             Dropped = roles?.Dropped ?? [],
-            Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica),
+            Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica), group.Node.Memory.Warning,
                 NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow)),
             ClockSkew = logTime.ClockSkew,
             Version = replica?.Version ?? 0,

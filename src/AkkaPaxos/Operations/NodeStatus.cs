@@ -39,6 +39,9 @@ public sealed record NodeStatus(
     /// <summary>What waits in this node, by its queue.</summary>
     internal IReadOnlyList<(string Queue, long Length)> Queues { get; init; } = [];
 
+    /// <inheritdoc cref="MemoryBudget.Parts"/>
+    internal IReadOnlyList<(string Part, long Used, long Limit)> Memory { get; init; } = [];
+
     /// <summary>The votes that this node has dropped, by the reason.</summary>
     internal IReadOnlyList<(DroppedVote Why, long Count)> Dropped { get; init; } = [];
 

@@ -66,6 +66,13 @@ internal sealed class PaxosMeter : IDisposable
         _meter.CreateObservableCounter("akkapaxos.votes.dropped", () => MeasureEach("reason",
                 s => s.Dropped.Select(d => (JsonNamingPolicy.SnakeCaseLower.ConvertName($"{d.Why}"), d.Count))),
             "{vote}", "votes that were requested but not cast, or not counted");
+        _meter.CreateObservableCounter("akkapaxos.calls.refused",
+            () => node.AllGroups.Select(group => new Measurement<long>(group.Session.Refused, _node, GroupTag(group))),
+            "{call}", "calls that this node's session refused because of overload");
+        _meter.CreateObservableGauge("akkapaxos.memory.used", () => node.Memory.Parts.Select(part => OfPart(part.Part, part.Used)),
+            "By", "the use of each part of the node's memory budget");
+        _meter.CreateObservableGauge("akkapaxos.memory.limit", () => node.Memory.Parts.Select(part => OfPart(part.Part, part.Limit)),
+            "By", "the limit of each part of the node's memory budget");
         if (node.Outboxes is not null)
         {
             Gauge("akkapaxos.messages.pending", "{message}", "messages that the group has sent and that are not acknowledged yet",
@@ -84,6 +91,8 @@ internal sealed class PaxosMeter : IDisposable
             "duration of journal syncs; reported only with akkapaxos.journal = log", advice: SecondsAdvice);
         var first = GroupTag(node.AllGroups[0]);
         JournalCommits.Of(node.System).Timed = took => syncs.Record(took.TotalSeconds, _node, first);
+
+        Measurement<long> OfPart(string part, long bytes) => new(bytes, _node, new("part", part));
 
         void Gauge(string name, string? unit, string description, Func<NodeStatus, long?> read) =>
             _meter.CreateObservableGauge(name, () => Measure(read), unit, description);

@@ -1,79 +1,9 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using Akka.Actor;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
-
-internal enum CallKind
-{
-    Command,
-    Read,
-    SerializableRead,
-    HeldRead,
-}
-
-/// <summary>One call of <see cref="PaxosSession"/>: the caller's task, and what the session's actor has to know of it.</summary>
-internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
-    : TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously)
-{
-    public ReadOnlyMemory<byte> Operation { get; } = operation;
-
-    public CallKind Kind { get; } = kind;
-
-    public CancellationTokenRegistration Cancellation { get; set; }
-
-    /// <summary>The actor's tick at which it was last sent.</summary>
-    public long SentAt { get; set; }
-
-    /// <summary>A read's number; 0 if it has none yet.</summary>
-    public long ReadId { get; set; }
-
-    /// <summary>The replica to which it was last sent.</summary>
-    public IActorRef? SentTo { get; set; }
-
-    /// <summary>Whether it was sent to more than one node, so that one node's refusal does not settle its outcome.</summary>
-    public bool WentToSeveral { get; set; }
-
-    /// <summary>The whole size of an answer that comes in parts.</summary>
-    public long Size { get; set; }
-
-    /// <summary>The parts that have come.</summary>
-    public MemoryStream? Parts { get; set; }
-
-    /// <summary>The <see cref="Consensus.Command.Trace"/> of a command.</summary>
-    public string? Trace { get; set; }
-
-    /// <summary>The epoch in which alone a command is to be executed, or under which a read was answered; 0 for any or none.</summary>
-    public long Epoch { get; set; }
-
-    /// <summary>The slot in which a command was executed; set before its answer.</summary>
-    public long Slot { get; set; }
-
-    /// <summary>How often the command was not executed, as the cluster had forgotten its session.</summary>
-    public int Refusals { get; set; }
-
-    /// <summary>The Command or Query that was sent for the call.</summary>
-    public object? Message { get; set; }
-
-    /// <summary>See <see cref="PaxosSession.Send"/>. Such a call does not use its task.</summary>
-    public Action<ReadOnlyMemory<byte>?>? Done { get; init; }
-
-    public void Answer(ReadOnlyMemory<byte> result)
-    {
-        if (Done is null) TrySetResult(result);
-        else Done(result);
-        Cancellation.Dispose();
-    }
-
-    public void Fail(Exception why)
-    {
-        if (Done is null) TrySetException(why);
-        else Done(null);
-        Cancellation.Dispose();
-    }
-}
 
 /// <summary>Hands calls over from the callers' threads to the session's actor: a queue, and one message for all that waits in it.</summary>
 internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null)
@@ -85,6 +15,7 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     private volatile bool _closed;
     private volatile Func<Exception>? _failure;
     private long _round;
+    private long _refused;
     private Action<object?, CancellationToken>? _cancel; // cached, so that a call allocates no delegate
 
     /// <summary>See <see cref="PaxosSession.OnCrash"/>.</summary>
@@ -114,6 +45,19 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     /// <summary>Limits a remote client's calls until the first reply; null for other sessions.</summary>
     public FirstContact? Contact { get; init; }
 
+    /// <summary>The group's share of its node's memory for commands; null for a session outside a node.</summary>
+    public SharedBytes.Share? Memory { get; init; }
+
+    /// <summary>The number of calls that were refused because of overload.</summary>
+    public long Refused => Volatile.Read(ref _refused);
+
+    /// <summary>Counts a refusal, and returns its exception.</summary>
+    public OverloadedException Refuse(string why)
+    {
+        Interlocked.Increment(ref _refused);
+        return new OverloadedException(why);
+    }
+
     /// <summary>Returns a number that no other client draws.</summary>
     public long Draw() => draw?.Invoke() ?? BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(long)));
 
@@ -127,7 +71,7 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     private Task<ReadOnlyMemory<byte>> Enqueue(ClientCall call, CancellationToken cancellation)
     {
-        if (ReserveOrReject(call.Operation) is { } rejection)
+        if (ReserveOrReject(call) is { } rejection)
         {
             call.Fail(rejection);
             return call.Task;
@@ -139,18 +83,26 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
         return call.Task;
     }
 
-    private Exception? ReserveOrReject(ReadOnlyMemory<byte> operation)
+    private Exception? ReserveOrReject(ClientCall call)
     {
+        var (operation, memory) = (call.Operation, call.Kind == CallKind.Command ? Memory : null);
         if (Failure is { } failure) return failure();
         if (RequestSize.Problem(operation, settings.MaxRequestBytes) is { } tooLarge) return new RequestTooLargeException(tooLarge);
-        return _room.TryTake(operation.Length) ? null : new OverloadedException($"{_room.Taken} bytes of calls are already queued, "
-            + $"and {operation.Length} more would exceed the limit of {settings.WaitingBytes}");
+        if (memory is { HasRoom: false } && !call.IsBackground)
+            return Refuse($"the command was not executed: {memory.Used} bytes of this group's commands are already pending, which is its "
+                + "share of akkapaxos.memory; retry later");
+        if (!_room.TryTake(operation.Length))
+            return Refuse($"{_room.Taken} bytes of calls are already queued, and {operation.Length} more would exceed the limit of "
+                + $"{settings.WaitingBytes}");
+        if (memory is not null) call.Charge(memory);
+        return null;
     }
 
     // A cancelled command stays pending, as it may have been sent. A cancelled read needs no answer.
     private void Cancel(object? state, CancellationToken token)
     {
         var call = (ClientCall)state!;
+        call.Withdraw();
         if (!call.TrySetCanceled(token) || call.Kind == CallKind.Command) return;
         _canceled.Enqueue(call);
         Wake();

@@ -40,6 +40,9 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private long _bytesInFlight;                                     // of their operations
     private readonly ClientReads _reads = new(Context.Self);
     private readonly List<ClientCall> _newReads = [];
+    private readonly OverloadDetector _overload = new();
+    private readonly ITimeProvider _clock = Context.System.Scheduler;
+    private int _window = settings.InFlight;                         // less if the replica executes commands slowly
     private long _session;      // 0: none yet
     private long _token;        // names the request for a session that is in flight; 0: none is
     private long _tokenSentAt;
@@ -101,8 +104,10 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private void TakeCalls()
     {
         calls.Taking();
+        var now = _clock.MonotonicClock;
         while (calls.TryTake(out var call))
         {
+            call.ArrivedAt = now;
             if (call.Kind == CallKind.Command) _waiting.Enqueue(call);
             else if (call.Task.IsCompleted) calls.Left(call);
             else
@@ -148,18 +153,47 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         }
         if (_forgotten) return;
         List<ClientCall>? batch = null;
-        while (_waiting.TryPeek(out var call) && _next - _oldest < settings.InFlight)
+        while (TakeNextCommand() is { } call)
         {
-            var isCanceled = call.Task.IsCompleted; // the caller gave up before the command was sent, so it never is
-            if (!isCanceled && _bytesInFlight > 0 && _bytesInFlight + call.Operation.Length > settings.InFlightBytes) break;
-            calls.Left(_waiting.Dequeue());
-            if (isCanceled) continue;
             call.Message = new Command(_session, _next, _oldest, call.Operation) { Epoch = call.Epoch, Trace = call.Trace };
             _commands.Add(_next++, call);
             _bytesInFlight += call.Operation.Length;
             (batch ??= []).Add(call);
         }
         if (batch is not null) SendAll(batch);
+    }
+
+    // Returns null if no command waits, or the window has no room for it. Commands that must not be sent leave the queue on the way.
+    private ClientCall? TakeNextCommand()
+    {
+        while (_waiting.TryPeek(out var call))
+        {
+            if (call.Task.IsCompleted) DropAbandoned(_waiting.Dequeue());
+            else if (!call.IsBackground && _overload.TryRefuse(call.ArrivedAt, _clock.MonotonicClock))
+            {
+                calls.Left(_waiting.Dequeue());
+                call.Fail(calls.Refuse("the command was not executed: its group gets more commands than it can execute, and this one "
+                    + $"waited more than {OverloadDetector.MaxWait.TotalMilliseconds} ms; retry later"));
+            }
+            else if (!HasRoomFor(call)) return null;
+            else if (!call.TryMarkSent()) DropAbandoned(_waiting.Dequeue());
+            else
+            {
+                calls.Left(_waiting.Dequeue());
+                return call;
+            }
+        }
+        return null;
+    }
+
+    private bool HasRoomFor(ClientCall call) =>
+        _next - _oldest < _window && (_bytesInFlight == 0 || _bytesInFlight + call.Operation.Length <= settings.InFlightBytes);
+
+    private void DropAbandoned(ClientCall call)
+    {
+        calls.Left(call);
+        call.ReleaseMemory();
+        _overload.OnAbandoned();
     }
 
     private void AskForSession()
@@ -216,6 +250,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         }
         while (_oldest < _next && !_commands.ContainsKey(_oldest)) _oldest++;
         if (_forgotten && _commands.Count == 0) LeaveSession();
+        _window = response.Window > 0 ? Math.Min(response.Window, settings.InFlight) : settings.InFlight;
+        _overload.OnAnswer(_waiting.Count, _waiting.TryPeek(out var first) ? first.ArrivedAt : null, calls.Round, _clock.MonotonicClock);
         Send();
     }
 
@@ -297,7 +333,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         for (var left = _waiting.Count; left > 0; left--)
         {
             var call = _waiting.Dequeue();
-            if (call.Task.IsCompleted) calls.Left(call); // its caller has given up, so it takes no room
+            if (call.Task.IsCompleted) DropAbandoned(call);
             else _waiting.Enqueue(call);
         }
         if (contacts.Current.IsNobody()) return;

@@ -36,9 +36,9 @@ public sealed class PaxosSession
     private readonly IActorRef _actor;
 
     private PaxosSession(IActorRefFactory system, IContactPoints replicas, SessionSettings settings, string? name,
-        FirstContact? contact = null, Func<long>? draw = null)
+        FirstContact? contact = null, Func<long>? draw = null, SharedBytes.Share? memory = null)
     {
-        _calls = new ClientCalls(settings, draw) { Contact = contact };
+        _calls = new ClientCalls(settings, draw) { Contact = contact, Memory = memory };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
             name);
         _calls.Signal = () => _actor.Tell(ClientSession.Flush.Instance, ActorRefs.NoSender);
@@ -111,8 +111,9 @@ public sealed class PaxosSession
     /// <param name="settings">The settings.</param>
     /// <param name="name">The actor's name.</param>
     /// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
+    /// <param name="memory">See <see cref="ClientCalls.Memory"/>.</param>
     internal static PaxosSession Open(IActorRefFactory parent, IContactPoints replicas, SessionSettings settings, string name,
-        Func<long>? draw = null) => new(parent, replicas, settings, name, draw: draw);
+        Func<long>? draw = null, SharedBytes.Share? memory = null) => new(parent, replicas, settings, name, draw: draw, memory: memory);
 
     /// <summary>Resends the calls that are waiting for another contact point than the current one.</summary>
     internal void Reroute() => _actor.Tell(ClientSession.Reroute.Instance, ActorRefs.NoSender);
@@ -122,7 +123,7 @@ public sealed class PaxosSession
     /// <param name="kind">Which it is.</param>
     /// <param name="done">Gets the result, or null if the call failed. It must not block.</param>
     internal void Send(ReadOnlyMemory<byte> operation, CallKind kind, Action<ReadOnlyMemory<byte>?> done) =>
-        _ = _calls.Add(new ClientCall(operation, kind) { Done = done }, CancellationToken.None);
+        _ = _calls.Add(new ClientCall(operation, kind) { Done = done, IsBackground = true }, CancellationToken.None);
 
     /// <summary>Registers who is notified if the session's actor throws, which closes the session permanently.</summary>
     internal void OnCrash(Action<Exception> crashed) => _calls.Crashed = crashed;
@@ -136,13 +137,21 @@ public sealed class PaxosSession
     /// <returns>
     /// The state machine's result. Without a majority, the call retries until <paramref name="cancellation"/> is canceled.
     /// </returns>
-    /// <exception cref="OverloadedException">Too many calls are queued; it was not sent.</exception>
+    /// <exception cref="OverloadedException">The group is overloaded, or too many calls are queued; it was not executed.</exception>
     /// <exception cref="OutcomeUnknownException">It may or may not have been executed: the session was evicted or closed.</exception>
     /// <exception cref="SessionsForgottenException">It was not executed: the cluster's session limit is too low.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         Execute(new ClientCall(operation, CallKind.Command), cancellation);
 
-    private Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancellation) =>
+    /// <summary>Executes an operation of the node's own (<see cref="ClientCall.IsBackground"/>).</summary>
+    internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancellation) =>
+        Execute(new ClientCall(operation, CallKind.Command) { IsBackground = true }, cancellation);
+
+    /// <inheritdoc cref="ClientCalls.Refused"/>
+    internal long Refused => _calls.Refused;
+
+    /// <summary>Executes a command. Afterwards the call shows whether it was sent.</summary>
+    internal Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancellation) =>
         Spans.Source.HasListeners() ? ExecuteTraced(call, cancellation) : _calls.Add(call, cancellation);
 
     private async Task<ReadOnlyMemory<byte>> ExecuteTraced(ClientCall call, CancellationToken cancellation)

@@ -8,8 +8,8 @@ public sealed class OutcomeUnknownException(string message) : PaxosException(mes
     public override bool IsOutcomeUnknown => true;
 }
 
-/// <summary>Too many calls are queued. This call was not sent and has no effect; retry after other calls complete.</summary>
-/// <param name="message">The queued amount and the limit.</param>
+/// <summary>The group gets more calls than it can execute or queue. This call has no effect; retry later.</summary>
+/// <param name="message">The limit that was reached.</param>
 public sealed class OverloadedException(string message) : PaxosException(message);
 
 /// <summary>A request exceeds <c>akkapaxos.max-request-bytes</c> and was not executed.</summary>

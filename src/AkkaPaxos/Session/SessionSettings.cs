@@ -5,6 +5,7 @@ public sealed record SessionSettings
 {
     /// <summary>
     /// The maximum number of commands in flight; more are queued. Use at most a quarter of the results that a replica keeps per session.
+    /// The session sends fewer if the state machine is slow.
     /// </summary>
     public int InFlight { get; init; } = 1024;
 

@@ -22,7 +22,7 @@ public sealed class PaxosSettings
     private static readonly string[] OfTheNode =
     [
         "data-directory", "durability", "gateway", "group", "groups", "join-cluster", "journal", "journal-log", "links", "links-port",
-        "load", "log", "node-id", "placement", "tls",
+        "load", "log", "memory", "node-id", "placement", "tls",
     ];
 
     private readonly string _path = "akkapaxos";

@@ -40,6 +40,8 @@ public abstract class DurableEntityStateMachine<T> : EntityStateMachine<T>, IDur
 
     void IScrubbable.ScrubStep() => _files.ScrubStep(Totals);
 
+    void IScrubbable.SetLimits(FileLimits limits) => _files.SetLimits(limits);
+
     /// <summary>Closes the database and rolls back changes since the last checkpoint.</summary>
     public void Dispose()
     {

@@ -12,7 +12,7 @@ namespace AkkaPaxos.StateMachine;
 /// roll the transaction back on any error, even in a read, so the first error on any thread fails every later call.
 /// </remarks>
 /// <param name="disk">Replaces the real disk in tests.</param>
-/// <param name="maxLogBytes">A checkpoint waits for the write-ahead log to be emptied once it is longer than this.</param>
+/// <param name="maxLogBytes">A checkpoint waits for the write-ahead log to be emptied once it is longer than this, at the latest.</param>
 internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes = 256 << 20) : IEntityStates, IDisposable
 {
     private const int ScrubBytesPerStep = 256 << 10;
@@ -26,6 +26,7 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     private StateConnection? _writer;
     private EntityTables? _tables;
     private Exception? _failure;
+    private FileLimits? _limits;
     private volatile bool _isClosed;
     private long _checkpoint; // the number of the last committed one
     private (string Id, byte[] Key, EntityRow Row)? _found; // saves Replace from reading the row that Find has just verified
@@ -131,6 +132,14 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         }
     });
 
+    /// <inheritdoc cref="IScrubbable.SetLimits"/>
+    public void SetLimits(FileLimits limits)
+    {
+        if (limits == _limits) return;
+        Guarded(() => _writer!.Execute(FormattableString.Invariant($"PRAGMA cache_size = -{limits.CacheBytes >> 10}")));
+        _limits = limits;
+    }
+
     public void ThrowIfFailed()
     {
         if (Volatile.Read(ref _failure) is { } failure) throw Classify(failure);
@@ -176,7 +185,7 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         _writer!.Execute("COMMIT");
         Volatile.Write(ref _checkpoint, checkpoint);
         // SQLite restarts its log only if all of it is in the database and no transaction is open.
-        if (_files!.LogBytes > maxLogBytes)
+        if (_files!.LogBytes > Math.Min(maxLogBytes, _limits?.LogBytes ?? maxLogBytes))
             lock (_syncLock) Sync(_files.TruncateLog);
         _writer.Execute("BEGIN");
     }

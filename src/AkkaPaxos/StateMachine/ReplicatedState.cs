@@ -315,6 +315,9 @@ public class ReplicatedState
     /// <inheritdoc cref="IScrubbable.ScrubStep"/>
     internal void ScrubStep() => _files?.ScrubStep();
 
+    /// <inheritdoc cref="IScrubbable.SetLimits"/>
+    internal void SetFileLimits(FileLimits limits) => _files?.SetLimits(limits);
+
     /// <summary>Throws if the application's files have failed on any thread. This state must not be used afterwards.</summary>
     internal void ThrowIfFilesFailed() => _files?.ThrowIfFailed();
 

@@ -48,6 +48,12 @@ internal sealed class StorageGuard(IDurableStateMachine machine)
         if (machine is IScrubbable files) Access(files.ScrubStep);
     }
 
+    /// <inheritdoc cref="IScrubbable.SetLimits"/>
+    public void SetLimits(FileLimits limits)
+    {
+        if (machine is IScrubbable files) Access(() => files.SetLimits(limits));
+    }
+
     /// <summary>Closes the files.</summary>
     public void Close() => machine.Dispose();
 

@@ -74,6 +74,21 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
     }
 
     [Fact]
+    public void A_replica_that_cannot_save_a_snapshot_yet_fetches_only_within_the_memory_budget()
+    {
+        var memory = new MemoryBudget(32 << 20).AddGroup(() => { });
+        memory.Unsaved = 5 << 20;
+        memory.Node.Review(TimeSpan.Zero);
+        var fetcher = Sys.ActorOf(Props.Create(typeof(Fetcher), Node() with { Memory = memory }));
+        Sync(fetcher);
+        Say(fetcher, 2, 10);
+        Looks(fetcher, 3, At(1) with { AwaitsDigests = true });
+        ExpectNone<CatchUp>(fetcher, Peer(2));
+        Looks(fetcher, 2, At(1));
+        Assert.Equal(1, Next<CatchUp>(Peer(2)).FromSlot);
+    }
+
+    [Fact]
     public void It_asks_nobody_while_the_replica_may_get_decisions_from_its_own_disk()
     {
         var fetcher = Start();

@@ -45,7 +45,7 @@ public class ReplicaPartsTests
     [Fact]
     public void Group_becomes_idle_only_with_a_leader_and_without_work_or_recovery()
     {
-        var (log, requests) = (NewLog(), new Requests(_context.Settings));
+        var (log, requests) = (NewLog(), new Requests(_context.Settings, _context.Memory.Commands));
         var monitor = new ReplicaMonitor(_context, log, _leadership, requests, new Proposals(_context, null!, _leadership),
             new VersionUpgrade(_context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
         var clock = new Clock();

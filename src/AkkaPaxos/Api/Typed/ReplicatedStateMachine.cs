@@ -15,7 +15,7 @@ namespace AkkaPaxos;
 /// </remarks>
 public abstract class ReplicatedStateMachine
     : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
-        IExchangesMessages
+        IExchangesMessages, IReportsMemory
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -123,6 +123,8 @@ public abstract class ReplicatedStateMachine
 
     ulong IStateMachine.Checksum => Store.Checksum;
 
+    long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes;
+
     int IHostsEntities.GroupCount => Store.Groups;
 
     IEnumerable<string> IExchangesMessages.Receivers => Contract.Outbox.Messages.Select(message => message.ReceiverName);
@@ -162,6 +164,8 @@ public abstract class ReplicatedStateMachine
     void IStateMachine.Restore(ReadOnlyMemory<byte> part) => Store.Restore(part);
 
     void IScrubbable.ScrubStep() => Store.ScrubStep();
+
+    void IScrubbable.SetLimits(FileLimits limits) => Store.SetLimits(limits);
 
     IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
         new GroupServices(paxos, Contract, failed);

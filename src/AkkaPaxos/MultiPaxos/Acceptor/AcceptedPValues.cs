@@ -76,6 +76,7 @@ internal sealed class AcceptedPValues
         if (gone == 0) return;
         var kept = _bySlot.Skip(gone).ToArray();
         _bySlot.Clear();
+        _bySlot.Capacity = kept.Length; // a group that was busy once must not keep its peak
         foreach (var (slot, entry) in kept) _bySlot.Add(slot, entry);
         Bytes = kept.Sum(entry => SizeOf(entry.Value.PValue));
     }

@@ -28,6 +28,7 @@ public class Acceptor : JournaledRole
     private readonly PendingAccepts _pending;
     private readonly AcceptorLease _lease;
     private readonly LivenessHints _hints;
+    private SpillFile? _spill;                      // only during recovery
     private bool _isStopping;
 
     /// <summary>Creates the acceptor of the node that <paramref name="context"/> describes.</summary>
@@ -125,6 +126,7 @@ public class Acceptor : JournaledRole
             {
                 _pending.Remove(e.PValue);
                 _durable.Apply(e, LastSequenceNr);
+                ReportMemory();
                 SendAccepted(e.PValue, commander);
             }));
         }
@@ -190,6 +192,7 @@ public class Acceptor : JournaledRole
     private void PersistTruncation() => Write(new AcceptorTruncated(_truncatedBelow, _ballot, _lease.Longest), e =>
     {
         _durable.Apply(e);
+        ReportMemory();
         DeleteBefore(_durable.FirstNeeded(LastSequenceNr));
     });
 
@@ -226,14 +229,39 @@ public class Acceptor : JournaledRole
     /// <inheritdoc/>
     protected override void OnRecover(object message)
     {
+        if (message is AcceptorAccepted accepted)
+        {
+            _context.Skips.PlanFrom(accepted.PValue.Value);
+            message = SpillIfOverBudget(accepted);
+        }
         _durable.Replay(message, LastSequenceNr);
-        if (message is AcceptorAccepted accepted) _context.Skips.PlanFrom(accepted.PValue.Value);
+        ReportMemory();
         if (message is not RecoveryCompleted) return;
+        _spill = null;
         _context.Skips.SetJournaled(_durable.Executions.Digests.Keys.LastOrDefault());
         Journal.Recovered();
         (_ballot, _truncatedBelow) = (_durable.Ballot, _durable.TruncatedBelow);
         _lease.Recover(_durable, Now);
         Log.Debug("acceptor of node {0} has promised ballot {1} and accepted {2} slots above {3}",
             _context.Self, _ballot, _durable.Accepted.Count, _truncatedBelow - 1);
+    }
+
+    // ---- the node's memory budget (B1) ----
+
+    private AcceptorAccepted SpillIfOverBudget(AcceptorAccepted e)
+    {
+        var budget = _context.Memory.Node;
+        if (budget.Accepted.Used <= budget.Accepted.Limit || budget.SpillDirectory is not { } directory) return e;
+        _spill ??= new SpillFile(Path.Combine(directory, $"{PersistenceId}.spill"));
+        return e with { PValue = e.PValue with { Value = _spill.Spill(e.PValue.Value) } };
+    }
+
+    private void ReportMemory() => _context.Memory.Accepted.Set(_durable.Accepted.Bytes);
+
+    /// <inheritdoc/>
+    protected override void PostStop()
+    {
+        _context.Memory.Accepted.Set(0);
+        base.PostStop();
     }
 }

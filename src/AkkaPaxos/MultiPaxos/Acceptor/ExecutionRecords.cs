@@ -74,5 +74,6 @@ internal sealed class ExecutionRecords
             _written.Remove(slot);
             _sortedDigests = null;
         }
+        _written.TrimExcess();
     }
 }

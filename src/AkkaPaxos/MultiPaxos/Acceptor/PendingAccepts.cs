@@ -21,9 +21,11 @@ internal sealed class PendingAccepts(RoleContext context)
     {
         if (!isWritable) return DroppedVote.DiskFailed;
         // Without a replica no snapshot truncates the log, which would grow until it fills the memory or the disk.
-        if (context.Health.IsFailing && acceptedBytes > 2 * context.Settings.SnapshotBytes) return DroppedVote.ReplicaStopped;
+        if (context.Health.IsFailing && (acceptedBytes > 2 * context.Settings.SnapshotBytes || context.Memory.IsLogFull))
+            return DroppedVote.ReplicaStopped;
         // The same holds while it receives a peer's state, which can take long. If this vote is needed, writes wait for the transfer.
-        if (context.Health.IsReceivingState && acceptedBytes / 4 > Math.Max(context.Settings.SnapshotBytes, Heap.Limit / 32))
+        if (context.Health.IsReceivingState
+            && (acceptedBytes / 4 > Math.Max(context.Settings.SnapshotBytes, context.Settings.Memory / 32) || context.Memory.IsLogFull))
             return DroppedVote.ReplicaStopped;
         // Values must not pile up in memory behind a slow disk.
         if (_bytes > 0 && _bytes + pvalue.Value.Encoded.Length > context.Settings.UnderWayBytes) return DroppedVote.DiskSlow;

@@ -35,6 +35,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private long _transferLook;            // the last look at which something of it came, or was asked for again
     private TransferSource? _source;       // never null during a transfer
     private bool _hasHadSource;
+    private bool _awaitsDigests;           // so the replica cannot save a snapshot yet
     private bool _isWriting;               // a chunk is on its way to the disk
 
     /// <summary>The fetcher of a node.</summary>
@@ -53,6 +54,10 @@ public class Fetcher : UntypedActor, IWithTimers
     private IActorRef Replica => _context.Peers.Replica(_context.Self);
 
     private IActorRef Snapshotter => _context.Peers.Snapshotter(_context.Self);
+
+    // Fetched decisions stay in memory until the replica has saved a snapshot (B1).
+    private bool MustWaitForSnapshot =>
+        _awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory is { IsSaving: true, IsLogFull: true };
 
     /// <inheritdoc/>
     protected override void PreStart() => TickLater();
@@ -95,22 +100,23 @@ public class Fetcher : UntypedActor, IWithTimers
         if (!_isLooking) return; // a replica that had no state for a while answers all earlier looks at once
         _isLooking = false;
         _strangers.Clear();
-        _slotOut = replica.SlotOut;
+        (_slotOut, _awaitsDigests) = (replica.SlotOut, replica.AwaitsDigests);
         // Nodes that replay with the same changed release would otherwise outvote the one that still has the true state (U1).
         var state = replica.LastVerified ?? new StateChecksum(replica.SlotOut, replica.Checksum) { Digest = replica.Digest };
         var agreed = replica.Agreed.Slot <= state.Slot ? replica.Agreed : default;
         _progress = new Progress(_context.Self, state.Slot, replica.SnapshotSlot, state.Checksum, _context.Disk, agreed)
-        { Digest = state.Digest };
+        { Digest = state.Digest, WantedSnapshot = _context.Memory.WantedSnapshot };
         foreach (var peer in _context.Membership.Replicas(_slotOut).Where(n => n != _context.Self)) Tell(peer, _progress);
 
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;
-        if (_transfer is null ? !replica.IsRecalling : !_isWriting) ReviewSource(); // otherwise the delay is this node's own
+        var isPaused = replica.IsRecalling || MustWaitForSnapshot;
+        if (_transfer is null ? !isPaused : !_isWriting) ReviewSource(); // otherwise the delay is this node's own
         if (_transfer is not null)
         {
             _lag.WaitFor(_source!.Node, _looks);
             AskAgain();
         }
-        if (replica.IsRecalling) return; // another node might send its whole state for what is on the disk here
+        if (isPaused) return; // during a replay, another node might send its whole state for what is on the disk here
         if (_lag.Look(_slotOut, replica.Decided, replica.DecidedBy, _looks, Patience) is { } next) Ask(next);
     }
 
@@ -162,7 +168,7 @@ public class Fetcher : UntypedActor, IWithTimers
         if (!_isBrought) return; // another node was asked meanwhile
         _isBrought = false;
         _slotOut = replica.SlotOut;
-        if (_lag.Answered(_slotOut, _slotOut > _askedFrom, _looks) is { } peer) Ask(peer);
+        if (_lag.Answered(_slotOut, _slotOut > _askedFrom, _looks) is { } peer && !MustWaitForSnapshot) Ask(peer);
     }
 
     // ---- a snapshot, where the decisions are no longer kept ----

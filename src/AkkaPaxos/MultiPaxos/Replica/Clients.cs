@@ -20,6 +20,9 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
     private readonly List<(IActorRef Client, List<Reply> Replies)> _order = []; // the same, in the order of the clients' first replies
     private readonly List<(Command Command, long Slot, DateTimeOffset From)> _traced = []; // whose replies are among them
 
+    /// <summary>The execution time of the clients' commands.</summary>
+    public CommandCost Cost { get; } = new();
+
     /// <summary>Takes commands.</summary>
     /// <param name="commands">The commands.</param>
     /// <param name="client">Whom to answer; null where another replica passed the commands on and answers.</param>
@@ -44,6 +47,7 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
     /// <summary>The replica has executed a command.</summary>
     public void Executed(Command command, Answer answer)
     {
+        if (command.Client > 0) Cost.Count(command.Client);
         if (requests.Executed(command) is not { } pending) return;
         link.Done("replica", command, log.SlotOut, pending.ArrivedAt);
         if (pending.Client is not { } client) return;
@@ -110,7 +114,7 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
         if (_order.Count == 0 || log.IsUnverified) return;
         foreach (var (client, replies) in _order)
             foreach (var page in Pages(replies))
-                link.Tell(NodeId.None, "client", client, new Response(page, leadership.Round), slot);
+                link.Tell(NodeId.None, "client", client, new Response(page, leadership.Round) { Window = Cost.Window }, slot);
         foreach (var (command, of, from) in _traced) link.Done("answer", command, of, from);
         DropReplies();
     }

@@ -14,6 +14,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// </remarks>
 internal sealed class DecisionLog
 {
+    private const long MinKeptBytes = 64 << 10; // a peer or log reader may be a few slots behind when a snapshot is saved
+
     private readonly RoleContext _context;
     private readonly ProtocolSettings _settings;
     private readonly Func<ReplicatedState> _newState;
@@ -24,6 +26,7 @@ internal sealed class DecisionLog
     private readonly Dictionary<long, ExecutedSlot> _executedSlots = []; // from _lowest to slotOut, for those who read the log
     private long _lowest = 1;
     private long _bytes; // of the values in _decided
+    private long _keptBytes; // the memory of the decisions below SnapshotSlot
     private long _stuckSlot; // undecided, with decided slots behind it
     private long _stuckSince;
     private readonly ChecksumHistory _checksums;
@@ -75,6 +78,9 @@ internal sealed class DecisionLog
 
     /// <summary>The progress of the latest snapshot of this state; null before the first.</summary>
     public SnapshotPace? Pace { get; private set; }
+
+    /// <summary>Whether proposals must wait, because the log grows faster than the snapshot that will truncate it is saved.</summary>
+    public bool MustWaitForSnapshot => Pace?.MustWait(Uncaptured) == true || _context.Memory is { IsSaving: true, IsLogFull: true };
 
     // ---- decisions ----
 
@@ -196,9 +202,10 @@ internal sealed class DecisionLog
     public Ballot? ExecuteNext(Action<Command, Answer> answered)
     {
         if (!_decided.TryGetValue(SlotOut, out var decision)) return null;
+        var value = SpillFile.Load(decision.Value!);
         try
         {
-            State.Execute(decision.Value!, answered, _context.Skips.BeginSlot(SlotOut));
+            State.Execute(value, answered, _context.Skips.BeginSlot(SlotOut));
             _checksums.Add(ComputeChecksum());
         }
         catch (Exception e) when (e is not UnsupportedVersionException)
@@ -212,10 +219,11 @@ internal sealed class DecisionLog
         }
         _replay.Verify(Checksum);
         _context.Health.Reached(SlotOut);
-        _executedSlots[decision.Slot] = State.LastSlot;
-        Uncaptured += decision.Value!.Encoded.Length;
+        _executedSlots[decision.Slot] = State.LastSlot with { Value = decision.Value! };
+        Uncaptured += value.Encoded.Length;
+        ReportMemory();
         // The roles hear of a configuration before the leader beside the replica may propose for the slots that it governs.
-        if (decision.Value!.IsReconfiguration) _context.Membership.Learn(State.Configurations);
+        if (value.IsReconfiguration) _context.Membership.Learn(State.Configurations);
         if (State.Epoch > 0) _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         return decision.Ballot;
     }
@@ -307,7 +315,8 @@ internal sealed class DecisionLog
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.
         foreach (var old in _decided.Keys.Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList())
             Forget(old);
-        _lowest = Math.Max(_lowest, SlotOut);
+        (_lowest, _keptBytes) = (Math.Max(_lowest, SlotOut), 0);
+        ReportMemory();
         Highest = Math.Max(Highest, SlotOut - 1);
         _checksums.StartFrom(ComputeChecksum());
         _replay.StartFrom(Checksum);
@@ -332,7 +341,7 @@ internal sealed class DecisionLog
 
     private CapturedState Paced(CapturedState captured)
     {
-        var pace = Pace = new SnapshotPace(Heap.Limit);
+        var pace = Pace = new SnapshotPace(_settings.Memory);
         return captured with
         {
             Encode = () => pace.Count(captured.Encode()),
@@ -363,6 +372,32 @@ internal sealed class DecisionLog
         SnapshotSlot = slotOut;
         while (_lowest < slotOut && (_lowest < slotOut - _settings.SnapshotKeepSlots || _bytes > _settings.SnapshotBytes))
             Forget(_lowest++);
+        _keptBytes = 0;
+        for (var slot = _lowest; slot < slotOut; slot++) _keptBytes += MemoryOf(slot);
+        TrimKept();
+        // A group that was busy once must not keep its peak.
+        _decided.TrimExcess();
+        _executedSlots.TrimExcess();
+    }
+
+    /// <summary>Forgets decisions below the snapshot until the rest fit into the node's memory budget.</summary>
+    public void TrimKept()
+    {
+        for (ReportMemory(); _keptBytes > MinKeptBytes && !_context.Memory.KeptLog.HasRoom; ReportMemory())
+        {
+            _keptBytes -= MemoryOf(_lowest);
+            Forget(_lowest++);
+        }
+    }
+
+    private long MemoryOf(long slot) => _decided[slot].Value!.Encoded.Length + GroupMemory.SlotOverhead;
+
+    private void ReportMemory()
+    {
+        var memory = _context.Memory;
+        memory.KeptLog.Set(_keptBytes);
+        memory.State.Set((State.Application as IReportsMemory)?.MemoryBytes ?? 0);
+        (memory.Unsaved, memory.HasFiles) = (_bytes + ((long)_decided.Count * GroupMemory.SlotOverhead) - _keptBytes, State.HasFiles);
     }
 
     private void Forget(long slot)

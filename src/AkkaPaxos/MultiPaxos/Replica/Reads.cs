@@ -15,8 +15,6 @@ namespace AkkaPaxos.MultiPaxos;
 /// </remarks>
 internal sealed class Reads
 {
-    // Room for answers that clients fetch part by part: two of the largest that the key-value store makes.
-    private const long LargeAnswerBytes = 128 << 20;
     // A client retries well before its read has waited for this many forward timeouts, and is forgotten.
     private const int ForwardTimeouts = 10;
 
@@ -32,7 +30,7 @@ internal sealed class Reads
     private readonly LinearizableReads _linearizable;
     private readonly HeldReads _held = new();
     private readonly LongReads _long = new();
-    private readonly LargeAnswers _largeAnswers = new(LargeAnswerBytes);
+    private readonly LargeAnswers _largeAnswers;
     private readonly long _heldTicks;
     private long _tick = 1;
 
@@ -48,6 +46,7 @@ internal sealed class Reads
         (_leadership, _relay, _log, _logger) = (leadership, relay, log, replica.GetLogger());
         _reader = replica.ActorOf(Props.Create(typeof(LongReader)), "reader");
         _heldTicks = (long)Math.Ceiling(Query.HeldAtMost / _settings.ResendInterval);
+        _largeAnswers = new LargeAnswers(context.Memory.Node.MaxAnswerBytes);
         _linearizable = new LinearizableReads(replica.System.Scheduler);
     }
 
@@ -78,12 +77,15 @@ internal sealed class Reads
                 Refuse(read, QueryStatus.TooLarge, tooLarge);
             else if (query.IsHeld) Hold(read);
             else if (query.Serializable) serializable.Add(read);
-            else if (_linearizable.Bytes + query.Operation.Length > _settings.PendingBytes)
+            else if (_linearizable.Bytes + query.Operation.Length > _settings.PendingBytes || !_context.Memory.Reads.HasRoom)
                 Refuse(read, QueryStatus.Overloaded, $"{_linearizable.Bytes} bytes of reads are already queued at node {_context.Self}");
             else _linearizable.Add(read);
+            ReportMemory();
         }
         Answer(serializable);
     }
+
+    private void ReportMemory() => _context.Memory.Reads.Set(_linearizable.Bytes + _held.Bytes);
 
     // With a disk that the log does not know, the replica may answer from an older state than with the disk before (M2).
     private bool IsKnown => _context.Membership.Latest.Find(_context.Self) is not { Disk.Value: > 0 } member
@@ -195,6 +197,7 @@ internal sealed class Reads
         if (_log.IsUnverified) return;
         if (_linearizable.Bytes > 0) Answer(_linearizable.TakeReady(_log.SlotOut));
         AnswerHeld();
+        ReportMemory();
         Push();
     }
 
@@ -207,7 +210,7 @@ internal sealed class Reads
 
     private void Hold(PendingRead read)
     {
-        if (_held.Bytes + read.Bytes > _settings.PendingBytes)
+        if (_held.Bytes + read.Bytes > _settings.PendingBytes || !_context.Memory.Reads.HasRoom)
         {
             Refuse(read, QueryStatus.Overloaded,
                 $"{_held.Bytes} bytes of long polls are already waiting at node {_context.Self}");
@@ -277,6 +280,7 @@ internal sealed class Reads
         _long.Withdraw(client, ids);
         _held.Withdraw(client, ids);
         _largeAnswers.Withdraw(client, ids);
+        ReportMemory();
     }
 
     /// <summary>A resend interval has passed.</summary>
@@ -289,6 +293,7 @@ internal sealed class Reads
         _linearizable.Forget(forgotten);
         if (!_log.IsUnverified) AnswerHeld();
         _largeAnswers.Forget(forgotten);
+        ReportMemory();
     }
 }
 

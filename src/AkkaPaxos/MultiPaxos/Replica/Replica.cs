@@ -41,7 +41,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _context = context;
         var link = new RoleLink(Context, context, "replica");
         _log = new DecisionLog(context, application => NewState(application, context.Settings.Sessions, context.Membership.Founding));
-        _requests = new Requests(context.Settings);
+        _requests = new Requests(context.Settings, context.Memory.Commands);
         _leadership = new Leadership(context.Self);
         _proposals = new Proposals(context, link, _leadership);
         _clients = new Clients(context, link, _leadership, _requests, _log);
@@ -114,7 +114,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         while (queue.Peek() is not null)
         {
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
-            if (!AdvanceToFreeSlot() || _log.Pace?.MustWait(_log.Uncaptured) == true) return; // the next tick retries
+            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot) return; // the next tick retries
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
             var batch = _requests.TakeToPropose(queue);
             _proposals.Propose(_slotIn++, Value.Batch([.. batch.Select(p => p.Command)]), batch);
@@ -159,12 +159,13 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private bool ExecuteDecided()
     {
-        var before = SlotOut;
+        var (before, startedAt) = (SlotOut, _clock.HighResMonotonicClock);
         while (!_recovery.IsStopping && _log.ExecuteNext(_onExecuted) is { } ballot)
         {
             _leadership.ObserveRound(ballot.Round);
             _recovery.RecordExecuted(SlotOut - 1, ballot);
         }
+        _clients.Cost.Add(_clock.HighResMonotonicClock - startedAt);
         return SlotOut > before;
     }
 
@@ -294,13 +295,19 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     }
 
     /// <inheritdoc/>
-    protected override void PostStop() => _log.State.Close();
+    protected override void PostStop()
+    {
+        _context.Memory.ReleaseReplica();
+        _log.State.Close();
+    }
 
     // Ticks also scrub the state machine's files, which must go on while the group is quiescent.
     private void ScheduleTick()
     {
         var interval = _context.Settings.ResendInterval;
-        if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self)) Timers.TickAfter(TickSource.IdleSlowdown * interval);
+        if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self))
+            Timers.TickAfter(new TimeSpan(Math.Clamp(_recovery.ScrubInterval.Ticks, TickSource.IdleSlowdown * interval.Ticks,
+                _context.Ticks.IdleInterval(interval).Ticks)));
         else _context.Ticks.ScheduleNext(Timers, Self, interval);
     }
 

@@ -17,6 +17,7 @@ internal sealed class ReplicaMonitor(
         HasFiles = log.State.HasFiles,
         EntityGroups = log.State.EntityGroups,
         IsRecalling = isReplaying,
+        AwaitsDigests = log.AwaitsDigests,
         Digest = log.Checksum.Digest,
         Doubt = log.Doubt,
         LastVerified = log.IsUnverified ? log.Verified : null,

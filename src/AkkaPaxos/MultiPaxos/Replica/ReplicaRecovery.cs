@@ -18,7 +18,6 @@ internal sealed class ReplicaRecovery(
     VersionUpgrade upgrade)
 {
     private static readonly TimeSpan StartupPeriod = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ScrubInterval = TimeSpan.FromSeconds(1);
 
     private readonly StateLoading _loading = new(replica, context, link, log);
     private readonly Recollection _replay = new(replica.Self, context, log);
@@ -26,6 +25,7 @@ internal sealed class ReplicaRecovery(
     private long _peerSnapshot; // the highest snapshot slot that a peer has reported
     private TimeSpan? _startupEndsAt;
     private TimeSpan _scrubbedAt = replica.System.Scheduler.MonotonicClock;
+    private double _scrubPhase = (uint)context.Seed % 100 / 100.0; // of the first interval, so that groups take turns
 
     /// <summary>Whether the replica has a state. Until then its messages go to <see cref="HandleWhileLoading"/>.</summary>
     public bool IsLoaded => _loading.IsOver;
@@ -41,6 +41,9 @@ internal sealed class ReplicaRecovery(
 
     /// <summary>The latest leader change that arrived while the state was loading; null if there was none.</summary>
     public LeaderChanged? MissedLeaderChange => _loading.Leader;
+
+    /// <summary>The time between this group's scrub steps. All groups of a node together take one step per second.</summary>
+    public TimeSpan ScrubInterval => TimeSpan.FromSeconds(context.Memory.Node.GroupsWithFiles);
 
     private TimeSpan Now => replica.System.Scheduler.MonotonicClock;
 
@@ -80,8 +83,11 @@ internal sealed class ReplicaRecovery(
         _replay.Tick(log.SlotOut);
         EndLoading();
         UpdateIsBehindSnapshot();
-        if (Now - _scrubbedAt < ScrubInterval) return;
-        _scrubbedAt = Now;
+        log.TrimKept();
+        if (!log.State.HasFiles) return;
+        log.State.SetFileLimits(context.Memory.Node.FileLimits);
+        if (Now - _scrubbedAt < ScrubInterval * (1 - _scrubPhase)) return;
+        (_scrubbedAt, _scrubPhase) = (Now, 0);
         log.State.ScrubStep();
     }
 

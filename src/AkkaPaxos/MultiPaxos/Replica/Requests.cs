@@ -9,7 +9,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// </summary>
 /// <remarks>Time is counted in the replica's ticks, one per resend interval: a group with pending commands is never idle.</remarks>
 /// <param name="settings">The protocol's settings.</param>
-internal sealed class Requests(ProtocolSettings settings)
+/// <param name="memory">The group's share of the node's memory for requests.</param>
+internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memory)
 {
     private const int BytesOfPatience = 1 << 20; // commands of so many bytes are given as long again
 
@@ -41,11 +42,12 @@ internal sealed class Requests(ProtocolSettings settings)
     public void Add(Command command, IActorRef? client, DateTimeOffset arrivedAt)
     {
         if (_byId.TryGetValue(command.Id, out var known)) known.Client = client ?? known.Client;
-        else if (_bytes + command.Operation.Length <= settings.PendingBytes) // beyond that the client sends it again
+        else if (_bytes + command.Operation.Length <= settings.PendingBytes && memory.HasRoom) // otherwise the client sends it again
         {
             var pending = new PendingCommand(command, client, ++_arrived) { ArrivedAt = arrivedAt, Since = _tick };
             _byId.Add(command.Id, pending);
             _bytes += command.Operation.Length;
+            memory.Set(_bytes);
             ForLeader.Add(pending);
         }
     }
@@ -116,6 +118,7 @@ internal sealed class Requests(ProtocolSettings settings)
     {
         if (!_byId.Remove(id, out var pending)) return null;
         _bytes -= pending.Command.Operation.Length;
+        memory.Set(_bytes);
         return pending;
     }
 

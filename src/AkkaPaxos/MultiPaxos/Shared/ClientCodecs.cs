@@ -14,8 +14,8 @@ internal sealed class ClientCodecs : ICodecs
     [
         Codec.OfCommands<Request>("Request/1", m => m.Commands, commands => new(commands)),
         Codec.Of<Response, Proto.Response>("Response/1",
-            m => new() { Replies = { m.Replies.Select(ToProto) }, Round = m.Round },
-            p => new(p.Replies.Select(ToReply).ToArray(), p.Round)),
+            m => new() { Replies = { m.Replies.Select(ToProto) }, Round = m.Round, Window = m.Window },
+            p => new(p.Replies.Select(ToReply).ToArray(), p.Round) { Window = p.Window }),
         Codec.Of<QueryRequest, Proto.QueryRequest>("QueryRequest/1",
             m => new()
             {

@@ -17,7 +17,11 @@ public sealed record Request(IReadOnlyList<Command> Commands) : IPaxosMessage;
 /// The highest round known to have had an active leader. It is never lower than in any reply received before one of these commands was
 /// sent.
 /// </param>
-public sealed record Response(IReadOnlyList<Reply> Replies, long Round = 0) : IPaxosMessage;
+public sealed record Response(IReadOnlyList<Reply> Replies, long Round = 0) : IPaxosMessage
+{
+    /// <summary>The number of commands that the client should have in flight at most; 0 for any.</summary>
+    internal int Window { get; init; }
+}
 
 /// <summary>The outcome of a command.</summary>
 public enum ReplyStatus

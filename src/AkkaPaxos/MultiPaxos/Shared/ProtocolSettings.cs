@@ -12,6 +12,8 @@ public sealed record ProtocolSettings
     /// <summary>The dispatcher of replicas, which run user code.</summary>
     internal const string ReplicaDispatcher = "akkapaxos.replica-dispatcher";
 
+    private const long MinMemory = 32 << 20;
+
     /// <summary>Reads the settings.</summary>
     /// <param name="config">The section <c>akkapaxos</c>, with reference.conf behind it.</param>
     /// <exception cref="ConfigurationException">
@@ -39,6 +41,9 @@ public sealed record ProtocolSettings
         ProgressInterval = section.Duration("progress-interval");
         MaxRequestBytes = (int)section.Size("max-request-bytes", max: 512 << 20);
         PageBytes = section.Size("page-bytes");
+        Memory = section.Text("memory") == "auto" ? Heap.Limit
+            : HoconText.Size(section.Text("memory")) is >= MinMemory and var size ? size
+            : throw section.Wrong("memory", "auto, or a size of at least 32 MiB");
         SnapshotSlots = section.Long("snapshot.slots");
         SnapshotBytes = section.Size("snapshot.bytes");
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
@@ -128,6 +133,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Bytes of values or snapshot in one message.</summary>
     public long PageBytes { get; init; }
+
+    /// <summary>The bytes of the node's <see cref="MemoryBudget"/>.</summary>
+    internal long Memory { get; init; }
 
     /// <summary>Slots between snapshots.</summary>
     public long SnapshotSlots { get; init; }

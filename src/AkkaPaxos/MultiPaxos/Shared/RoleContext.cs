@@ -65,6 +65,9 @@ public sealed record RoleContext(
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 
+    /// <summary>The group's part of the node's memory budget.</summary>
+    internal GroupMemory Memory { get; init; } = GroupMemory.Alone();
+
     /// <summary>The versions that the members support; null if all run the same state machine, as in a simulation.</summary>
     internal MemberVersions? Versions { get; init; }
 

@@ -7,7 +7,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// It only applies once those values take a noticeable share of the heap. A snapshot that has stalled or was discarded holds nothing back.
 /// </remarks>
-/// <param name="heapLimit">See <see cref="Heap.Limit"/>.</param>
+/// <param name="heapLimit">See <see cref="ProtocolSettings.Memory"/>.</param>
 internal sealed class SnapshotPace(long heapLimit)
 {
     private const int SavedBytesPerProposedByte = 4;

@@ -31,6 +31,9 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
         _headStart = (long)(_settings.SnapshotBytes * share);
     }
 
+    /// <summary>When the last snapshot was captured; null if none was.</summary>
+    public TimeSpan? CapturedAt => _capturedAt;
+
     public void Require(long slotOut) => _requiredSlot = Math.Max(_requiredSlot, slotOut);
 
     public void OnCaptured(long slotOut, TimeSpan now) => (_lastAt, _capturedAt, _headStart) = (slotOut, now, 0);
@@ -42,7 +45,10 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
     public void OnFetched(TimeSpan now) => _inUseUntil = now + InUse;
 
     public bool IsDue(ReplicaStatus replica, TimeSpan now) =>
-        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica);
+        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica) || FreesMemory;
+
+    // If most of the log is older than this node's snapshot, only the peers' snapshots can truncate it.
+    private bool FreesMemory => context.Memory is { MustShrinkLog: true } memory && 2 * memory.Unsaved >= memory.Log;
 
     private bool IsWanted(ReplicaStatus replica, TimeSpan now)
     {
@@ -51,12 +57,12 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
         if (_requiredSlot > stored.Slot && replica.SlotOut >= _requiredSlot) return true;
         if (replica.IsRecalling) return false; // a snapshot would slow the restart down
         if (now - _capturedAt < BulkInterval && replica.Uncaptured >= BulkBytes
-            && replica.Uncaptured < Math.Min(MaxUncaptured * _settings.SnapshotBytes, Heap.Limit / 8)) return false;
+            && replica.Uncaptured < Math.Min(MaxUncaptured * _settings.SnapshotBytes, _settings.Memory / 8)) return false;
         var bytes = replica.Uncaptured + _headStart;
         return (replica.SlotOut - _lastAt >= _settings.SnapshotSlots || bytes >= _settings.SnapshotBytes)
             // However large the state is, snapshots write at most twice the bytes that are executed between them, unless the heap has no
             // room for so long a log.
-            && (replica.HasFiles || bytes >= Math.Min(stored.Latest.Size / 2, Heap.Limit / 8));
+            && (replica.HasFiles || bytes >= Math.Min(stored.Latest.Size / 2, _settings.Memory / 8));
     }
 
     private bool IsInUse(ReplicaStatus replica, TimeSpan now) =>

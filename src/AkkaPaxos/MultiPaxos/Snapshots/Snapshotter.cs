@@ -25,6 +25,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private static readonly TimeSpan SaveAgainAfter = TimeSpan.FromSeconds(10);
     // After this long without a chunk from the peer, a download gives way to the local replica's snapshots.
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(10);
+    // After this long a snapshot no longer holds up proposals, because its disk or the state machine may hang.
+    private static readonly TimeSpan MaxHoldTime = TimeSpan.FromSeconds(5);
     private const string Replica = "replica"; // the snapshots' persistence id is the replica's
 
     private readonly RoleContext _context;
@@ -145,6 +147,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private void Started()
     {
+        _context.Memory.IsSaving = false;
         _journal.Recovered();
         _schedule.Stagger();
         TickLater();
@@ -194,7 +197,19 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         RemindFetcher();
         _context.Health.IsReceivingState = _stored.Source != NodeId.None;
         _server.RemindWaiting();
+        ReviewMemory();
         OwnReplica.Tell(GetReplicaStatus.Instance, Self);
+    }
+
+    // The acceptor's log shrinks only once a quorum has snapshots (A3), and the peers may have more memory than this node. Asking for half
+    // of the log spares those that have just saved one.
+    private void ReviewMemory()
+    {
+        var memory = _context.Memory;
+        memory.SnapshotBytes = _stored.HasFiles ? 0 : _stored.Latest.Size;
+        memory.IsSaving = _writer is not null && _job == Job.Snapshot && Now - _schedule.CapturedAt < MaxHoldTime;
+        memory.Node.Review(Now);
+        memory.WantedSnapshot = memory.MustShrinkLog && _truncatedBelow < _executed ? (_truncatedBelow + _executed + 1) / 2 : 0;
     }
 
     private void OnReplicaStatus(ReplicaStatus replica)
@@ -247,6 +262,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         var encode = _stored.Latest.Size <= SnapshotCheck.MaxBytes ? captured.EncodeChecked : null;
         Write(Job.Snapshot, _stored.NewSnapshot(captured.SlotOut), captured with { Encode = encode ?? captured.Encode });
         _schedule.OnCaptured(captured.SlotOut, Now);
+        _context.Memory.IsSaving = true;
     }
 
     // ---- saving and downloading ----
@@ -377,6 +393,11 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     {
         if (peer.From == _context.Self) return;
         _coverage.Add(peer);
+        if (peer.WantedSnapshot > _stored.Slot && peer.WantedSnapshot <= _executed) // otherwise it asks again
+        {
+            _schedule.Require(peer.WantedSnapshot);
+            _context.Ticks.Wake();
+        }
         _stored.Retention.OnProgress(peer, Math.Max(_stored.Slot, _executed - _settings.Window), Now);
         TruncateCovered();
     }

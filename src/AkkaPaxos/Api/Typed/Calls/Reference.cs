@@ -58,12 +58,12 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
         cancellationToken.ThrowIfCancellationRequested();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout ??= defaultTimeout);
-        var isCommandSent = false;
+        ClientCall? submitted = null;
         try
         {
             var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
             var epoch = options?.Epoch is { } given ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
-            isCommandSent = read is null;
+            if (epoch is { } required) ArgumentOutOfRangeException.ThrowIfNegativeOrZero(required, nameof(epoch));
             var reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
             while (reply.EncodeAt > 0) // it ends, because versions only grow
             {
@@ -77,17 +77,18 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 
             Task<ReadOnlyMemory<byte>> Send() =>
                 read is not null ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
-                : epoch is { } required ? group.Submit(call.ToByteArray(), required, deadline.Token)
-                : group.Submit(call.ToByteArray(), deadline.Token);
+                : group.Runtime.Session.Execute(
+                    submitted = new(call.ToByteArray(), CallKind.Command) { Epoch = epoch ?? 0 }, deadline.Token);
         }
         catch (OperationCanceledException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (!deadline.IsCancellationRequested)
                 throw new NodeFailedException($"{call.Name} failed because the node has stopped: {e.Message}");
+            var isSent = submitted is { WasSent: true };
             throw new DeadlineExceededException($"{call.Name} got no answer within {timeout.Value.TotalSeconds:0.###} s"
-                + (isCommandSent ? " and may still be executed" : "")
-                + "; check that a majority of the nodes is running and reachable", isCommandSent);
+                + (isSent ? " and may still be executed" : read is null ? " and was not executed" : "")
+                + "; check that a majority of the nodes is running and reachable, and that the group is not overloaded", isSent);
         }
     }
 

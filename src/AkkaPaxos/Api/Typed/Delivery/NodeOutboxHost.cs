@@ -23,7 +23,8 @@ internal sealed class NodeOutboxHost(
     public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
     {
         var target = to is null ? group : GroupOf(to);
-        var answer = await WithDeadlineAsync(target, deadline => target.Submit(call.ToByteArray(), deadline)).ConfigureAwait(false);
+        var answer = await WithDeadlineAsync(target, deadline => target.Runtime.Session.SubmitInBackground(call.ToByteArray(), deadline))
+            .ConfigureAwait(false);
         return Reply.Parser.ParseFrom(answer.Span);
     }
 

@@ -62,7 +62,8 @@ internal sealed class TimerService(Paxos group, BackgroundLoops loops)
 
     private async Task<bool> FireAsync(Proto.Call timer)
     {
-        var reply = Proto.Reply.Parser.ParseFrom((await group.Submit(timer.ToByteArray(), loops.Stopping).ConfigureAwait(false)).Span);
+        var answer = await group.Runtime.Session.SubmitInBackground(timer.ToByteArray(), loops.Stopping).ConfigureAwait(false);
+        var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
         if (reply.Status == Proto.Status.Threw)
             group.Runtime.Logger.Error(Replies.ExceptionOf(reply),
                 "in group {0}, command {1} of timer \"{2}\"{3} threw and was rolled back: {4}",

@@ -16,6 +16,7 @@ namespace AkkaPaxos.Typed;
 internal sealed class StateStore(IRows rows)
 {
     private const int PartBytes = 64 << 10;
+    private const int RowOverhead = 40;
 
     private EntitySum _sum;
     private ulong _annotations; // their part of the digest
@@ -24,6 +25,11 @@ internal sealed class StateStore(IRows rows)
     public int Groups { get; set; }
 
     public ulong Checksum => unchecked(_sum.Digest - _annotations + (ulong)Groups);
+
+    /// <summary>
+    /// About the memory that the rows take, without annotations. On disk only its changes are meaningful. Those are equal on all replicas.
+    /// </summary>
+    public long Bytes { get; private set; }
 
     private static ReadOnlySpan<byte> Magic => "APT1"u8;
 
@@ -51,8 +57,12 @@ internal sealed class StateStore(IRows rows)
         var before = _sum.Digest;
         _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
         if (key.StartsWith(Keys.Annotations)) _annotations = unchecked(_annotations + _sum.Digest - before);
+        else Bytes += SizeOf(key, value) - SizeOf(key, previous);
         return previous;
     }
+
+    private static long SizeOf(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
+        value.IsEmpty ? 0 : key.Length + value.Length + RowOverhead;
 
     /// <inheritdoc cref="IRows.ThrowIfFailed"/>
     public void ThrowIfFailed() => rows.ThrowIfFailed();
@@ -138,6 +148,8 @@ internal sealed class StateStore(IRows rows)
     public Action Checkpoint(ReadOnlyMemory<byte> replica) => Files.Checkpoint(replica, Totals);
 
     public void ScrubStep() => Files.ScrubStep(Totals);
+
+    public void SetLimits(FileLimits limits) => Files.SetLimits(limits);
 
     public void Close() => Files.Dispose();
 }

@@ -1,0 +1,131 @@
+using AkkaPaxos.StateMachine;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>Divides a node's memory among its purposes, which all groups share (invariant B1). Thread-safe.</summary>
+/// <remarks>
+/// Queues are bounded by <see cref="SharedBytes"/>. A log shrinks only by snapshots, so the budget selects the largest logs until the
+/// others fit. A log that cannot shrink, for example because snapshots fail, therefore does not force snapshots on the other groups.
+/// </remarks>
+/// <param name="bytes">The setting <c>akkapaxos.memory</c>.</param>
+/// <param name="snapshotBytes">The largest <c>akkapaxos.snapshot.bytes</c> of the node's groups.</param>
+internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
+{
+    private const long MiB = 1 << 20;
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly List<GroupMemory> _groups = [];
+    private readonly Lock _reviewing = new();
+    private TimeSpan? _reviewedAt;
+    private long _shrinkLogsFrom = long.MaxValue;
+    private long _logsFullFrom = long.MaxValue;
+    private volatile int _groupsWithFiles = 1;
+    private volatile TaskCompletionSource _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _warnedLevel;
+
+    public SharedBytes Calls { get; } = new(bytes / 8);
+
+    public SharedBytes Requests { get; } = new(bytes / 8);
+
+    /// <summary>The logs, the queues, Akka and the garbage collector need the rest.</summary>
+    public SharedBytes State { get; } = new(Math.Max(bytes / 5, (bytes / 2) - (80 * MiB)));
+
+    public SharedBytes KeptLog { get; } = new(Math.Min(bytes / 16, 2 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB))));
+
+    public SharedBytes Accepted { get; } = new(bytes / 4);
+
+    /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
+    public string? SpillDirectory { get; init; }
+
+    /// <summary>Logs a warning.</summary>
+    public Action<string>? Warn { get; init; }
+
+    /// <summary>The size from which a log needs a snapshot.</summary>
+    public long ShrinkLogsFrom => Volatile.Read(ref _shrinkLogsFrom);
+
+    /// <summary>The size from which a log should not grow.</summary>
+    public long LogsFullFrom => Volatile.Read(ref _logsFullFrom);
+
+    /// <summary>The number of running groups whose state is in files; at least 1.</summary>
+    public int GroupsWithFiles => _groupsWithFiles;
+
+    /// <summary>The limits of each such group's database.</summary>
+    public FileLimits FileLimits => new(CacheBytes: Math.Clamp(Math.Min(bytes / 8, 512 * MiB) / GroupsWithFiles, MiB / 8, 8 * MiB),
+        LogBytes: Math.Max(256 * MiB / GroupsWithFiles, MiB));
+
+    /// <summary>The maximum size of a page of the log or a chunk of a snapshot, since all groups may transfer one at once.</summary>
+    public long MaxPageBytes => Math.Max(bytes / 16 / _groups.Count, MiB / 16);
+
+    /// <summary>The bytes of large answers that a group may keep for remote clients.</summary>
+    public long MaxAnswerBytes => Math.Min(bytes / 4 / _groups.Count, 128 * MiB);
+
+    public bool IsStateFull => State.Used > State.Limit;
+
+    /// <summary>Is complete while the last <see cref="Review"/> found that the state exceeds its limit.</summary>
+    public Task StateFull => _stateFull.Task;
+
+    /// <summary>Null unless the state is near or above its limit.</summary>
+    public string? Warning => StateLevel == 0 ? null
+        : $"the state in memory takes {State.Used / MiB} MiB, and commands that grow it are refused "
+            + $"{(StateLevel == 1 ? "from" : "above")} {State.Limit / MiB} MiB; delete state, add memory, or use IStoredOnDisk";
+
+    /// <summary>The use and the limit of each part, for the status.</summary>
+    public IReadOnlyList<(string Part, long Used, long Limit)> Parts =>
+    [
+        ("state", State.Used, State.Limit), ("log", _groups.Sum(group => group.Log), LogLimit), ("kept_log", KeptLog.Used, KeptLog.Limit),
+        ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit),
+    ];
+
+    private int StateLevel => IsStateFull ? 2 : State.Used > State.Limit / 4 * 3 ? 1 : 0;
+
+    // With plenty of memory the logs follow the state, so that a restart replays little and large snapshots stay rare.
+    private long LogLimit => Math.Min(bytes / 8,
+        Math.Max(8 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB)), _groups.Sum(group => group.SnapshotBytes)));
+
+    /// <summary>Adds a group. Call it for each one before any of them starts.</summary>
+    public GroupMemory AddGroup(Action wake)
+    {
+        _groups.Add(new GroupMemory(this, wake));
+        return _groups[^1];
+    }
+
+    /// <summary>Selects the logs that must shrink, and checks the state. Every group that is awake calls this at its ticks.</summary>
+    public void Review(TimeSpan now)
+    {
+        lock (_reviewing)
+        {
+            if (now - _reviewedAt < ReviewInterval) return;
+            _reviewedAt = now;
+            _groupsWithFiles = Math.Max(1, _groups.Count(group => group.HasFiles));
+            ReviewLogs();
+            ReviewState();
+        }
+        foreach (var group in _groups)
+            if (group.MustShrinkLog) group.Wake();
+    }
+
+    private void ReviewLogs()
+    {
+        var (limit, total) = (LogLimit, _groups.Sum(group => group.Log));
+        long[] ascending = total > limit ? [.. _groups.Select(group => group.Log).Order()] : [];
+        Volatile.Write(ref _shrinkLogsFrom, FirstThatExceeds(limit));
+        Volatile.Write(ref _logsFullFrom, FirstThatExceeds(Accepted.Limit));
+
+        long FirstThatExceeds(long room)
+        {
+            foreach (var log in ascending)
+                if ((room -= log) < 0) return log;
+            return long.MaxValue;
+        }
+    }
+
+    private void ReviewState()
+    {
+        var level = StateLevel;
+        if (level == 2) _stateFull.TrySetResult();
+        else if (StateFull.IsCompleted) _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (level > _warnedLevel && Warning is { } warning) Warn?.Invoke(warning);
+        // A state that hovers around a threshold is reported once.
+        _warnedLevel = State.Used < State.Limit / 2 ? 0 : Math.Max(_warnedLevel, level);
+    }
+}

@@ -1,0 +1,38 @@
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>Memory that the groups of a node use for one purpose. Thread-safe.</summary>
+/// <remarks>
+/// A share may grow while it is smaller than the free room (Choudhury and Hahne's dynamic threshold). So one busy group gets half of the
+/// limit, many get nearly all of it, and there is always room for a group that has been quiet.
+/// </remarks>
+/// <param name="limit">The bytes of all shares together. Items that are added at the same time may exceed it.</param>
+internal sealed class SharedBytes(long limit)
+{
+    private long _used;
+
+    public long Limit => limit;
+
+    public long Used => Volatile.Read(ref _used);
+
+    /// <summary>The bytes that one owner uses.</summary>
+    internal sealed class Share(SharedBytes pool)
+    {
+        private long _used;
+
+        public long Used => Volatile.Read(ref _used);
+
+        /// <summary>Whether the owner may add an item of any size.</summary>
+        public bool HasRoom => Used < pool.Limit - pool.Used;
+
+        public void Add(long bytes)
+        {
+            Interlocked.Add(ref _used, bytes);
+            Interlocked.Add(ref pool._used, bytes);
+        }
+
+        public void Set(long bytes)
+        {
+            if (bytes != Used) Interlocked.Add(ref pool._used, bytes - Interlocked.Exchange(ref _used, bytes));
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using Akka.Actor;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+internal enum CallKind
+{
+    Command,
+    Read,
+    SerializableRead,
+    HeldRead,
+}
+
+/// <summary>One call of <see cref="PaxosSession"/>: the caller's task, and what the session's actor has to know of it.</summary>
+internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
+    : TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously)
+{
+    private const int Overhead = 512; // its task, deadline and bookkeeping
+
+    private Stage _stage;
+    private SharedBytes.Share? _memory;
+
+    private enum Stage
+    {
+        Queued,
+        Sent,
+        Withdrawn,
+    }
+
+    public ReadOnlyMemory<byte> Operation { get; } = operation;
+
+    public CallKind Kind { get; } = kind;
+
+    public CancellationTokenRegistration Cancellation { get; set; }
+
+    /// <summary>The actor's tick at which it was last sent.</summary>
+    public long SentAt { get; set; }
+
+    /// <summary>A read's number; 0 if it has none yet.</summary>
+    public long ReadId { get; set; }
+
+    /// <summary>The replica to which it was last sent.</summary>
+    public IActorRef? SentTo { get; set; }
+
+    /// <summary>Whether it was sent to more than one node, so that one node's refusal does not settle its outcome.</summary>
+    public bool WentToSeveral { get; set; }
+
+    /// <summary>The whole size of an answer that comes in parts.</summary>
+    public long Size { get; set; }
+
+    /// <summary>The parts that have come.</summary>
+    public MemoryStream? Parts { get; set; }
+
+    /// <summary>The <see cref="Consensus.Command.Trace"/> of a command.</summary>
+    public string? Trace { get; set; }
+
+    /// <summary>The epoch in which alone a command is to be executed, or under which a read was answered; 0 for any or none.</summary>
+    public long Epoch { get; set; }
+
+    /// <summary>The slot in which a command was executed; set before its answer.</summary>
+    public long Slot { get; set; }
+
+    /// <summary>How often the command was not executed, as the cluster had forgotten its session.</summary>
+    public int Refusals { get; set; }
+
+    /// <summary>The Command or Query that was sent for the call.</summary>
+    public object? Message { get; set; }
+
+    /// <summary>See <see cref="PaxosSession.Send"/>. Such a call does not use its task.</summary>
+    public Action<ReadOnlyMemory<byte>?>? Done { get; init; }
+
+    /// <summary>Whether it is the node's own work, such as a timer, which has no caller to retry it and waits under overload.</summary>
+    public bool IsBackground { get; init; }
+
+    /// <summary>When the session's actor took it, on the monotonic clock.</summary>
+    public TimeSpan ArrivedAt { get; set; }
+
+    /// <summary>Whether the command may have reached a replica. It does not change after the call has been canceled.</summary>
+    public bool WasSent => _stage == Stage.Sent;
+
+    /// <summary>Returns false if the caller has given up, so that the command must never be sent.</summary>
+    public bool TryMarkSent() => Interlocked.CompareExchange(ref _stage, Stage.Sent, Stage.Queued) != Stage.Withdrawn;
+
+    /// <summary>Keeps the command from being sent, unless it has been.</summary>
+    public void Withdraw() => Interlocked.CompareExchange(ref _stage, Stage.Withdrawn, Stage.Queued);
+
+    /// <summary>Counts the command's memory until it is answered, fails or is dropped.</summary>
+    public void Charge(SharedBytes.Share memory) => (_memory = memory).Add(Operation.Length + Overhead);
+
+    public void ReleaseMemory() => Interlocked.Exchange(ref _memory, null)?.Add(-Operation.Length - Overhead);
+
+    public void Answer(ReadOnlyMemory<byte> result)
+    {
+        ReleaseMemory();
+        if (Done is null) TrySetResult(result);
+        else Done(result);
+        Cancellation.Dispose();
+    }
+
+    public void Fail(Exception why)
+    {
+        ReleaseMemory();
+        if (Done is null) TrySetException(why);
+        else Done(null);
+        Cancellation.Dispose();
+    }
+}

@@ -1,0 +1,152 @@
+using Akka.Actor;
+using Akka.TestKit;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>A session in virtual time, against a replica that executes 200 commands a second (invariant B2).</summary>
+public sealed class SessionOverloadTests : RoleTestBase
+{
+    private const int PerStep = 20;
+    private const int StepsPerSecond = 10;
+
+    private readonly TestProbe _replica;
+    private readonly PaxosSession _session;
+    private readonly SharedBytes _memory = new(64 << 20);
+    private readonly Queue<Consensus.Command> _received = new();
+    private readonly List<(ClientCall Call, int Step)> _calls = [];
+    private readonly List<(int Step, int Latency)> _executed = [];
+    private IActorRef _client;
+    private long _highest;
+    private int _step;
+
+    public SessionOverloadTests() : base(virtualTime: true)
+    {
+        _replica = CreateTestProbe();
+        _session = PaxosSession.Open(Sys, new FixedContactPoints([() => _replica.Ref]), new(), "session", memory: new(_memory));
+    }
+
+    private int Refused => _calls.Count(c => c.Call.Task.Exception?.InnerException is OverloadedException { IsOutcomeUnknown: false });
+
+    private ClientCall Submit(bool isBackground = false, CancellationToken cancel = default, int bytes = 4)
+    {
+        var operation = new byte[bytes];
+        BitConverter.TryWriteBytes(operation, _calls.Count);
+        _calls.Add((new ClientCall(operation, CallKind.Command) { IsBackground = isBackground }, _step));
+        _ = _session.Execute(_calls[^1].Call, cancel);
+        return _calls[^1].Call;
+    }
+
+    private void Run(double seconds, double load, bool isServing = true, Action everyStep = null)
+    {
+        for (var end = _step + (seconds * StepsPerSecond); _step < end; _step++)
+        {
+            for (var i = 0; i < load * PerStep; i++) Submit();
+            everyStep?.Invoke();
+            AllHandled();
+            Pass(TimeSpan.FromSeconds(1.0 / StepsPerSecond));
+            AllHandled();
+            if (isServing) Serve();
+        }
+        AllHandled();
+    }
+
+    private void Serve()
+    {
+        List<Reply> replies = [];
+        while (_replica.HasMessages)
+            foreach (var command in _replica.ExpectMsg<Request>(InTime).Commands)
+            {
+                _client = _replica.LastSender;
+                if (command.Client == 0) replies.Add(new(0, command.Sequence, ReplyStatus.Ok, new byte[] { 0, 0, 0, 0, 0, 0, 0, 7 }));
+                else if (command.Sequence > _highest) _received.Enqueue(command);
+                if (command.Client > 0) _highest = Math.Max(_highest, command.Sequence);
+            }
+        for (var i = 0; i < PerStep && _received.TryDequeue(out var command); i++)
+        {
+            replies.Add(new(7, command.Sequence, ReplyStatus.Ok, default));
+            _executed.Add((_step, _step + 1 - _calls[BitConverter.ToInt32(command.Operation.Span)].Step));
+        }
+        if (replies.Count > 0) _client.Tell(new Response(replies) { Window = 3 * PerStep }, _replica.Ref);
+    }
+
+    [Theory, InlineData(1.1), InlineData(2), InlineData(5)]
+    public void Lasting_overload_is_refused_while_the_group_works_at_its_capacity(double load)
+    {
+        List<ClientCall> background = [];
+        Run(12, load, everyStep: () => background.Add(Submit(isBackground: true)));
+        var late = _executed.FindAll(e => e.Step >= 8 * StepsPerSecond);
+        Assert.Equal(4 * StepsPerSecond * PerStep, late.Count);
+        Assert.InRange(late.Max(e => e.Latency), 1, StepsPerSecond - 1);
+
+        Run(1.5, 0.5);
+        var refused = Refused;
+        for (var i = 0; i < 3; i++) Run(1, 0.5);
+        for (var i = 0; i < 400; i++) Submit();
+        Run(3, 0);
+        Assert.True(refused > 0);
+        Assert.Equal((refused, refused, _calls.Count - refused), (Refused, (int)_session.Refused, _executed.Count));
+        Assert.All(background, call => Assert.True(call.Task.IsCompletedSuccessfully));
+        Assert.Equal(0, _memory.Used);
+    }
+
+    [Fact]
+    public void A_burst_and_a_failover_are_absorbed()
+    {
+        Run(1, 0.5);
+        for (var i = 0; i < 600; i++) Submit();
+        Run(2, 0.5);
+        Run(2, 0.5, isServing: false);
+        Run(8, 0.5);
+        Run(0.8, 3);
+        Run(3, 0);
+        Assert.Equal((0, _calls.Count), (Refused, _executed.Count));
+    }
+
+    [Fact]
+    public void A_fixed_number_of_callers_is_never_refused()
+    {
+        Run(8, 0, everyStep: () =>
+        {
+            while (_calls.Count - _executed.Count < 400) Submit();
+        });
+        Assert.Equal(0, Refused);
+        Assert.True(_executed[^1].Latency > StepsPerSecond);
+    }
+
+    [Fact]
+    public void A_queue_whose_callers_give_up_is_cut_short()
+    {
+        Queue<CancellationTokenSource> deadlines = [];
+        Run(6, 0, everyStep: () =>
+        {
+            deadlines.Enqueue(new());
+            for (var i = 0; i < (_step == 0 ? 30 : 1) * PerStep; i++) Submit(cancel: deadlines.Last().Token);
+            if (deadlines.Count > 2 * StepsPerSecond) deadlines.Dequeue().Cancel();
+        });
+        Assert.InRange(_executed[^1].Latency, 1, StepsPerSecond - 1);
+    }
+
+    [Fact]
+    public void A_canceled_command_shows_whether_it_was_sent()
+    {
+        using var cancel = new CancellationTokenSource();
+        for (var i = 0; i < 100; i++) Submit(cancel: cancel.Token);
+        Run(0.1, 0);
+        cancel.Cancel();
+        Run(1, 0);
+        Assert.Equal((3 * PerStep, 3 * PerStep), (_calls.Count(c => c.Call.WasSent), _executed.Count));
+        Assert.Equal(0, _memory.Used);
+    }
+
+    [Fact]
+    public void Commands_beyond_the_groups_share_of_memory_are_refused()
+    {
+        new SharedBytes.Share(_memory).Add(_memory.Limit - (3 << 20));
+        for (var i = 0; i < 3; i++) Submit(bytes: 1 << 20);
+        Assert.False(Submit(isBackground: true).Task.IsCompleted);
+        Assert.Contains("akkapaxos.memory", _calls[2].Call.Task.Exception.InnerException.Message);
+        Assert.Equal(1, Refused);
+    }
+}
