@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace AkkaPaxos.Consensus;
 
-/// <summary>The protocol levels that have been released. Each includes those before it. The numbers are sent in hellos.</summary>
+/// <summary>The protocol levels. Each includes those before it. The numbers are sent in hellos.</summary>
 internal enum ProtocolVersion
 {
     /// <summary>Releases b0876f8 and a534204, and any node that has not reported a version.</summary>
@@ -11,8 +11,11 @@ internal enum ProtocolVersion
     /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
     Stamps = 3,
 
-    /// <summary>The first revision of the rules by which typed state machines execute commands.</summary>
+    /// <summary>Release 9942fe50: the first revision of the rules by which typed state machines execute commands.</summary>
     TypedRevision = 4,
+
+    /// <summary>The second revision of those rules.</summary>
+    SecondTypedRevision = 5,
 }
 
 /// <summary>
@@ -24,7 +27,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.TypedRevision;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.SecondTypedRevision;
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
@@ -38,6 +41,9 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether a typed state machine may switch to the revised rules.</summary>
     public bool HasTypedRevision => IsAtLeast(ProtocolVersion.TypedRevision);
+
+    /// <summary>The highest revision of those rules that a typed state machine may switch to.</summary>
+    public int TypedRevision => IsAtLeast(ProtocolVersion.SecondTypedRevision) ? 2 : HasTypedRevision ? 1 : 0;
 
     /// <summary>Whether the key-value store may get transactions with more than 128 operations.</summary>
     public bool HasLargeTransactions => IsAtLeast(ProtocolVersion.TypedRevision);

@@ -86,7 +86,7 @@ internal sealed class LogArchive(ActorSystem system, PaxosSettings settings)
         Epoch = slot.At.Epoch,
         TimeMs = slot.At.Time.ToUnixTimeMilliseconds(),
         Version = slot.At.Version,
-        IsRevised = slot.At.IsRevised,
+        Revision = slot.At.Revision,
         Value = UnsafeByteOperations.UnsafeWrap(slot.Value.Encoded),
         PassedOver = { slot.PassedOver ?? [] },
     };
@@ -95,7 +95,7 @@ internal sealed class LogArchive(ActorSystem system, PaxosSettings settings)
         new(slot.Slot, slot.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(slot.TimeMs))
         {
             Version = slot.Version,
-            IsRevised = slot.IsRevised,
+            Revision = slot.Revision,
         },
         Value.Decode(slot.Value.Memory), [.. slot.PassedOver]);
 }

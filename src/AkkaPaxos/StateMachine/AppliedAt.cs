@@ -18,8 +18,11 @@ public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Ti
     /// <summary>The group's version of the state machine; 1 until an <see cref="IVersionedStateMachine"/> is upgraded.</summary>
     public int Version { get => field + 1; init => field = value - 1; } // so that the default is 1
 
-    /// <inheritdoc cref="GroupVersion.IsRevised"/>
-    internal bool IsRevised { get; init; }
+    /// <inheritdoc cref="GroupVersion.Revision"/>
+    internal int Revision { get; init; }
+
+    /// <summary>Whether <see cref="Revision"/> is at least 1.</summary>
+    internal bool IsRevised => Revision > 0;
 
     /// <summary>In an upgrade, the setting <c>akkapaxos.verify-values</c> of the node that submitted its record.</summary>
     internal bool VerifiesUpgrade { get; init; }

@@ -23,14 +23,20 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The <see cref="Command.Client"/> of upgrade records, whose sequence is the target version.</summary>
     public const long Client = -1;
 
-    /// <summary>The record that sets <see cref="IsRevised"/>. Release 6e401e89 takes it for a version that it lacks, and stops.</summary>
-    public static Command RevisionRecord { get; } = new(Client, 1L << 32, 0, default);
+    /// <summary>The sequence of the record of revision 1. Those of later revisions count down from it, and higher ones are times.</summary>
+    public const long FirstRevisionSequence = 1L << 32;
+
+    /// <summary>The revision that defers the removal of deleted rows, and has the memory alarm.</summary>
+    public const int MaintenanceRevision = 2;
+
+    public const int LatestRevision = MaintenanceRevision;
 
     /// <summary>
-    /// Whether a typed state machine follows the current rules, which verify values and encode them alike on every machine. Until all
-    /// members support them, and when it replays older slots, it must reproduce the states and results of release 6e401e89.
+    /// The rules by which a typed state machine executes commands. Revision 0 is that of release 6e401e89. Revision 1, of release 9942fe50,
+    /// verifies values and encodes them alike on every machine. Until all members support a revision, and when it replays older slots, a
+    /// replica must reproduce the states and results of the earlier one.
     /// </summary>
-    public bool IsRevised { get; private set; }
+    public int Revision { get; private set; }
 
     /// <summary>The highest version that the state machine supports.</summary>
     public int Supported { get; } = SupportedBy(application);
@@ -52,14 +58,21 @@ internal sealed class GroupVersion(IStateMachine application)
     public static Command RecordOf(int target, bool verifiesValues = false) =>
         new(Client, target, 0, verifiesValues ? new byte[] { 1 } : []);
 
+    /// <summary>The record that raises <see cref="Revision"/>. An earlier release takes it for an unknown version, and stops.</summary>
+    public static Command RevisionRecord(int revision) => new(Client, FirstRevisionSequence + 1 - revision, 0, default);
+
     /// <summary>Whether executing an upgrade record would change nothing.</summary>
-    public bool Covers(Command record) => record.Sequence == RevisionRecord.Sequence ? IsRevised : record.Sequence <= Attempted;
+    public bool Covers(Command record) => RevisionOf(record) is > 0 and var revision ? revision <= Revision : record.Sequence <= Attempted;
+
+    // 0 if it is no record of a revision that this release knows.
+    private static int RevisionOf(Command record) =>
+        FirstRevisionSequence + 1 - record.Sequence is > 0 and <= LatestRevision and var revision ? (int)revision : 0;
 
     /// <summary>Executes an upgrade record.</summary>
     /// <exception cref="UnsupportedVersionException">The state machine does not support its target.</exception>
     public void Execute(Command record, AppliedAt at)
     {
-        IsRevised |= record.Sequence == RevisionRecord.Sequence;
+        Revision = Math.Max(Revision, RevisionOf(record));
         if (Covers(record)) return;
         var target = (int)Math.Min(record.Sequence, int.MaxValue);
         if (target > Supported) throw new UnsupportedVersionException(target, Supported);
@@ -78,7 +91,7 @@ internal sealed class GroupVersion(IStateMachine application)
 
     public void Save(Proto.State state)
     {
-        state.IsRevised = IsRevised;
+        state.Revision = Revision;
         if (Attempted == 1) return;
         (state.MachineVersion, state.AttemptedVersion, state.UpgradeFailure) = (Current, Attempted, Failure?.Message ?? "");
     }
@@ -88,7 +101,7 @@ internal sealed class GroupVersion(IStateMachine application)
     {
         if (state.MachineVersion > Supported) throw new UnsupportedVersionException(state.MachineVersion, Supported);
         (Current, Attempted) = (Math.Max(1, state.MachineVersion), Math.Max(1, state.AttemptedVersion));
-        IsRevised = state.IsRevised;
+        Revision = state.Revision;
         Failure = Attempted > Current ? new UpgradeRolledBackException(state.UpgradeFailure, null) : null;
     }
 }

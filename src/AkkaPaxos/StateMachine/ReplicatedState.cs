@@ -12,9 +12,10 @@ public class ReplicatedState
 {
     /// <summary>The version of the form in which a state is saved.</summary>
     internal const int Version = 4;
-    // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it.
+    // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it. Each
+    // revision (GroupVersion) adds one.
     private const int ExtendedVersion = 5;
-    private const int RevisedVersion = 6;
+    private const int LatestVersion = ExtendedVersion + GroupVersion.LatestRevision;
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
@@ -117,7 +118,7 @@ public class ReplicatedState
         sum = Mix(sum, (ulong)_sessions.Evicted);
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
-        if (GroupVersion.IsRevised) sum = Mix(sum, RevisedVersion);
+        if (GroupVersion.Revision > 0) sum = Mix(sum, (ulong)(ExtendedVersion + GroupVersion.Revision));
         if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
@@ -180,7 +181,7 @@ public class ReplicatedState
     private void Upgrade(Command record)
     {
         GroupVersion.Execute(record, _at);
-        _at = _at with { Version = GroupVersion.Current, IsRevised = GroupVersion.IsRevised };
+        _at = _at with { Version = GroupVersion.Current, Revision = GroupVersion.Revision };
         if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
     }
 
@@ -369,7 +370,7 @@ public class ReplicatedState
         var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
-            Version = GroupVersion.IsRevised ? RevisedVersion
+            Version = GroupVersion.Revision > 0 ? ExtendedVersion + GroupVersion.Revision
                 : GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version,
             SlotOut = SlotOut,
             Checksum = checksum,
@@ -423,9 +424,9 @@ public class ReplicatedState
         {
             throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
-        if (state.Version is < Version or > RevisedVersion || state.SlotOut < 1)
+        if (state.Version is < Version or > LatestVersion || state.SlotOut < 1)
             throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
-                + $"version {Version} to {RevisedVersion}");
+                + $"version {Version} to {LatestVersion}");
         GroupVersion.Restore(state);
         Skips.Restore(state);
         _sessions.Restore(state);
@@ -433,7 +434,7 @@ public class ReplicatedState
         _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs))
         {
             Version = GroupVersion.Current,
-            IsRevised = GroupVersion.IsRevised,
+            Revision = GroupVersion.Revision,
         };
         // A state without configurations is of the members that founded the cluster.
         if (state.Configurations.Count > 0)

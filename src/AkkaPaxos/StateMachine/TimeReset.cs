@@ -12,7 +12,7 @@ internal static class TimeReset
     public static Command RecordOf(DateTimeOffset wrongTime) => new(GroupVersion.Client, wrongTime.ToUnixTimeMilliseconds(), 0, default);
 
     public static bool IsRecord(Command command) =>
-        command.Client == GroupVersion.Client && command.Sequence > GroupVersion.RevisionRecord.Sequence;
+        command.Client == GroupVersion.Client && command.Sequence > GroupVersion.FirstRevisionSequence;
 
     public static bool IsDone(Command record, DateTimeOffset logTime) => logTime.ToUnixTimeMilliseconds() < record.Sequence;
 }

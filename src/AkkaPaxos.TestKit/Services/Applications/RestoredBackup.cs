@@ -49,8 +49,11 @@ internal sealed class RestoredBackup(TestApplication application, List<ObservedG
             : application.BrokenInvariant(new(application, groups.Select(group => group.Replica))));
     }
 
-    private AppliedAt NextSlotOf(ObservedGroup group) =>
-        new(group.Replica.At.Slot + 1, Epoch, Start + _waiter.Now) { Version = group.Replica.At.Version, IsRevised = true };
+    private AppliedAt NextSlotOf(ObservedGroup group) => new(group.Replica.At.Slot + 1, Epoch, Start + _waiter.Now)
+    {
+        Version = group.Replica.At.Version,
+        Revision = GroupVersion.LatestRevision,
+    };
 
     private Task<Reply> Execute(ObservedGroup group, Call call, CallKind kind)
     {

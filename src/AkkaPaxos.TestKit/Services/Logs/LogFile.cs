@@ -86,7 +86,7 @@ internal static class LogFile
             }
             if (OtherFieldsOf(call) is { Length: > 0 } others) json.WriteBase64String("otherFieldsBase64", others);
         }
-        if (entry.At.IsRevised) json.WriteNumber("revision", 1);
+        if (entry.At.IsRevised) json.WriteNumber("revision", entry.At.Revision);
         if (entry.Call?.Verify ?? entry.At.VerifiesUpgrade) json.WriteBoolean("verified", true);
         WriteBytes(json, "result", entry.Reply.Result);
         if (entry.Reply.Status == Status.Threw) json.WriteString("threw", entry.Reply.ExceptionType.Split(',')[0]);
@@ -184,7 +184,7 @@ internal static class LogFile
         var at = new AppliedAt(line.Number("slot", min: previous?.At.Slot ?? 1), line.Number("epoch"), line.Time("time"))
         {
             Version = line.Version("version"),
-            IsRevised = line.Has("revision") && line.Number("revision", max: 1) == 1,
+            Revision = line.Has("revision") ? (int)line.Number("revision", max: GroupVersion.LatestRevision) : 0,
             VerifiesUpgrade = line.Has("upgradeFrom") && line.Has("verified"),
         };
         var reply = line.Has("threw") ? new Reply { Status = Status.Threw, ExceptionType = line.Text("threw") }

@@ -157,7 +157,7 @@ public abstract class ReplicatedStateMachine
 
     Func<bool, ReadOnlyMemory<byte>?>? IStateMachine.HeldQuery(ReadOnlyMemory<byte> query) =>
         query.IsEmpty ? Executor.Timers.WatchNextDue()
-        : query.Span.SequenceEqual(Outbox.WorkQuery.Span) ? Executor.Outbox.WatchWork() : Executor.WatchChange(query);
+        : query.Span.SequenceEqual(Outbox.WorkQuery.Span) ? Executor.Outbox.WatchWork() : Executor.LongPoll(query);
 
     Func<IEnumerable<ReadOnlyMemory<byte>>> IStateMachine.Snapshot() => Store.Snapshot();
 
@@ -168,7 +168,7 @@ public abstract class ReplicatedStateMachine
     void IScrubbable.SetLimits(FileLimits limits) => Store.SetLimits(limits);
 
     IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
-        new GroupServices(paxos, Contract, failed);
+        new GroupServices(paxos, Contract, isInMemory: this is not IStoredOnDisk, failed);
 }
 
 /// <summary>

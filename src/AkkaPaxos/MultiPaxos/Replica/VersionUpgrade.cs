@@ -27,8 +27,8 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
 
     private GroupVersion Version => log.State.GroupVersion;
 
-    private bool IsRevisionDue =>
-        !Version.IsRevised && log.State.Application is IHasContract && context.Membership.Version.HasTypedRevision;
+    private bool IsRevisionDue => Version.Revision < GroupVersion.LatestRevision && log.State.Application is IHasContract
+        && context.Membership.Version.TypedRevision > Version.Revision;
 
     /// <summary>Queues the upgrade records that are due, and logs the outcome of earlier ones.</summary>
     /// <param name="isRecovering">Whether the replica is still recovering its state.</param>
@@ -41,9 +41,9 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         if (_logged < Version.Attempted) LogOutcome();
         if (!leadership.IsLed) return false;
         var isRevising = IsRevisionDue;
-        if (isRevising) requests.Add(GroupVersion.RevisionRecord, ActorRefs.Nobody, default);
+        if (isRevising) requests.Add(GroupVersion.RevisionRecord(context.Membership.Version.TypedRevision), ActorRefs.Nobody, default);
         if (Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return isRevising;
-        var verifies = context.Settings.VerifyValues && (isRevising || Version.IsRevised);
+        var verifies = context.Settings.VerifyValues && (isRevising || Version.Revision > 0);
         requests.Add(GroupVersion.RecordOf(target, verifies), ActorRefs.Nobody, default);
         return true;
     }

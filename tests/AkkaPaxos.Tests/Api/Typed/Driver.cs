@@ -14,8 +14,11 @@ internal sealed class Driver<T>(T machine, bool verifiesValues = true) where T :
 
     public IStateMachine Raw => machine;
 
-    public AppliedAt At { get; set; } =
-        new(0, 1, new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero)) { IsRevised = true, VerifiesUpgrade = verifiesValues };
+    public AppliedAt At { get; set; } = new(0, 1, new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero))
+    {
+        Revision = GroupVersion.LatestRevision,
+        VerifiesUpgrade = verifiesValues,
+    };
 
     public string Entity { get; set; } = "";
 

@@ -208,7 +208,7 @@ public sealed class MessageDeliveryTests
         foreach (var (isRevised, version) in ((bool, int)[])[(false, 2), (true, 1), (true, 2)])
         {
             Assert.Empty(_received);
-            _box.Driver.At = _box.Driver.At with { IsRevised = isRevised, Version = version };
+            _box.Driver.At = _box.Driver.At with { Revision = isRevised ? 1 : 0, Version = version };
             await _sender.DeliverAsync();
         }
         Assert.Equal([1], _received);

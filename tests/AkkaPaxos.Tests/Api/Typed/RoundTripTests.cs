@@ -192,7 +192,7 @@ public sealed class RoundTripTests
     public void Loss_is_accepted_by_the_setting_and_before_the_revision(bool isRevised, bool verifies)
     {
         var driver = new Driver<Open>(new Open(), verifies);
-        driver.At = driver.At with { IsRevised = isRevised };
+        driver.At = driver.At with { Revision = isRevised ? 1 : 0 };
         Assert.Equal(new Place("Oslo"), Store<Place>(new Office("Oslo", 3), driver));
     }
 

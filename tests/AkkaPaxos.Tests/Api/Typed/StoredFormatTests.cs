@@ -118,9 +118,9 @@ public sealed class StoredFormatTests
         var (first, second, read) = (new Driver<Open>(new Open()), new Open(), "");
         var (before, after) = (first.Machine.Map<TKey, TValue>("map"), second.Map<TNewKey, TNewValue>("map"));
         // As written by release 6e401e89. Any later command adds the details.
-        first.At = first.At with { IsRevised = false };
+        first.At = first.At with { Revision = 0 };
         first.Run(_ => before[key] = value);
-        first.At = first.At with { IsRevised = true };
+        first.At = first.At with { Revision = 1 };
         first.Run(_ => { });
         return Record.Exception(() => first.RestoredInto(second).Look(_ => read = $"{after.Single()}"))?.Message ?? read;
     }

@@ -49,6 +49,7 @@ internal static class StreamedReads
         var call = query.Clone();
         var group = await WithDeadlineAsync(nameof(WatchAsync), timeout, deadline => route(call, deadline).AsTask(), cancellationToken)
             .ConfigureAwait(false);
+        using var watcher = GroupWatchers.Add(group, call.Entity);
         ByteString? latest = null;
         call.Watch = new();
         while (true)
@@ -62,7 +63,7 @@ internal static class StreamedReads
                 yield return reply;
             }
             await Task.Delay(MinWatchInterval, cancellationToken).ConfigureAwait(false);
-            await WaitForChangeAsync(group, call, cancellationToken).ConfigureAwait(false);
+            await watcher.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -71,22 +72,6 @@ internal static class StreamedReads
         this IAsyncEnumerable<T> source, Func<T, TResult> decode, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (var item in source.WithCancellation(cancellationToken).ConfigureAwait(false)) yield return decode(item);
-    }
-
-    // The long poll is only a hint. A partitioned replica sees no change, so a read follows even if the poll times out.
-    private static async Task WaitForChangeAsync(Paxos group, Proto.Call call, CancellationToken cancellationToken)
-    {
-        var poll = new Proto.Call { Entity = call.Entity, Watch = call.Watch }.ToByteArray();
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(2 * MultiPaxos.Query.HeldAtMost);
-        try
-        {
-            await group.HeldQuery(poll, deadline.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or PaxosException) // the read reports a lasting failure
-        {
-            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
-        }
     }
 
     private static async Task<Proto.Reply> ReadAsync(string method, Paxos group, Proto.Call call, CancellationToken cancellationToken)

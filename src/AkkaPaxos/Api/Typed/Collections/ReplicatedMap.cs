@@ -83,7 +83,20 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         return true;
     }
 
-    /// <summary>Removes all entries.</summary>
+    /// <summary>Removes the entries in a range of keys. It counts them, but neither decodes nor retains them.</summary>
+    /// <param name="start">The lowest key to remove.</param>
+    /// <param name="end">The lowest key to keep.</param>
+    /// <returns>The number of entries that were removed.</returns>
+    public int RemoveRange(TKey start, TKey end)
+    {
+        var rows = RowsIn(start, end);
+        var count = rows.Count();
+        _rows.Remove(rows, Encode(end));
+        AddToCount(-count);
+        return count;
+    }
+
+    /// <summary>Removes all entries, in a time that does not depend on their number.</summary>
     public void Clear() => _rows.Clear();
 
     /// <summary>The entries from a key on, in ascending order. It reads only as many as you take.</summary>
@@ -93,11 +106,7 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
     /// <summary>The entries in a range of keys, in ascending order.</summary>
     /// <param name="start">The lowest key to include.</param>
     /// <param name="end">The lowest key to exclude.</param>
-    public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey start, TKey end)
-    {
-        var bound = Encode(end);
-        return RowsFrom(Encode(start)).TakeWhile(row => row.Key.Span.SequenceCompareTo(bound) < 0).Select(EntryOf);
-    }
+    public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey start, TKey end) => RowsIn(start, end).Select(EntryOf);
 
     /// <summary>The entries whose keys have a prefix, in ascending order.</summary>
     /// <param name="prefix">The start of a string key. For a tuple key, its whole first item, or a tuple of its first items.</param>
@@ -131,6 +140,12 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
     public IEnumerator<KeyValuePair<TKey, TValue>> GetEnumerator() => _rows.After([]).Select(EntryOf).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private IEnumerable<Row> RowsIn(TKey start, TKey end)
+    {
+        var bound = Encode(end);
+        return RowsFrom(Encode(start)).TakeWhile(row => row.Key.Span.SequenceCompareTo(bound) < 0);
+    }
 
     private IEnumerable<Row> RowsFrom(byte[] key)
     {

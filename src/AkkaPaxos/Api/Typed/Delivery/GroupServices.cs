@@ -4,7 +4,7 @@ using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>The background work of a typed group on one node: its timers, and the messages and effects that it declares.</summary>
+/// <summary>The background work of a typed group on one node: its timers, maintenance, messages and effects.</summary>
 internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
 {
     // Shorter than the time after which a group becomes idle.
@@ -14,10 +14,11 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     private readonly BackgroundLoops _loops;
     private volatile OutboxView? _localView;
 
-    public GroupServices(Paxos group, Contract contract, Action<Exception> failed)
+    public GroupServices(Paxos group, Contract contract, bool isInMemory, Action<Exception> failed)
     {
         (_group, Contract, _loops) = (group, contract, new BackgroundLoops(group, failed));
         new TimerService(group, _loops).Start();
+        new MaintenanceService(group, _loops).Start(isInMemory);
     }
 
     public Contract Contract { get; }

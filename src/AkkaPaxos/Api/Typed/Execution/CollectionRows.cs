@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Typed;
 
@@ -9,6 +10,8 @@ namespace AkkaPaxos.Typed;
 internal sealed class CollectionRows(
     Transaction transaction, StoredFormats formats, ValueCodec codec, UnsavedChanges unsaved, string name, Format format)
 {
+    private const int MaxRowsRemovedAtOnce = 64;
+
     private readonly byte[] _name = Keys.Text(name);
     private (byte[]? EntityKey, byte[] HeaderKey) _cached = (null, []);
     private byte[] _itemKey = []; // the last one, because a write usually follows a read of the same item
@@ -69,7 +72,24 @@ internal sealed class CollectionRows(
     public void Clear()
     {
         Replace([], default);
-        foreach (var row in After([])) Replace(row.Key.Span, default);
+        Remove(After([]), [byte.MaxValue]);
+    }
+
+    /// <summary>Removes consecutive items. The caller updates the header.</summary>
+    /// <param name="items">The items, in ascending order.</param>
+    /// <param name="end">A key after the last of them, and not after the next item.</param>
+    public void Remove(IEnumerable<Row> items, byte[] end)
+    {
+        if (transaction.At.Revision >= GroupVersion.MaintenanceRevision)
+        {
+            items = items.Take(MaxRowsRemovedAtOnce + 1).Select(row => new Row(row.Key.ToArray(), default)).ToList();
+            if (items.Count() > MaxRowsRemovedAtOnce)
+            {
+                transaction.DeleteRange(KeyOf(items.First().Key.Span), KeyOf(Before(end).First().Key.Span));
+                return;
+            }
+        }
+        foreach (var row in items) Replace(row.Key.Span, default);
     }
 
     // A row's value is never empty, so a leading 0 is added to an empty value, and to one that starts with 0.

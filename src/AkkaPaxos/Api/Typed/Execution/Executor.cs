@@ -16,7 +16,7 @@ internal sealed class Executor
     private readonly IdempotencyKeys _idempotencyKeys;
     private readonly StoredFormats _formats;
     private readonly List<CollectionRows> _collections = [];
-    private readonly WatchedEntities _watched = new();
+    private readonly RecentChanges _changes = new();
     private long _slot;
     private int _ordinal; // of the current operation in its slot
     private volatile Proto.Call? _running;
@@ -83,6 +83,7 @@ internal sealed class Executor
         var call = Parse(operation);
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
         if (IsOfOutbox(call, at)) return ApplyToOutbox(call, operation, at, isSkipped: false).ToByteArray();
+        if (call.Maintenance != Proto.Maintenance.None && at.Revision >= GroupVersion.MaintenanceRevision) return Maintain(call, at);
         if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
         if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
             return Replies.OtherRelease(why).ToByteArray();
@@ -97,6 +98,21 @@ internal sealed class Executor
             var reply = Execute(handler, call, operation);
             reply.OtherRelease |= at.IsRevised && !reply.Result.IsEmpty && call.Version > 0 && call.Version < at.Version;
             return reply.ToByteArray();
+        }
+        finally
+        {
+            Transaction.End();
+        }
+    }
+
+    private ReadOnlyMemory<byte> Maintain(Proto.Call call, AppliedAt at)
+    {
+        Transaction.Begin(at, "", isReadOnly: false, verifies: false);
+        try
+        {
+            if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted();
+            else MemoryAlarm.Raise(Transaction);
+            return default;
         }
         finally
         {
@@ -151,11 +167,19 @@ internal sealed class Executor
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
             Transaction.Commit(); // a timer that throws has still fired
         }
+        var (bytes, deletions) = (_store.Bytes, Transaction.RangeDeletions);
         var reply = Run(handler, call, new CommandContext(this, call, operation, _ordinal));
+        // Work without a caller was accepted earlier, and nothing would retry it. The rows of a deleted range are still counted.
+        if (_store.Bytes > bytes && Transaction.RangeDeletions == deletions && OutboxLimits.HasCaller(call)
+            && MemoryAlarm.IsRaised(Transaction))
+        {
+            Transaction.Rollback();
+            reply = MemoryAlarm.Refusal(call.Name);
+        }
         if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
         if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
-        if (!WasLastRejected) _watched.OnCommand(call.Entity, _slot);
+        if (!WasLastRejected) _changes.OnCommand(call.Entity, _slot);
         return reply;
     }
 
@@ -181,15 +205,26 @@ internal sealed class Executor
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at)
     {
         var call = Parse(query);
+        if (call.Watch is not null || call.Changes is not null) _changes.StartAfter(at.Slot);
+        if (call.Changes is { } changes) return ReadChanges(changes.FromSlot);
         if (call.OutboxQuery is { } outbox) return new Proto.Reply { Outbox = Outbox.Query(outbox, at) }.ToByteArray();
         if (call is { Name: "", DueMs: not 0 }) return new Proto.Reply { Timers = { Timers.DueBy(call.DueMs) } }.ToByteArray();
         return (call.Scan is not null && _contract.IsEntity ? Scan(call, at)
             : Misrouted(call) ?? (call.Watch is null ? RunQuery(call, at) : RunQueryIfChanged(call, at))).ToByteArray();
     }
 
-    /// <summary>The long poll of a watcher; null for any other query.</summary>
-    public Func<bool, ReadOnlyMemory<byte>?>? WatchChange(ReadOnlyMemory<byte> query) =>
-        Parse(query) is { Name: "", Watch: { } watch } call ? _watched.WatchChange(call.Entity, watch.FromSlot) : null;
+    /// <summary>The long poll that a query asks for; null if it is an ordinary one.</summary>
+    public Func<bool, ReadOnlyMemory<byte>?>? LongPoll(ReadOnlyMemory<byte> query) => Parse(query) switch
+    {
+        { Changes.FromSlot: var from } => hasTimedOut =>
+            hasTimedOut || _changes.HasAny(from) ? ReadChanges(from) : (ReadOnlyMemory<byte>?)null,
+        { Name: "", Watch: { } watch } call => _changes.WatchEntity(call.Entity, watch.FromSlot),
+        { Maintenance: Proto.Maintenance.Sweep } => hasTimedOut =>
+            hasTimedOut || _store.Deleted.HasAny ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
+        _ => null,
+    };
+
+    private ReadOnlyMemory<byte> ReadChanges(long fromSlot) => new Proto.Reply { Changes = _changes.Read(fromSlot) }.ToByteArray();
 
     private Proto.Reply Scan(Proto.Call call, AppliedAt at)
     {
@@ -205,7 +240,7 @@ internal sealed class Executor
 
     private Proto.Reply RunQueryIfChanged(Proto.Call call, AppliedAt at)
     {
-        var reply = _watched.Track(call.Entity, at.Slot) < call.Watch.FromSlot ? new() { IsUnchanged = true } : RunQuery(call, at);
+        var reply = _changes.MayHaveChanged(call.Entity, call.Watch.FromSlot) ? RunQuery(call, at) : new() { IsUnchanged = true };
         reply.Watch = new() { FromSlot = at.Slot + 1 };
         return reply;
     }
@@ -230,7 +265,7 @@ internal sealed class Executor
     /// <exception cref="UpgradeRolledBackException">A step threw, and all steps were undone.</exception>
     public void Upgrade(int fromVersion, AppliedAt at)
     {
-        _watched.OnUpgrade(at.Slot);
+        _changes.OnUpgrade(at.Slot);
         Transaction.Begin(at, "", isReadOnly: false, at.VerifiesUpgrade);
         try
         {

@@ -34,6 +34,9 @@ internal sealed class Transaction(StateStore store)
     /// <summary>The number of rollbacks so far.</summary>
     public long Rollbacks { get; private set; }
 
+    /// <summary>The number of calls to <see cref="DeleteRange"/> so far.</summary>
+    public long RangeDeletions { get; private set; }
+
     /// <summary>How the handler's values are encoded.</summary>
     public CodecRules Rules
     {
@@ -86,6 +89,25 @@ internal sealed class Transaction(StateStore store)
 
     /// <inheritdoc cref="IRows.Replace"/>
     public ReadOnlyMemory<byte> Replace(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    {
+        if (IsReadOnly || Store.Deleted.Around(key.Span) is not { } range) return Write(key, value);
+        if (value.IsEmpty) return default;
+        store.Deleted.Split(range, key.Span, Write);
+        Write(key, value);
+        return default;
+    }
+
+    /// <summary>Deletes two items of a collection and all between them, at a cost that does not depend on their number.</summary>
+    public void DeleteRange(ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> last)
+    {
+        Store.Deleted.Add(new(first, last), Write);
+        RangeDeletions++;
+    }
+
+    /// <inheritdoc cref="DeletedRanges.Sweep"/>
+    public void SweepDeleted() => Store.Deleted.Sweep(Write);
+
+    private ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         var rows = Store;
         if (IsReadOnly) throw new InvalidOperationException("a query must not change the state; use a command");

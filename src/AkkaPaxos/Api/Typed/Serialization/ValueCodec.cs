@@ -3,7 +3,7 @@ namespace AkkaPaxos.Typed;
 /// <summary>How values are encoded or decoded.</summary>
 /// <param name="Oldest">Properties that this version or an earlier one removed are omitted.</param>
 /// <param name="Version">Properties that a later version added are omitted.</param>
-/// <param name="IsRevised">See <see cref="StateMachine.GroupVersion.IsRevised"/>.</param>
+/// <param name="IsRevised">See <see cref="StateMachine.AppliedAt.IsRevised"/>.</param>
 /// <param name="Verifies">Whether encoding fails if the value would not read back as written.</param>
 internal readonly record struct CodecRules(int Oldest, int Version, bool IsRevised = true, bool Verifies = false)
 {

@@ -31,18 +31,35 @@ internal sealed class StateStore(IRows rows)
     /// </summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The rows that reads skip. They are still in snapshots, in the checksum and in <see cref="Bytes"/>.</summary>
+    public DeletedRanges Deleted { get; } = new(rows);
+
     private static ReadOnlySpan<byte> Magic => "APT1"u8;
 
     /// <inheritdoc cref="IRows.Find"/>
-    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => rows.Find(key);
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Deleted.Around(key) is null ? rows.Find(key) : default;
 
     /// <summary>The first row after a key whose own key starts with a prefix; null if there is none.</summary>
-    public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
-        rows.After(key) is { } row && row.Key.Span.StartsWith(prefix) ? row : null;
+    public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
+    {
+        while (rows.After(key) is { } row && row.Key.Span.StartsWith(prefix))
+        {
+            if (Deleted.Around(row.Key.Span) is not { } range) return row;
+            key = range.Last.Span;
+        }
+        return null;
+    }
 
     /// <summary>The last row before a key, if its own key extends a prefix; otherwise null.</summary>
-    public Row? Before(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
-        rows.Before(key) is { } row && row.Key.Length > prefix.Length && row.Key.Span.StartsWith(prefix) ? row : null;
+    public Row? Before(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
+    {
+        while (rows.Before(key) is { } row && row.Key.Length > prefix.Length && row.Key.Span.StartsWith(prefix))
+        {
+            if (Deleted.Around(row.Key.Span) is not { } range) return row;
+            key = range.First.Span;
+        }
+        return null;
+    }
 
     /// <summary>The rows whose keys extend a prefix. Each step seeks again, so the caller may change rows meanwhile.</summary>
     public IEnumerable<Row> Below(byte[] prefix)
@@ -50,10 +67,11 @@ internal sealed class StateStore(IRows rows)
         for (ReadOnlyMemory<byte> last = prefix; After(last.Span, prefix) is { } row; last = row.Key) yield return row;
     }
 
-    /// <inheritdoc cref="IRows.Replace"/>
+    /// <summary>Stores a copy of a value, and returns the previous one, regardless of <see cref="Deleted"/>.</summary>
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
         var previous = rows.Replace(key, value);
+        if (key.StartsWith(Keys.DeletedRanges)) Deleted.Invalidate();
         var before = _sum.Digest;
         _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
         if (key.StartsWith(Keys.Annotations)) _annotations = unchecked(_annotations + _sum.Digest - before);
@@ -134,6 +152,7 @@ internal sealed class StateStore(IRows rows)
 
     public ReadOnlyMemory<byte>? Open(string folder)
     {
+        Deleted.Invalidate();
         if (Files.Open(folder) is not var (replica, totals)) return null;
         (Groups, _sum, _annotations) = (totals.Groups, new EntitySum(totals.Count, totals.Digest), totals.Annotations);
         return replica;
@@ -142,6 +161,7 @@ internal sealed class StateStore(IRows rows)
     public void Clear()
     {
         Files.Clear();
+        Deleted.Invalidate();
         (Groups, _sum, _annotations) = (0, default, 0);
     }
 

@@ -1,0 +1,169 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+using Google.Protobuf;
+using Calls = AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Tests.Typed;
+
+/// <summary>Deleted ranges and the memory alarm, which revision 2 added.</summary>
+public sealed class MaintenanceTests : IDisposable
+{
+    private static readonly byte[] Sweep = new Calls.Call { Maintenance = Calls.Maintenance.Sweep }.ToByteArray();
+    private static readonly byte[] Alarm = new Calls.Call { Maintenance = Calls.Maintenance.MemoryAlarm }.ToByteArray();
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
+    private Driver<Open> _driver;
+    private ReplicatedMap<int, int> _map;
+
+    public MaintenanceTests() => Start(new Open());
+
+    public void Dispose()
+    {
+        (_driver.Machine as IDurableStateMachine)?.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private void Start(Open machine)
+    {
+        _map = machine.Map<int, int>("b");
+        (machine as IDurableStateMachine)?.Open(_folder);
+        _driver = new(machine);
+    }
+
+    private void Fill(int count) => _driver.Run(_ =>
+    {
+        for (var key = 0; key < count; key++) _map[key] = key;
+    });
+
+    private int SweepAll()
+    {
+        var (hasWork, sweeps) = (_driver.Raw.HeldQuery(Sweep), 0);
+        for (; hasWork(false) is not null; sweeps++) _driver.Apply(Sweep);
+        return sweeps;
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_map_behaves_as_if_deleted_rows_were_removed_at_once(bool onDisk)
+    {
+        if (onDisk) Start(new OpenOnDisk());
+        var (before, after) = (_driver.Machine.Value<int>("a"), _driver.Machine.Value<int>("c"));
+        var (random, expected, deferred) = (new Random(1), new SortedDictionary<int, int>(), 0);
+        _driver.Run(_ => (before.Value, after.Value) = (1, 2));
+        for (var step = 0; step < 150; step++)
+        {
+            var (model, isRolledBack) = (new SortedDictionary<int, int>(expected), random.Next(4) == 0);
+            var failure = Record.Exception(() => _driver.Run(_ =>
+            {
+                for (var i = 0; i < 3; i++) Change(model, random, step);
+                if (isRolledBack) throw new FormatException("undo");
+            }));
+            Assert.Equal(isRolledBack ? "undo" : null, failure?.Message);
+            if (!isRolledBack) expected = model;
+            if (_driver.Machine.Store.Deleted.HasAny) deferred++;
+            if (random.Next(8) == 0) _driver.Apply(Sweep);
+            _driver.Look(_ =>
+            {
+                Assert.True(expected.SequenceEqual(_map) && expected.Reverse().SequenceEqual(_map.Descending()), $"step {step}");
+                Assert.Equal((expected.Count, 1, 2), (_map.Count, before.Value, after.Value));
+            });
+        }
+        Assert.True(deferred > 50);
+    }
+
+    private void Change(SortedDictionary<int, int> model, Random random, int value)
+    {
+        var start = random.Next(300);
+        var end = start + random.Next(200);
+        switch (random.Next(12))
+        {
+            case 0:
+                _map.Clear();
+                model.Clear();
+                break;
+            case < 3:
+                Assert.Equal(model.Keys.ToList().Count(k => k >= start && k < end && model.Remove(k)), _map.RemoveRange(start, end));
+                break;
+            case < 6:
+                for (var key = start; key < end; key++) _map[key] = model[key] = value;
+                break;
+            case < 8: Assert.Equal(model.Remove(start), _map.Remove(start)); break;
+            default: Assert.Equal(model.TryAdd(start, value), _map.TryAdd(start, value)); break;
+        }
+    }
+
+    [Fact]
+    public void Clearing_touches_a_constant_number_of_rows_and_sweeps_reach_the_state_of_revision_1()
+    {
+        _driver.At = _driver.At with { Revision = 1 };
+        Fill(2560);
+        _driver.Run(_ => _map.Clear());
+        Assert.Equal(0, SweepAll());
+        var (checksum, empty) = (_driver.Raw.Checksum, _driver.Machine.Store.Bytes);
+
+        _driver.At = _driver.At with { Revision = 2 };
+        Fill(2560);
+        var full = _driver.Machine.Store.Bytes;
+        _driver.Run(_ => _map.Clear());
+        Assert.InRange(_driver.Machine.Store.Bytes - full, -100, 100);
+
+        var restored = new Open();
+        _map = restored.Map<int, int>("b");
+        _driver = _driver.RestoredInto(restored);
+        _driver.Look(_ => Assert.Empty(_map));
+        Assert.Equal(10, SweepAll());
+        Assert.True(_driver.WasRejected); // log readers do not get it
+        Assert.Equal((checksum, empty), (_driver.Raw.Checksum, _driver.Machine.Store.Bytes));
+    }
+
+    [Fact]
+    public void A_cleared_queue_starts_again()
+    {
+        var queue = _driver.Machine.Queue<int>("q");
+        _driver.Run(_ =>
+        {
+            for (var i = 0; i < 100; i++) queue.Enqueue(i);
+            queue.Clear();
+            queue.Enqueue(-1);
+        });
+        SweepAll();
+        _driver.Look(_ => Assert.Equal([-1], queue));
+    }
+
+    [Fact]
+    public void The_alarm_refuses_only_callers_that_grow_the_state_until_it_expires()
+    {
+        Fill(200);
+        _driver.Run(context => context.Schedule("later", TimeSpan.Zero, new Open.Run()));
+        _driver.Apply(Alarm);
+        var keyed = new CommandOptions { IdempotencyKey = "key" };
+        Assert.True(Assert.Throws<CommandRefusedException>(() => _driver.Run(_ => _map[500] = 1, keyed)).IsTemporary);
+        _driver.Apply(Assert.Single(_driver.TimersDueIn(default)));
+        _driver.Look(_ => Assert.Equal(201, _map.Count));
+        _driver.Run(_ => _map[1] = 2);
+        _driver.Run(_ => _map.Remove(2));
+        _driver.Run(_ => _map.Clear());
+
+        _driver.Wait(MemoryAlarm.Lifetime);
+        _driver.Run(_ => _map[600] = 1, keyed);
+        _driver.Look(_ => Assert.Equal([600], _map.Keys));
+    }
+
+    [Fact]
+    public void A_group_with_a_member_of_an_earlier_release_ignores_the_alarm()
+    {
+        _driver.At = _driver.At with { Revision = 1 };
+        Assert.Equal(Calls.Status.Refused, _driver.Parse(_driver.Apply(Alarm)).Status);
+        Assert.Equal(0UL, _driver.Raw.Checksum);
+        Fill(1);
+    }
+
+    [Fact]
+    public void A_revision_record_never_lowers_the_revision_and_an_unknown_one_stops_the_replica()
+    {
+        var version = new GroupVersion(new Open());
+        foreach (var revision in new[] { 1, 2, 1 }) version.Execute(GroupVersion.RevisionRecord(revision), default);
+        Assert.Equal((2, 1), (version.Revision, version.Attempted));
+        Assert.False(TimeReset.IsRecord(GroupVersion.RevisionRecord(2)));
+        Assert.Throws<UnsupportedVersionException>(() => version.Execute(GroupVersion.RevisionRecord(3), default));
+    }
+}
