@@ -79,6 +79,7 @@ run_part_tests() {
   if [[ $part == sql || $part == remoting ]]; then AKKAPAXOS_STACK=sql; fi
   if [[ $part == operator ]]; then local hang_timeout=25m; fi # its one test runs for more than ten minutes
   if [[ $part == market ]]; then local hang_timeout=15m; fi # its longest test also builds two releases
+  if [[ $part == image ]]; then local hang_timeout=30m; fi # a test compiles the native program, unless the part native has done so
   if [[ $part == native ]]; then
     if ! await scripts/build --native >/dev/null; then
       report native-build 0 1 0 0
