@@ -67,7 +67,7 @@ public sealed class MaintenanceTests : IDisposable
                 Assert.Equal((expected.Count, 1, 2), (_map.Count, before.Value, after.Value));
             });
         }
-        Assert.True(deferred > 50);
+        Assert.True(deferred > 20);
     }
 
     private void Change(SortedDictionary<int, int> model, Random random, int value)
@@ -104,7 +104,7 @@ public sealed class MaintenanceTests : IDisposable
         Fill(2560);
         var full = _driver.Machine.Store.Bytes;
         _driver.Run(_ => _map.Clear());
-        Assert.InRange(_driver.Machine.Store.Bytes - full, -100, 100);
+        Assert.InRange(_driver.Machine.Store.Bytes - full, -2000, 0);
 
         var restored = new Open();
         _map = restored.Map<int, int>("b");
@@ -113,6 +113,24 @@ public sealed class MaintenanceTests : IDisposable
         Assert.Equal(10, SweepAll());
         Assert.True(_driver.WasRejected); // log readers do not get it
         Assert.Equal((checksum, empty), (_driver.Raw.Checksum, _driver.Machine.Store.Bytes));
+    }
+
+    [Fact]
+    public void Commands_that_clear_and_refill_need_no_background_sweep_and_obey_the_alarm()
+    {
+        Fill(1000);
+        var full = _driver.Machine.Store.Bytes;
+        for (var round = 1; round <= 10; round++) Refill(round * 1000, count: 1000);
+        Assert.InRange(_driver.Machine.Store.Bytes, full, full + 1000);
+        _driver.Apply(Alarm);
+        Assert.Throws<CommandRefusedException>(() => Refill(0, count: 2000));
+        Refill(0, count: 500);
+
+        void Refill(int first, int count) => _driver.Run(_ =>
+        {
+            _map.Clear();
+            for (var i = 0; i < count; i++) _map[first + i] = i;
+        });
     }
 
     [Fact]

@@ -11,6 +11,9 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal sealed class Executor
 {
+    private const int RowsPerSweep = 256;
+    private const int BytesPerSweep = 1 << 20;
+
     private readonly Contract _contract;
     private readonly StateStore _store;
     private readonly IdempotencyKeys _idempotencyKeys;
@@ -110,7 +113,7 @@ internal sealed class Executor
         Transaction.Begin(at, "", isReadOnly: false, verifies: false);
         try
         {
-            if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted();
+            if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted(RowsPerSweep, BytesPerSweep);
             else MemoryAlarm.Raise(Transaction);
             return default;
         }
@@ -167,11 +170,12 @@ internal sealed class Executor
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
             Transaction.Commit(); // a timer that throws has still fired
         }
-        var (bytes, deletions) = (_store.Bytes, Transaction.RangeDeletions);
+        var bytes = _store.Bytes;
         var reply = Run(handler, call, new CommandContext(this, call, operation, _ordinal));
-        // Work without a caller was accepted earlier, and nothing would retry it. The rows of a deleted range are still counted.
-        if (_store.Bytes > bytes && Transaction.RangeDeletions == deletions && OutboxLimits.HasCaller(call)
-            && MemoryAlarm.IsRaised(Transaction))
+        // A command removes more deleted rows than it adds, or commands that clear and refill would outrun the background sweep.
+        if (_store.Bytes > bytes && _store.Deleted.HasAny) Transaction.SweepDeleted(int.MaxValue, 2 * (_store.Bytes - bytes));
+        // Work without a caller was accepted earlier, and nothing would retry it.
+        if (_store.Bytes > bytes && OutboxLimits.HasCaller(call) && MemoryAlarm.IsRaised(Transaction))
         {
             Transaction.Rollback();
             reply = MemoryAlarm.Refusal(call.Name);

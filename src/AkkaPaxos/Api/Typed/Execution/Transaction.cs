@@ -34,9 +34,6 @@ internal sealed class Transaction(StateStore store)
     /// <summary>The number of rollbacks so far.</summary>
     public long Rollbacks { get; private set; }
 
-    /// <summary>The number of calls to <see cref="DeleteRange"/> so far.</summary>
-    public long RangeDeletions { get; private set; }
-
     /// <summary>How the handler's values are encoded.</summary>
     public CodecRules Rules
     {
@@ -98,14 +95,10 @@ internal sealed class Transaction(StateStore store)
     }
 
     /// <summary>Deletes two items of a collection and all between them, at a cost that does not depend on their number.</summary>
-    public void DeleteRange(ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> last)
-    {
-        Store.Deleted.Add(new(first, last), Write);
-        RangeDeletions++;
-    }
+    public void DeleteRange(ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> last) => Store.Deleted.Add(new(first, last), Write);
 
     /// <inheritdoc cref="DeletedRanges.Sweep"/>
-    public void SweepDeleted() => Store.Deleted.Sweep(Write);
+    public void SweepDeleted(int maxRows, long maxBytes) => Store.Deleted.Sweep(maxRows, maxBytes, Write);
 
     private ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {

@@ -8,9 +8,6 @@ namespace AkkaPaxos.Typed;
 /// <param name="rows">All rows, including deleted ones.</param>
 internal sealed class DeletedRanges(IRows rows)
 {
-    private const int RowsPerSweep = 256;
-    private const int BytesPerSweep = 1 << 20;
-
     private bool? _hasAny;
 
     /// <summary>Stores or removes a row, whether it is deleted or not, and returns its previous value.</summary>
@@ -51,8 +48,8 @@ internal sealed class DeletedRanges(IRows rows)
         void Store(Range part) => write(part.RowKey, part.First);
     }
 
-    /// <summary>Removes a bounded number of deleted rows.</summary>
-    public void Sweep(Write write)
+    /// <summary>Removes deleted rows until none is left, or their number or size has reached a limit.</summary>
+    public void Sweep(int maxRows, long maxBytes, Write write)
     {
         var (count, bytes) = (0, 0L);
         while (HasRoom() && FirstEndingFrom([]) is { } range)
@@ -60,13 +57,13 @@ internal sealed class DeletedRanges(IRows rows)
             var next = range.First;
             for (; HasRoom() && !next.IsEmpty; count++)
             {
-                bytes += write(next, default).Length;
+                bytes += next.Length + write(next, default).Length;
                 next = next.Span.SequenceEqual(range.Last.Span) ? default : rows.After(next.Span)!.Value.Key;
             }
             write(range.RowKey, next);
         }
 
-        bool HasRoom() => count < RowsPerSweep && bytes < BytesPerSweep;
+        bool HasRoom() => count < maxRows && bytes < maxBytes;
     }
 
     private Range? FirstEndingFrom(ReadOnlySpan<byte> key) =>
