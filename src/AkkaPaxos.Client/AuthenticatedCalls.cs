@@ -61,6 +61,7 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
             return KvEpochs.Told(KvOperations.Decode<T>(read.Result), read.Epoch);
         }
         var call = KvEpochs.Of(op) is > 0 and var epoch ? session.Submit(bytes, epoch, cancel)
+            : op.LeaseKeepAlive is not null ? session.SubmitInBackground(bytes, cancel)
             : KvRules.Writes(op) ? session.Submit(bytes, cancel) : session.Query(bytes, op.Range?.Serializable ?? false, cancel);
         return KvOperations.Decode<T>(await call.ConfigureAwait(false));
     }

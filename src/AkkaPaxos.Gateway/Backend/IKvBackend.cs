@@ -24,6 +24,10 @@ public interface IKvBackend
     /// <exception cref="OperationCanceledException">Cancelled before a response arrived: the operation may still be executed.</exception>
     Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel);
 
+    /// <summary>Executes an operation that overload must not refuse.</summary>
+    internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancel) =>
+        Submit(operation, cancel);
+
     /// <summary>Reads from the replicated store.</summary>
     /// <param name="query">What to read.</param>
     /// <param name="serializable">Whether this node answers from its own state; otherwise the read is linearizable.</param>

@@ -136,6 +136,9 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
+    Task<ReadOnlyMemory<byte>> IKvBackend.SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancel) =>
+        _paxos.Runtime.Session.SubmitInBackground(operation, cancel);
+
     Paxos? IKvBackend.StoreGroup => _paxos;
 
     MeterOwner IKvBackend.MeterOwner => MeterOwner.Of(_paxos.Node);

@@ -136,6 +136,7 @@ internal sealed class ServedNode : AdministeredNode
         using var request = Begin(aborted);
         try
         {
+            if (op.LeaseKeepAlive is not null) return Answer<T>(await Backend.SubmitInBackground(bytes, request.Token), written: op);
             if (isWrite)
                 return Answer<T>(
                     await (epoch > 0 ? Backend.Submit(bytes, epoch, request.Token) : Backend.Submit(bytes, request.Token)), written: op);

@@ -17,6 +17,7 @@ internal sealed class Queue(IStoreCalls store)
 {
     private const int SecondsWithoutLease = 60;
     private static readonly TimeSpan PatienceToLeave = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A place in the queue.</summary>
     /// <param name="Prefix">The prefix of all keys of the queue.</param>
@@ -69,7 +70,7 @@ internal sealed class Queue(IStoreCalls store)
         {
             await Abandon(place).ConfigureAwait(false);
             // "Overloaded" tells the caller that nothing was done, but the key has been written.
-            if (e is OverloadedException or RpcException { StatusCode: StatusCode.ResourceExhausted })
+            if (IsOverload(e))
                 throw new OutcomeUnknownException($"the node was overloaded after writing the key {place.Key.ToStringUtf8()}, which "
                     + $"may still exist: retry with lease {place.Lease:x}, or revoke that lease");
             throw;
@@ -83,15 +84,23 @@ internal sealed class Queue(IStoreCalls store)
     private async Task Abandon(Place place)
     {
         using var patience = new CancellationTokenSource(PatienceToLeave);
-        try
+        while (!patience.IsCancellationRequested)
         {
-            await Leave(place.Key, place.Since, patience.Token).ConfigureAwait(false);
-        }
-        catch (Exception)
-        {
-            // The key ends with its lease. The caller gets the exception that ended the wait.
+            try
+            {
+                await Leave(place.Key, place.Since, patience.Token).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e)
+            {
+                // After another failure the key ends with its lease. The caller gets the exception that ended the wait.
+                if (!IsOverload(e)) return;
+            }
+            await Task.Delay(RetryInterval, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private static bool IsOverload(Exception e) => e is OverloadedException or RpcException { StatusCode: StatusCode.ResourceExhausted };
 
     private static TxnRequest Leaving(ByteString key, long since) =>
         new() { Compare = { Created(key, since) }, Success = { new RequestOp { RequestDeleteRange = new() { Key = key } } } };

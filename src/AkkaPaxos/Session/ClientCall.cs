@@ -69,7 +69,7 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>See <see cref="PaxosSession.Send"/>. Such a call does not use its task.</summary>
     public Action<ReadOnlyMemory<byte>?>? Done { get; init; }
 
-    /// <summary>Whether it is the node's own work, such as a timer, which has no caller to retry it and waits under overload.</summary>
+    /// <summary>Whether it continues accepted work, as a timer or a lease's renewal does. It waits under overload.</summary>
     public bool IsBackground { get; init; }
 
     /// <summary>When the session's actor took it, on the monotonic clock.</summary>

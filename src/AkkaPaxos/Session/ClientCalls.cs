@@ -85,10 +85,10 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     private Exception? ReserveOrReject(ClientCall call)
     {
-        var (operation, memory) = (call.Operation, call.Kind == CallKind.Command ? Memory : null);
+        var (operation, memory) = (call.Operation, call is { Kind: CallKind.Command, IsBackground: false } ? Memory : null);
         if (Failure is { } failure) return failure();
         if (RequestSize.Problem(operation, settings.MaxRequestBytes) is { } tooLarge) return new RequestTooLargeException(tooLarge);
-        if (memory is { HasRoom: false } && !call.IsBackground)
+        if (memory is { HasRoom: false })
             return Refuse($"the command was not executed: {memory.Used} bytes of this group's commands are already pending, which is its "
                 + "share of akkapaxos.memory; retry later");
         if (!_room.TryTake(operation.Length))

@@ -143,7 +143,7 @@ public sealed class PaxosSession
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
         Execute(new ClientCall(operation, CallKind.Command), cancellation);
 
-    /// <summary>Executes an operation of the node's own (<see cref="ClientCall.IsBackground"/>).</summary>
+    /// <summary>Executes an operation that overload does not refuse (<see cref="ClientCall.IsBackground"/>).</summary>
     internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancellation) =>
         Execute(new ClientCall(operation, CallKind.Command) { IsBackground = true }, cancellation);
 

@@ -148,5 +148,6 @@ public sealed class SessionOverloadTests : RoleTestBase
         Assert.False(Submit(isBackground: true).Task.IsCompleted);
         Assert.Contains("akkapaxos.memory", _calls[2].Call.Task.Exception.InnerException.Message);
         Assert.Equal(1, Refused);
+        Assert.True(new SharedBytes.Share(_memory).HasRoom);
     }
 }

@@ -4,7 +4,8 @@ namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>Answers that are too large for a message, kept until their clients have fetched them.</summary>
 /// <param name="maxBytes">Bytes that are kept; a single answer may be larger.</param>
-internal sealed class LargeAnswers(long maxBytes)
+/// <param name="memory">The group's share of the node's memory for them.</param>
+internal sealed class LargeAnswers(long maxBytes, SharedBytes.Share memory)
 {
     private sealed record Held(ReadOnlyMemory<byte> Bytes)
     {
@@ -12,15 +13,14 @@ internal sealed class LargeAnswers(long maxBytes)
     }
 
     private readonly Dictionary<(IActorRef Client, long Id), Held> _held = [];
-    private long _bytes;
 
     /// <summary>Keeps an answer, replacing an earlier one to the same read; false if there is no room.</summary>
     public bool TryHold(IActorRef client, long id, ReadOnlyMemory<byte> answer, long tick)
     {
         Drop((client, id));
-        if (_bytes > 0 && _bytes + answer.Length > maxBytes) return false;
+        if (!memory.HasRoom || (memory.Used > 0 && memory.Used + answer.Length > maxBytes)) return false;
         _held.Add((client, id), new Held(answer) { Since = tick });
-        _bytes += answer.Length;
+        memory.Add(answer.Length);
         return true;
     }
 
@@ -46,6 +46,6 @@ internal sealed class LargeAnswers(long maxBytes)
 
     private void Drop((IActorRef, long) key)
     {
-        if (_held.Remove(key, out var held)) _bytes -= held.Bytes.Length;
+        if (_held.Remove(key, out var held)) memory.Add(-held.Bytes.Length);
     }
 }

@@ -15,6 +15,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// </remarks>
 internal sealed class Reads
 {
+    // Room for answers that clients fetch part by part: two of the largest that the key-value store makes.
+    private const long LargeAnswerBytes = 128 << 20;
     // A client retries well before its read has waited for this many forward timeouts, and is forgotten.
     private const int ForwardTimeouts = 10;
 
@@ -46,7 +48,7 @@ internal sealed class Reads
         (_leadership, _relay, _log, _logger) = (leadership, relay, log, replica.GetLogger());
         _reader = replica.ActorOf(Props.Create(typeof(LongReader)), "reader");
         _heldTicks = (long)Math.Ceiling(Query.HeldAtMost / _settings.ResendInterval);
-        _largeAnswers = new LargeAnswers(context.Memory.Node.MaxAnswerBytes);
+        _largeAnswers = new LargeAnswers(LargeAnswerBytes, context.Memory.Answers);
         _linearizable = new LinearizableReads(replica.System.Scheduler);
     }
 

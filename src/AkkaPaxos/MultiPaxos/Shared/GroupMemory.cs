@@ -25,6 +25,9 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>The linearizable reads and long polls that wait at the replica.</summary>
     public SharedBytes.Share Reads { get; } = new(node.Requests);
 
+    /// <summary>The large answers that the replica keeps until remote clients have fetched them.</summary>
+    public SharedBytes.Share Answers { get; } = new(node.Answers);
+
     /// <summary>The rows of a typed state machine in memory.</summary>
     public SharedBytes.Share State { get; } = new(node.State);
 
@@ -66,7 +69,7 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>Returns what a replica held when it stopped.</summary>
     public void ReleaseReplica()
     {
-        foreach (var share in (ReadOnlySpan<SharedBytes.Share>)[Commands, Reads, State, KeptLog]) share.Set(0);
+        foreach (var share in (ReadOnlySpan<SharedBytes.Share>)[Commands, Reads, Answers, State, KeptLog]) share.Set(0);
         (Unsaved, HasFiles) = (0, false);
     }
 }

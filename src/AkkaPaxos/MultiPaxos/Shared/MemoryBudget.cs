@@ -27,6 +27,8 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     public SharedBytes Requests { get; } = new(bytes / 8);
 
+    public SharedBytes Answers { get; } = new(bytes / 8);
+
     /// <summary>The logs, the queues, Akka and the garbage collector need the rest.</summary>
     public SharedBytes State { get; } = new(Math.Max(bytes / 5, (bytes / 2) - (80 * MiB)));
 
@@ -56,9 +58,6 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>The maximum size of a page of the log or a chunk of a snapshot, since all groups may transfer one at once.</summary>
     public long MaxPageBytes => Math.Max(bytes / 16 / _groups.Count, MiB / 16);
 
-    /// <summary>The bytes of large answers that a group may keep for remote clients.</summary>
-    public long MaxAnswerBytes => Math.Min(bytes / 4 / _groups.Count, 128 * MiB);
-
     public bool IsStateFull => State.Used > State.Limit;
 
     /// <summary>Is complete while the last <see cref="Review"/> found that the state exceeds its limit.</summary>
@@ -73,7 +72,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     public IReadOnlyList<(string Part, long Used, long Limit)> Parts =>
     [
         ("state", State.Used, State.Limit), ("log", _groups.Sum(group => group.Log), LogLimit), ("kept_log", KeptLog.Used, KeptLog.Limit),
-        ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit),
+        ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit), ("answers", Answers.Used, Answers.Limit),
     ];
 
     private int StateLevel => IsStateFull ? 2 : State.Used > State.Limit / 4 * 3 ? 1 : 0;

@@ -3,9 +3,9 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>Memory that the groups of a node use for one purpose. Thread-safe.</summary>
 /// <remarks>
 /// A share may grow while it is smaller than the free room (Choudhury and Hahne's dynamic threshold). So one busy group gets half of the
-/// limit, many get nearly all of it, and there is always room for a group that has been quiet.
+/// limit, many get nearly all of it, and an empty share always has room for one item.
 /// </remarks>
-/// <param name="limit">The bytes of all shares together. Items that are added at the same time may exceed it.</param>
+/// <param name="limit">The bytes of all shares together. The last item of each may exceed it.</param>
 internal sealed class SharedBytes(long limit)
 {
     private long _used;
@@ -22,7 +22,7 @@ internal sealed class SharedBytes(long limit)
         public long Used => Volatile.Read(ref _used);
 
         /// <summary>Whether the owner may add an item of any size.</summary>
-        public bool HasRoom => Used < pool.Limit - pool.Used;
+        public bool HasRoom => Used == 0 || Used < pool.Limit - pool.Used;
 
         public void Add(long bytes)
         {
