@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.Tests;
 
 public sealed class AcceptorGraderTests
 {
-    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(5) };
+    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
     private static readonly ManualResetEventSlim EndOfLoop = new();
     private static int _calls;
 

@@ -9,8 +9,8 @@ namespace AkkaPaxos.TestKit.Tests;
 /// </summary>
 public sealed class ClusterExplorerTests
 {
-    // Not to measure: other tests run beside it.
-    private static readonly ExplorationSettings Settings = new() { Time = TimeSpan.FromMinutes(5) };
+    // Not to measure: other tests run beside it, and the full suite gives it only idle CPU time.
+    private static readonly ExplorationSettings Settings = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
 
     // Node 1 leads; it has been asked to remove the others, and node 2 tries to lead meanwhile.
     private static ScenarioFile Removal(string declarations = "", string commands = "elect l2") =>

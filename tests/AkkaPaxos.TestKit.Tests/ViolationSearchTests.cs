@@ -10,7 +10,7 @@ public sealed class ViolationSearchTests
     private const string Cluster = "protocol multipaxos\nclients c\nnodes n1 n2 n3\n";
     private const string Request = "propose c1 -> p1 X\n";
 
-    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(5) };
+    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
 
     private static string Synod(string protocol) => $"protocol {protocol}\nclients c1 c2\nproposers p1 p2\n"
         + $"acceptors {(protocol == "single-acceptor" ? "a1" : "a1 a2 a3")}\nlearners l1\n";
