@@ -54,7 +54,9 @@ internal sealed record Build(string Name, string Program)
         }
     }
 
-    private static async Task<string> Run(string? folder, string program, string[] arguments, string failed, CancellationToken cancel)
+    /// <summary>Runs a program to its end, and returns its output.</summary>
+    /// <exception cref="InvalidOperationException">It has failed; the message starts with <paramref name="failed"/>.</exception>
+    public static async Task<string> Run(string? folder, string program, string[] arguments, string failed, CancellationToken cancel)
     {
         var start = new ProcessStartInfo(program, arguments)
         {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.Net.Sockets;
 using AkkaPaxos.Benchmarks;
+using AkkaPaxos.Benchmarks.Service;
 using AkkaPaxos.Cli;
 using Grpc.Core;
 
@@ -17,7 +18,8 @@ var root = new Command(
 };
 Options.AddTo(root, Run);
 Hosts.AddTo(root);
-Soak.AddTo(root);
+SoakCommand.AddTo(root);
+ServiceCommand.AddTo(root);
 GroupBenches.AddTo(root);
 EntityComparison.AddTo(root);
 Restart.AddTo(root);

@@ -166,12 +166,14 @@ public class BenchTests : RealProcesses
     [Fact]
     public void A_soak_names_what_has_grown_and_takes_no_wait_for_other_programs_for_it()
     {
-        var tenth = new Soak.Taken(200_000, 10_000, Disk: 100, Memory: 100, Restart: 2, RestartWork: 3);
-        Assert.Empty((tenth with { Disk = 150, Memory = 90, Restart = 20, RestartWork = 3.1 }).GrownSince(tenth, 1.5));
+        var tenth = new Footprint(200_000, 10_000, Disk: 100, Memory: 100, Restart: 2, RestartCpu: 3);
+        Assert.Empty((tenth with { Disk = 150, Memory = 90, Restart = 20, RestartCpu = 3.1 }).GrownSince(tenth, 1.5));
         Assert.Equal(
-            ["a node's disk: 1.6 times its value after 200,000 puts", "a node's memory: 2.0 times its value after 200,000 puts",
-                "a node's restart: 2.0 times its value after 200,000 puts"],
-            (tenth with { Disk = 160, Memory = 200, Restart = 5, RestartWork = 6 }).GrownSince(tenth, 1.5));
+            ["a node's disk: 1.6 times its value after 200,000 commands", "a node's memory: 2.0 times its value after 200,000 commands",
+                "a node's restart: 2.0 times its value after 200,000 commands"],
+            (tenth with { Disk = 160, Memory = 200, Restart = 5, RestartCpu = 6 }).GrownSince(tenth, 1.5));
+        Assert.Equal(["a node's live heap: 1.31 times its value after 200,000 commands"],
+            (tenth with { Heap = 131 }).GrownSince(tenth with { Heap = 100 }, 1.3));
     }
 
     [Trait("Circle", "outer")]

@@ -1,0 +1,59 @@
+namespace AkkaPaxos.Benchmarks.Service;
+
+/// <summary>What a caller submits.</summary>
+internal enum Operation
+{
+    /// <summary>Replaces an account's document.</summary>
+    Save,
+
+    /// <summary>Every second command is a save; the others start a message, an effect or a timer. All have idempotency keys.</summary>
+    Mixed,
+
+    /// <summary>Adds <see cref="LoadPlan.RowsPerCommand"/> rows.</summary>
+    AddRows,
+
+    /// <summary>Overwrites a random one of the first <see cref="LoadPlan.Rows"/> rows.</summary>
+    SetRow,
+
+    /// <summary>Sets a timer that is due in a day.</summary>
+    Remind,
+
+    /// <summary>Occupies the group for 2 ms.</summary>
+    Compute,
+
+    Delete,
+}
+
+/// <summary>Commands that a node submits from within its own process. They are numbered, and end at a count or after a time.</summary>
+internal sealed record LoadPlan(Operation Operation)
+{
+    public const int RowsPerCommand = 1000;
+
+    public int From { get; init; }
+
+    public int Count { get; init; } = int.MaxValue / 2;
+
+    public double Seconds { get; init; } = 3600;
+
+    /// <summary>Commands go to random accounts below this number; if 0, each goes to the account with its own number.</summary>
+    public int Accounts { get; init; }
+
+    public int Rows { get; init; }
+
+    /// <summary>The size of a document or a row.</summary>
+    public int Bytes { get; init; } = 200;
+
+    /// <summary>The number of closed-loop callers, which retry failed commands.</summary>
+    public int Callers { get; init; } = 64;
+
+    /// <summary>If not 0, so many commands start each second, however the earlier ones fare, and none is retried.</summary>
+    public double Rate { get; init; }
+}
+
+/// <summary>The outcome of a <see cref="LoadPlan"/>. Latencies are those of acknowledged commands, including their retries.</summary>
+/// <param name="Refused">Attempts that were refused as overload.</param>
+/// <param name="Failed">Attempts that failed in another way.</param>
+internal sealed record LoadResult(int Acknowledged, int Refused, int Failed, double Seconds, double P99Ms, double MaxMs)
+{
+    public double PerSecond => Acknowledged / Seconds;
+}

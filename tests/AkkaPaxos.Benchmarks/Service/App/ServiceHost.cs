@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using AkkaPaxos.Hosting;
+using AkkaPaxos.Node;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace AkkaPaxos.Benchmarks.Service;
+
+/// <summary>A web service with placed accounts and default settings, as a user would write it.</summary>
+/// <remarks>The files of this directory are also compiled on their own against the packages, so they use only the public API.</remarks>
+internal static class ServiceHost
+{
+    /// <summary>Besides the usual arguments, it takes <c>--OnDisk=true</c> and <c>--Groups=N</c>.</summary>
+    public static Task RunAsync(string[] args)
+    {
+        var builder = WebApplication.CreateBuilder(args);
+        builder.Logging.AddSimpleConsole(console => (console.SingleLine, console.TimestampFormat) = (true, "HH:mm:ss.fff "));
+        builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+        return builder.Configuration.GetValue<bool>("OnDisk") ? RunAsync<OnDisk>(builder) : RunAsync<InMemory>(builder);
+    }
+
+    private static Task RunAsync<T>(WebApplicationBuilder builder) where T : Account<T>
+    {
+        builder.AddPaxos()
+            .AddEntities<T>(options => options.Groups = builder.Configuration.GetValue("Groups", options.Groups))
+            .AddEffect<Mail, Mailer>();
+        var app = builder.Build();
+        ConcurrentDictionary<int, long> watched = [];
+
+        app.Use(ReportExceptionAsync);
+        app.MapPaxos();
+        app.MapPost("/load", (IReplicatedEntities<T> all, LoadPlan plan) => new LoadRun<T>(all, plan).RunAsync());
+        app.MapPost("/watch", async (IReplicatedEntities<T> all, int accounts) =>
+        {
+            for (var number = watched.Count; number < accounts; number++)
+            {
+                watched[number] = 0;
+                _ = WatchAsync(all, number, watched, app.Lifetime.ApplicationStopping);
+                if (number % 200 == 0) await Task.Delay(20);
+            }
+        });
+        app.MapGet("/watched", () => watched.Values.Sum());
+        app.MapGet("/count", async (IReplicatedEntities<T> all) =>
+        {
+            var count = 0;
+            await foreach (var _ in all.ListAsync()) count++;
+            return count;
+        });
+        app.MapGet("/totals", async (IReplicatedEntities<T> all) =>
+        {
+            var sum = new Totals(0, 0, 0, 0);
+            await foreach (var (_, totals) in all.QueryAllAsync(new GetTotals())) sum = sum.Add(totals);
+            return sum;
+        });
+        app.MapGet("/healthy", async (ActorSystem system) =>
+            (await PaxosPlacement.Get(system).GetStatusAsync()).Groups is { Count: > 1 } groups
+            && groups.All(group => group.State == PlacedGroupState.Healthy));
+        app.MapPost("/drain", (ActorSystem system, string node) => PaxosPlacement.Get(system).DrainAsync(node));
+        app.MapPost("/backup", async (ActorSystem system, string path) => { await PaxosBackup.SaveToFileAsync(system, path); });
+        app.MapGet("/heap", LiveHeap);
+        return app.RunAsync();
+    }
+
+    private static async Task WatchAsync<T>(
+        IReplicatedEntities<T> all, int number, ConcurrentDictionary<int, long> watched, CancellationToken stopping) where T : Account<T>
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await foreach (var commands in all[LoadRun<T>.Id(number)].WatchAsync(new GetCommands(), stopping))
+                    watched[number] = commands;
+            }
+            catch (PaxosException)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), stopping);
+            }
+        }
+    }
+
+    private static async Task ReportExceptionAsync(HttpContext context, RequestDelegate next)
+    {
+        try
+        {
+            await next(context);
+        }
+        catch (PaxosException e) when (!context.Response.HasStarted)
+        {
+            context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+            await context.Response.WriteAsync(e.Message);
+        }
+    }
+
+    private static long LiveHeap()
+    {
+        GC.Collect(2, GCCollectionMode.Forced, blocking: true);
+        var info = GC.GetGCMemoryInfo(GCKind.FullBlocking);
+        return info.HeapSizeBytes - info.FragmentedBytes;
+    }
+}

@@ -1,0 +1,39 @@
+namespace AkkaPaxos.Benchmarks.Service;
+
+/// <summary>Builds <see cref="ServiceHost"/> as a user would: from the packages, with the project file of the service template.</summary>
+internal static class ServiceProgram
+{
+    private const string Package = "AkkaPaxos.AspNetCore";
+
+    /// <summary>Returns the service's assembly.</summary>
+    /// <param name="repository">The root of the checkout.</param>
+    /// <exception cref="InvalidOperationException">The build failed.</exception>
+    public static async Task<string> BuildAsync(string repository, CancellationToken cancel)
+    {
+        Console.Error.WriteLine("building the packages, and a service from them");
+        var feed = await Build.Run(repository, Path.Combine(repository, "scripts/pack"), [], "packing failed", cancel);
+        var version = Path.GetFileNameWithoutExtension(Directory.GetFiles(feed, $"{Package}.*.nupkg").Single())[(Package.Length + 1)..];
+        var root = Path.Combine(repository, ".build/service");
+        var project = Comparison.EmptyFolder(Path.Combine(root, "project"));
+        // An uncommitted change keeps the version number, so NuGet must not find our packages in a cache.
+        var cache = Directory.CreateDirectory(Path.Combine(root, "packages")).FullName;
+        foreach (var stale in Directory.GetDirectories(cache, "akkapaxos*")) Directory.Delete(stale, recursive: true);
+
+        var template = File.ReadAllText(Path.Combine(repository, "src/AkkaPaxos.Templates/templates/service/NewService.csproj"));
+        Write("Service.csproj", template.Replace("AKKAPAXOS_VERSION", version, StringComparison.Ordinal));
+        Write("Program.cs", $"await {typeof(ServiceHost).FullName}.{nameof(ServiceHost.RunAsync)}(args);");
+        // These hide the checkout's own, which have runtime settings.
+        foreach (var name in (string[])["Directory.Build.props", "Directory.Build.targets"]) Write(name, "<Project />");
+        foreach (var source in Directory.GetFiles(Path.Combine(repository, "tests/AkkaPaxos.Benchmarks/Service/App")))
+            File.Copy(source, Path.Combine(project, Path.GetFileName(source)));
+
+        await Build.Run(project, "dotnet",
+        [
+            "publish", "-nologo", "-v", "quiet", "-o", "out", $"-p:RestoreAdditionalProjectSources={feed}",
+            $"-p:RestorePackagesPath={cache}",
+        ], "the service's build failed", cancel);
+        return Path.Combine(project, "out/Service.dll");
+
+        void Write(string name, string text) => File.WriteAllText(Path.Combine(project, name), text);
+    }
+}

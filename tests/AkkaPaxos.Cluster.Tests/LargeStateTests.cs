@@ -1,0 +1,42 @@
+using System.Diagnostics;
+using AkkaPaxos.Benchmarks;
+using AkkaPaxos.Benchmarks.Service;
+using Xunit.Abstractions;
+
+namespace AkkaPaxos.Cluster.Tests;
+
+/// <summary>A service from the packages whose state on disk is much larger than its heap (B1).</summary>
+[Collection(Alone.Name)]
+[Trait("Circle", "outer")]
+public sealed class LargeStateTests(ITestOutputHelper output) : RealProcesses
+{
+    private const long StateBytes = 4 * ServiceSoak.HeapBytes;
+    private const int DocumentBytes = 16 << 10, Accounts = (int)(StateBytes / DocumentBytes);
+
+    [Fact]
+    public async Task Four_times_the_heap_is_written_listed_backed_up_moved_and_restarted()
+    {
+        var program = await ServiceProgram.BuildAsync(Repository.Folder, default);
+        using var cluster = new ServiceCluster(program, Folder, ServiceSoak.HeapBytes, "--OnDisk=true");
+        await cluster.StartAsync(default);
+        var (first, backup, clock) = (cluster.Nodes[0], Path.Combine(Folder, "backup"), Stopwatch.StartNew());
+
+        await first.LoadAsync(new LoadPlan(Operation.Save) { Count = Accounts, Bytes = DocumentBytes, Callers = 256 }, default);
+        Report($"written, {first.DiskBytes >> 20} MiB on disk");
+        Assert.Equal(Accounts, await first.GetAsync<int>("/count", default));
+        Report("listed");
+        await first.PostAsync($"/backup?path={Uri.EscapeDataString(backup)}", default);
+        Assert.InRange(new FileInfo(backup).Length, StateBytes, 2 * StateBytes);
+        Report("backed up");
+        var added = await cluster.ReplaceAsync(cluster.Nodes[2], default);
+        Assert.InRange(added.DiskBytes, StateBytes, 2 * StateBytes);
+        Report("moved");
+        await cluster.RestartAsync(cluster.Nodes, default);
+        Report("restarted");
+
+        var totals = await added.GetAsync<Totals>("/totals", default);
+        Assert.Equal((Accounts, StateBytes), (totals.Accounts, totals.DocumentBytes));
+
+        void Report(string step) => output.WriteLine($"{clock.Elapsed.TotalSeconds:N0} s: {step}");
+    }
+}
