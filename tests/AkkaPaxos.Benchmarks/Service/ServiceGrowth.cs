@@ -34,8 +34,8 @@ internal static class ServiceGrowth
     /// <summary>Prints a table with two rows for each named quantity.</summary>
     public static async Task RunAsync(string program, string folder, IReadOnlyCollection<string> names, CancellationToken cancel)
     {
-        Console.WriteLine(
-            "| quantity | size | live heap, MiB | disk, MiB | CPU per command, µs | written per command, KiB | longest pause, ms | restart, s |");
+        Console.WriteLine("| quantity | size | live heap, MiB | disk, MiB | CPU per command, µs | written per command, KiB "
+            + "| longest pause, ms | restart, s |");
         Console.WriteLine("|---|---:|---:|---:|---:|---:|---:|---:|");
         foreach (var quantity in Quantities.Where(quantity => names.Contains(quantity.Name)))
         {

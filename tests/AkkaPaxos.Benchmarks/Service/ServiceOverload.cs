@@ -13,14 +13,15 @@ internal static class ServiceOverload
         var (node, plan) = (cluster.Nodes[0], new LoadPlan(Operation.Compute) { Accounts = 1, Callers = 128, Seconds = 10 });
         await node.LoadAsync(plan, cancel); // warm-up
         var capacity = (await node.LoadAsync(plan, cancel)).PerSecond;
-        Console.WriteLine($"| offered / capacity ({capacity:N0}/s) | acknowledged / capacity | p99, ms | longest, ms | refused | other errors |");
+        Console.WriteLine(
+            $"| offered / capacity ({capacity:N0}/s) | acknowledged / capacity | p99, ms | longest, ms | refused | other errors |");
         Console.WriteLine("|---:|---:|---:|---:|---:|---:|");
         foreach (var multiple in (int[])[1, 2, 5])
         {
             await Task.Delay(TimeSpan.FromSeconds(5), cancel); // the group forgets the previous overload
             var load = await node.LoadAsync(plan with { Rate = multiple * capacity, Seconds = Seconds }, cancel);
-            Console.WriteLine(
-                $"| {multiple} | {load.PerSecond / capacity:N2} | {load.P99Ms:N0} | {load.MaxMs:N0} | {load.Refused:N0} | {load.Failed:N0} |");
+            Console.WriteLine($"| {multiple} | {load.PerSecond / capacity:N2} | {load.P99Ms:N0} | {load.MaxMs:N0} "
+                + $"| {load.Refused:N0} | {load.Failed:N0} |");
         }
     }
 }

@@ -15,7 +15,7 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
     /// <summary>How many times its value after the first fifth a figure may be at the end.</summary>
     public const double Limit = 1.3;
 
-    private const int Accounts = 1000, DocumentBytes = 16 << 10, Phases = 5;
+    private const int Accounts = 320, DocumentBytes = 64 << 10, Phases = 5;
 
     private readonly int _commandsPerPhase = (int)(2 * heaps * HeapBytes / DocumentBytes / Phases);
 
@@ -46,7 +46,7 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
             Count = _commandsPerPhase,
             Accounts = Accounts,
             Bytes = DocumentBytes,
-            Callers = 256,
+            Callers = 512,
         };
         var load = Caller.LoadAsync(plan, cancel);
         var restart = RestartSoonAsync(cluster.Nodes[1 + (phase % 2)], cancel);

@@ -54,7 +54,8 @@ internal static class SoakCommand
                 foreach (var point in (Footprint[])[early, end])
                     table.AddRow(kind, $"{point.Commands:N0}", $"{point.PerSecond:N0}", $"{point.Disk / MiB:N1}",
                         $"{point.Memory / MiB:N1}", $"{point.Heap / MiB:N1}", $"{point.Restart:N1}", $"{point.RestartCpu:N1}");
-                grown.AddRange(end.GrownSince(early, kind == "service" ? ServiceSoak.Limit : StoreSoak.Limit).Select(what => $"{kind}: {what}"));
+                var limit = kind == "service" ? ServiceSoak.Limit : StoreSoak.Limit;
+                grown.AddRange(end.GrownSince(early, limit).Select(what => $"{kind}: {what}"));
             }
             Report.Console(Console.Out).Write(table);
             foreach (var what in grown) Console.Error.WriteLine($"scripts/soak: {what}");
