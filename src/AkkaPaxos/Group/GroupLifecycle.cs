@@ -129,8 +129,8 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         if (failure.IsOutOfMemory())
         {
             if (failure is StateMachineException { Call: { Operation: { } operation } call })
-                log.Error("in group {0}, {1}; if the operation itself is at fault, deploy a fix, or {2}", _settings.Group,
-                    call.Describe("exhausted the memory"), new StopPoint(_settings.Group, operation).Remedy);
+                log.Error("in group {0}, {1}; add memory; only if the operation itself is at fault, deploy a fix, or {2}",
+                    _settings.Group, call.Describe("exhausted the memory"), new StopPoint(_settings.Group, operation).Remedy);
             // Other allocations will have failed too, in timers or connections that report to no supervisor.
             Stop(NodeFailedException.Crashed($"the {role.Name} of group {_settings.Group}", failure));
         }

@@ -36,6 +36,9 @@ internal sealed class PaxosNode : NodeRuntime
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
         if (Settings.Groups.Select(group => group.FrameProblem(config)).FirstOrDefault(problem => problem is not null) is { } tooSmall)
             system.Log.Warning("node {0}: {1}", Settings.NodeId, tooSmall);
+        if (Settings.Groups[0].Protocol.Memory is var memory && memory > Heap.Limit)
+            system.Log.Warning("node {0}: akkapaxos.memory is {1} MiB, but the heap is limited to {2} MiB, so the node can run out of "
+                + "memory; set it to auto", Settings.NodeId, memory >> 20, Heap.Limit >> 20);
         if (Settings.Links.IsDirect)
         {
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);

@@ -72,6 +72,9 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Whether it continues accepted work, as a timer or a lease's renewal does. It waits under overload.</summary>
     public bool IsBackground { get; init; }
 
+    /// <summary>Whether it overtakes the commands that wait in the session.</summary>
+    public bool IsUrgent { get; init; }
+
     /// <summary>When the session's actor took it, on the monotonic clock.</summary>
     public TimeSpan ArrivedAt { get; set; }
 

@@ -108,7 +108,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         while (calls.TryTake(out var call))
         {
             call.ArrivedAt = now;
-            if (call.Kind == CallKind.Command) _waiting.Enqueue(call);
+            if (call.IsUrgent) _waiting = new(_waiting.Prepend(call));
+            else if (call.Kind == CallKind.Command) _waiting.Enqueue(call);
             else if (call.Task.IsCompleted) calls.Left(call);
             else
             {

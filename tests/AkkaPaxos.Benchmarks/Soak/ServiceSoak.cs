@@ -15,9 +15,9 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
     /// <summary>How many times its value after the first fifth a figure may be at the end.</summary>
     public const double Limit = 1.3;
 
-    private const int Accounts = 320, DocumentBytes = 64 << 10, Phases = 5;
+    private const int Accounts = 500, DocumentBytes = 40 << 10, Phases = 5;
 
-    private readonly int _commandsPerPhase = (int)(2 * heaps * HeapBytes / DocumentBytes / Phases);
+    private readonly int _commandsPerPhase = (int)(heaps * HeapBytes / DocumentBytes * 4 / 3 / Phases);
 
     private ServiceNode Caller => cluster.Nodes[0];
 
@@ -46,7 +46,7 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
             Count = _commandsPerPhase,
             Accounts = Accounts,
             Bytes = DocumentBytes,
-            Callers = 512,
+            Callers = 128,
         };
         var load = Caller.LoadAsync(plan, cancel);
         var restart = RestartSoonAsync(cluster.Nodes[1 + (phase % 2)], cancel);

@@ -31,24 +31,24 @@ public sealed class MemoryBudgetTests
     public void A_busy_group_leaves_room_for_the_others_and_all_stay_within_the_limit()
     {
         while (_groups[0].Calls.HasRoom) _groups[0].Calls.Add(1024);
-        Assert.Equal(16 * MiB, _budget.Calls.Used);
+        Assert.Equal(8 * MiB, _budget.Calls.Used);
         foreach (var group in _groups[1..10])
         {
             Assert.True(group.Calls.HasRoom);
             while (group.Calls.HasRoom) group.Calls.Add(1024);
         }
-        Assert.InRange(_budget.Calls.Used, 31 * MiB, 32 * MiB);
+        Assert.InRange(_budget.Calls.Used, 15 * MiB, 16 * MiB);
     }
 
     [Fact]
     public void The_largest_logs_shrink_until_the_others_fit()
     {
-        foreach (var group in _groups) group.Unsaved = MiB / 2;
+        foreach (var group in _groups) group.Unsaved = MiB / 4;
         Review();
         Assert.Empty(Where(group => group.MustShrinkLog));
 
-        (_groups[7].Unsaved, _groups[8].Unsaved) = (MiB, 2 * MiB);
-        _groups[9].Accepted.Set(3 * MiB);
+        (_groups[7].Unsaved, _groups[8].Unsaved) = (MiB / 2, MiB);
+        _groups[9].Accepted.Set(3 * MiB / 2);
         Review();
         Assert.Equal([8, 9], Where(group => group.MustShrinkLog));
         Assert.Equal([8, 9], _woken.Order());
@@ -58,7 +58,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public void A_log_that_cannot_shrink_forces_no_snapshots_on_other_groups()
     {
-        foreach (var group in _groups) group.Unsaved = MiB / 4;
+        foreach (var group in _groups) group.Unsaved = MiB / 8;
         _groups[3].Unsaved = 100 * MiB;
         Review();
         Assert.Equal([3], Where(group => group.MustShrinkLog));
@@ -76,9 +76,10 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
-    public void State_is_reported_once_when_it_nears_its_limit_and_once_when_it_exceeds_it()
+    public void State_is_reported_once_at_each_level()
     {
-        foreach (var (mib, warnings, isFull) in new[] { (35, 0, false), (45, 1, false), (35, 1, false), (55, 2, true), (45, 2, false) })
+        foreach (var (mib, warnings, isFull)
+            in new[] { (35, 0, false), (45, 1, false), (35, 1, false), (55, 2, true), (45, 2, false), (65, 3, true) })
         {
             _groups[0].State.Set(mib * MiB);
             Review();
@@ -96,7 +97,7 @@ public sealed class MemoryBudgetTests
         Assert.Equal((32, new FileLimits(MiB, 8 * MiB)), (_budget.GroupsWithFiles, _budget.FileLimits));
     }
 
-    [Theory, InlineData(0, 79), InlineData(16, 1)]
+    [Theory, InlineData(0, 39), InlineData(8, 1)]
     public void Decisions_before_the_snapshot_are_kept_as_far_as_there_is_room(int othersMiB, int kept)
     {
         _groups[1].KeptLog.Set(othersMiB * MiB);
@@ -109,17 +110,27 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
-    public void Proposals_wait_only_while_a_full_log_is_being_saved()
+    public void Proposals_wait_for_the_snapshot_of_a_full_log_but_not_for_a_log_that_cannot_shrink()
     {
         var log = Execute(1, bytes: 100);
-        _groups[0].IsSaving = true;
-        Review();
-        Assert.False(log.MustWaitForSnapshot);
-        _groups[0].Accepted.Set(65 * MiB);
-        Review();
-        Assert.True(log.MustWaitForSnapshot);
-        _groups[0].IsSaving = false;
-        Assert.False(log.MustWaitForSnapshot);
+        (int MiB, bool IsSaving, bool Waits)[] steps =
+        [
+            (30, true, false), (65, false, true), (65, true, true), (65, true, true), (65, false, true), (65, false, false),
+            (99, false, false), (10, false, false), (65, false, true),
+        ];
+        foreach (var (mib, isSaving, waits) in steps)
+        {
+            _groups[0].Accepted.Set(mib * MiB);
+            _groups[0].IsSaving = isSaving;
+            Assert.Equal(waits, log.MustWaitForSnapshot(_now += TimeSpan.FromSeconds(0.6)));
+        }
+    }
+
+    [Theory, InlineData(31, 1), InlineData(64, 3), InlineData(500, 4)]
+    public void Resends_wait_longer_if_many_groups_together_have_many_bytes_pending(int kibPerGroup, int factor)
+    {
+        foreach (var group in _groups) group.Commands.Set(kibPerGroup << 10);
+        Assert.Equal(factor, _budget.Congestion);
     }
 
     [Fact]

@@ -92,6 +92,18 @@ public sealed class SessionOverloadTests : RoleTestBase
     }
 
     [Fact]
+    public void An_urgent_command_overtakes_those_that_wait()
+    {
+        Run(1, 0.5);
+        for (var i = 0; i < 600; i++) Submit();
+        _calls.Add((new ClientCall(BitConverter.GetBytes(_calls.Count), CallKind.Command) { IsUrgent = true }, _step));
+        var urgent = _session.Execute(_calls[^1].Call, default);
+        Run(0.6, 0);
+        Assert.True(urgent.IsCompletedSuccessfully);
+        Assert.False(_calls[^2].Call.WasSent);
+    }
+
+    [Fact]
     public void A_burst_and_a_failover_are_absorbed()
     {
         Run(1, 0.5);

@@ -208,7 +208,8 @@ public class Leader : JournaledRole, IWithTimers
                     break;
                 case LeaderStep.ResendDue:
                     _scout?.ResendIfDue(_leadership.Ticks, _resendTicks);
-                    foreach (var child in _slots.Commanders.Concat(_probes.Confirmers)) child.ResendIfDue(_leadership.Ticks, _resendTicks);
+                    foreach (var commander in _slots.Commanders) commander.ResendIfDue(_leadership.Ticks, ValueResendTicks);
+                    foreach (var confirmer in _probes.Confirmers) confirmer.ResendIfDue(_leadership.Ticks, _resendTicks);
                     break;
             }
     }
@@ -216,7 +217,9 @@ public class Leader : JournaledRole, IWithTimers
     private Stamp NewStamp =>
         new(_ballot.Epoch, _context.Membership.Clocks.Correct(_clock.Now, _clock.MonotonicClock, _context.Settings.MaxClockSkew));
 
-    private long FirstResendAt => _leadership.Ticks + _resendTicks;
+    private long ValueResendTicks => _resendTicks * _context.Memory.Node.Congestion;
+
+    private long FirstResendAt => _leadership.Ticks + ValueResendTicks;
 
     private LeaderChild SpawnCommander(PValue pvalue) => _idleCommanders?.Take()?.Reuse(new NextSlot(pvalue), FirstResendAt)
         ?? Spawn($"commander-{_ballot.Round}-{pvalue.Slot}", NewCommander(pvalue));

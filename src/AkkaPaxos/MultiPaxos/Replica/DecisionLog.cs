@@ -80,7 +80,7 @@ internal sealed class DecisionLog
     public SnapshotPace? Pace { get; private set; }
 
     /// <summary>Whether proposals must wait, because the log grows faster than the snapshot that will truncate it is saved.</summary>
-    public bool MustWaitForSnapshot => Pace?.MustWait(Uncaptured) == true || _context.Memory is { IsSaving: true, IsLogFull: true };
+    public bool MustWaitForSnapshot(TimeSpan now) => Pace?.MustWait(Uncaptured) == true || _context.Memory.MustWaitForSnapshot(now);
 
     // ---- decisions ----
 

@@ -103,7 +103,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
                 _proposals.Propose(_slotIn++, Value.Reconfiguration(next), []);
             ProposeBatches(_requests.ForLeader);
         }
-        else _routing.ForwardRequests();
+        else if (_requests.Queued > 0 && !_context.Memory.MustWaitForSnapshot(_clock.MonotonicClock)) _routing.ForwardRequests();
         ProposeBatches(_requests.ForAllLeaders);
         if (_leadership.IsHere) FillWindow();
         _routing.ConfirmReads();
@@ -114,7 +114,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         while (queue.Peek() is not null)
         {
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
-            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot) return; // the next tick retries
+            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot(_clock.MonotonicClock)) return; // the next tick retries
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
             var batch = _requests.TakeToPropose(queue);
             _proposals.Propose(_slotIn++, Value.Batch([.. batch.Select(p => p.Command)]), batch);

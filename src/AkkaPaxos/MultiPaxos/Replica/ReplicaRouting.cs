@@ -107,8 +107,9 @@ internal sealed class ReplicaRouting
     /// <summary>Resends what has timed out.</summary>
     public void Tick()
     {
-        _proposals.Tick(RetryTicks);
-        _requests.Tick(_leadership);
+        var congestion = _context.Memory.Node.Congestion;
+        _proposals.Tick(RetryTicks * congestion);
+        _requests.Tick(_leadership, congestion);
         _relay.Detour(_requests.ForAllLeaders);
         _reads.Tick(RetryTicks);
         _relay.Tick(RetryTicks);

@@ -128,21 +128,22 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
     /// <summary>
     /// A tick has passed. The replica gives up on the leader where nothing came of what it passed on, and where no node leads.
     /// </summary>
-    public void Tick(Leadership leadership)
+    /// <param name="leadership">Which node leads.</param>
+    /// <param name="congestion">See <see cref="MemoryBudget.Congestion"/>.</param>
+    public void Tick(Leadership leadership, long congestion = 1)
     {
         _tick++;
-        while (_passed.TryPeek(out var passed) && (!IsStillPassed(passed) || _tick - passed.Since >= ForwardPatience))
+        // Many bytes take long to arrive, and sending them once more would make it longer.
+        var patience = settings.ForwardTicks * Math.Max(1 + (_bytes / BytesOfPatience), congestion);
+        while (_passed.TryPeek(out var passed) && (!IsStillPassed(passed) || _tick - passed.Since >= patience))
         {
             _passed.Dequeue();
             // Where the leader is reached by way of another node, a proposal to every leader would not reach the one that leads.
             if (IsStillPassed(passed)) Enqueue(passed.Command, leadership.IsRelayed ? ForLeader.AddFirst : ForAllLeaders.Add);
         }
-        while (!leadership.IsLed && ForLeader.Peek() is { } waiting && _tick - waiting.Since >= ForwardPatience)
+        while (!leadership.IsLed && ForLeader.Peek() is { } waiting && _tick - waiting.Since >= patience)
             Enqueue(ForLeader.Take(), ForAllLeaders.Add);
     }
-
-    // Many bytes take long to arrive, and sending them once more would make it longer.
-    private long ForwardPatience => settings.ForwardTicks * (1 + _bytes / BytesOfPatience);
 
     private static bool IsStillPassed((PendingCommand Command, long Since) passed) =>
         passed.Command.Stage == CommandStage.Passed && passed.Command.Since == passed.Since;

@@ -8,6 +8,10 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>What the acceptor and the replica together keep for a slot besides its value.</summary>
     public const int SlotOverhead = 600;
 
+    // The time for a snapshot to start, and afterwards for a quorum to report theirs.
+    private static readonly TimeSpan SnapshotDelay = TimeSpan.FromSeconds(1);
+
+    private TimeSpan? _waitsUntil;
     private long _unsaved;
     private long _snapshotBytes;
     private long _wantedSnapshot;
@@ -58,11 +62,20 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>Whether the node's logs exceed their limit, and this is one of the largest.</summary>
     public bool MustShrinkLog => Log >= node.ShrinkLogsFrom;
 
-    /// <summary>Whether the node's logs exceed a quarter of its memory, and this is one of the largest.</summary>
+    /// <summary>Whether the node's logs exceed twice their share of its memory, and this is one of the largest.</summary>
     public bool IsLogFull => Log >= node.LogsFullFrom;
 
     /// <summary>A budget for a role that has no node, as in a test.</summary>
     public static GroupMemory Alone() => new MemoryBudget(Heap.Limit).AddGroup(static () => { });
+
+    /// <summary>Whether commands must wait, because the log is full. They do not wait for a log that cannot shrink.</summary>
+    public bool MustWaitForSnapshot(TimeSpan now)
+    {
+        node.Review(now);
+        if (!IsLogFull) _waitsUntil = null;
+        else if (IsSaving || _waitsUntil is null) _waitsUntil = now + SnapshotDelay;
+        return now < _waitsUntil;
+    }
 
     public void Wake() => wake();
 

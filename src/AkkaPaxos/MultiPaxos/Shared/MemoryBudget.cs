@@ -21,20 +21,21 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private long _logsFullFrom = long.MaxValue;
     private volatile int _groupsWithFiles = 1;
     private volatile TaskCompletionSource _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _warnedLevel;
+    private StateLevel _warnedLevel;
 
-    public SharedBytes Calls { get; } = new(bytes / 8);
+    public SharedBytes Calls { get; } = new(bytes / 16);
 
     public SharedBytes Requests { get; } = new(bytes / 8);
 
-    public SharedBytes Answers { get; } = new(bytes / 8);
+    public SharedBytes Answers { get; } = new(bytes / 16);
 
     /// <summary>The logs, the queues, Akka and the garbage collector need the rest.</summary>
     public SharedBytes State { get; } = new(Math.Max(bytes / 5, (bytes / 2) - (80 * MiB)));
 
-    public SharedBytes KeptLog { get; } = new(Math.Min(bytes / 16, 2 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB))));
+    public SharedBytes KeptLog { get; } =
+        new(Math.Min(LogShare(bytes) / 2, 2 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB))));
 
-    public SharedBytes Accepted { get; } = new(bytes / 4);
+    public SharedBytes Accepted { get; } = new(2 * LogShare(bytes));
 
     /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
     public string? SpillDirectory { get; init; }
@@ -58,15 +59,31 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>The maximum size of a page of the log or a chunk of a snapshot, since all groups may transfer one at once.</summary>
     public long MaxPageBytes => Math.Max(bytes / 16 / _groups.Count, MiB / 16);
 
-    public bool IsStateFull => State.Used > State.Limit;
+    /// <summary>
+    /// The factor, from 1 to 4, by which the timeouts for resending values grow. The commands of all groups queue for the same links and
+    /// threads, so a late value is rarely lost, and each copy of it takes more memory and time.
+    /// </summary>
+    public long Congestion => Math.Min(1 + (Requests.Used / (2 * MiB)), 4);
+
+    public StateLevel StateLevel => ((double)State.Used / State.Limit) switch
+    {
+        > 1.25 => StateLevel.Critical,
+        > 1 => StateLevel.Full,
+        > 0.75 => StateLevel.High,
+        _ => StateLevel.Normal,
+    };
 
     /// <summary>Is complete while the last <see cref="Review"/> found that the state exceeds its limit.</summary>
     public Task StateFull => _stateFull.Task;
 
     /// <summary>Null unless the state is near or above its limit.</summary>
-    public string? Warning => StateLevel == 0 ? null
-        : $"the state in memory takes {State.Used / MiB} MiB, and commands that grow it are refused "
-            + $"{(StateLevel == 1 ? "from" : "above")} {State.Limit / MiB} MiB; delete state, add memory, or use IStoredOnDisk";
+    public string? Warning => StateLevel is var level && level == StateLevel.Normal ? null
+        : $"the state in memory takes {100 * State.Used / State.Limit} % of its limit of {State.Limit / MiB} MiB, " + level switch
+        {
+            StateLevel.High => "above which commands that grow it will be refused",
+            StateLevel.Full => "so commands that grow it are refused",
+            _ => "so commands that grow it are refused, and such timers, messages and effects wait",
+        } + "; delete state, shorten the lifetime of idempotency keys, add memory, or use IStoredOnDisk";
 
     /// <summary>The use and the limit of each part, for the status.</summary>
     public IReadOnlyList<(string Part, long Used, long Limit)> Parts =>
@@ -75,11 +92,12 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit), ("answers", Answers.Used, Answers.Limit),
     ];
 
-    private int StateLevel => IsStateFull ? 2 : State.Used > State.Limit / 4 * 3 ? 1 : 0;
-
     // With plenty of memory the logs follow the state, so that a restart replays little and large snapshots stay rare.
-    private long LogLimit => Math.Min(bytes / 8,
+    private long LogLimit => Math.Min(LogShare(bytes),
         Math.Max(8 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB)), _groups.Sum(group => group.SnapshotBytes)));
+
+    // Akka, the groups' actors and the buffers of the links and the journal take about the same in any heap.
+    private static long LogShare(long bytes) => Math.Max(bytes / 16, (bytes - (128 * MiB)) / 8);
 
     /// <summary>Adds a group. Call it for each one before any of them starts.</summary>
     public GroupMemory AddGroup(Action wake)
@@ -88,7 +106,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         return _groups[^1];
     }
 
-    /// <summary>Selects the logs that must shrink, and checks the state. Every group that is awake calls this at its ticks.</summary>
+    /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at their ticks, and before they propose.</summary>
     public void Review(TimeSpan now)
     {
         lock (_reviewing)
@@ -106,25 +124,20 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private void ReviewLogs()
     {
         var (limit, total) = (LogLimit, _groups.Sum(group => group.Log));
-        long[] ascending = total > limit ? [.. _groups.Select(group => group.Log).Order()] : [];
-        Volatile.Write(ref _shrinkLogsFrom, FirstThatExceeds(limit));
-        Volatile.Write(ref _logsFullFrom, FirstThatExceeds(Accepted.Limit));
-
-        long FirstThatExceeds(long room)
-        {
-            foreach (var log in ascending)
-                if ((room -= log) < 0) return log;
-            return long.MaxValue;
-        }
+        var room = limit;
+        var from = total > limit ? _groups.Select(group => group.Log).Order().FirstOrDefault(log => (room -= log) < 0, long.MaxValue)
+            : long.MaxValue;
+        Volatile.Write(ref _shrinkLogsFrom, from);
+        Volatile.Write(ref _logsFullFrom, total > Accepted.Limit ? from : long.MaxValue);
     }
 
     private void ReviewState()
     {
         var level = StateLevel;
-        if (level == 2) _stateFull.TrySetResult();
+        if (level >= StateLevel.Full) _stateFull.TrySetResult();
         else if (StateFull.IsCompleted) _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
         if (level > _warnedLevel && Warning is { } warning) Warn?.Invoke(warning);
         // A state that hovers around a threshold is reported once.
-        _warnedLevel = State.Used < State.Limit / 2 ? 0 : Math.Max(_warnedLevel, level);
+        _warnedLevel = State.Used < State.Limit / 2 ? StateLevel.Normal : level > _warnedLevel ? level : _warnedLevel;
     }
 }

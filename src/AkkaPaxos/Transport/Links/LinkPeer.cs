@@ -16,11 +16,16 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     /// <summary>A message of more bytes takes the connection for large ones.</summary>
     private const int SmallBytes = 16 << 10;
 
+    // Remoting's queue has no bound, and a peer whose link is down is usually restarting, and slow to read (B1).
+    private const int RemotingBytesPerMs = 2 << 10;
+
     // The names of recent senders, by the hash of their path. A collision only costs formatting the name again.
     private static readonly SenderName?[] Names = new SenderName?[1024];
 
     private volatile LinkConnection? _small;
     private volatile LinkConnection? _large;
+    private volatile bool _wasConnected;
+    private long _remotingBusyUntil; // Environment.TickCount64 at which the large messages so far have had their time
     private int _isConnecting;
     private int _failures; // of attempts to connect, since the last connection
 
@@ -43,7 +48,8 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     public int Failed() => ++_failures;
 
     /// <summary>Sends messages by these connections from here on.</summary>
-    public void Connected(LinkConnection small, LinkConnection large) => (_small, _large, _failures) = (small, large, 0);
+    public void Connected(LinkConnection small, LinkConnection large) =>
+        (_small, _large, _failures, _wasConnected) = (small, large, 0, true);
 
     /// <summary>Notes that a connection is closed.</summary>
     public void Disconnected(LinkConnection connection)
@@ -59,18 +65,31 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     /// <summary>Akka's own reference to one of the peer's actors.</summary>
     public IActorRef ByRemoting(string path) => provider.ResolveActorRef(address + path);
 
-    /// <summary>Sends a message by the link; false where it must go another way.</summary>
+    /// <summary>Sends a message by the link, or drops it; false if it must go another way.</summary>
     public bool TrySend(string target, object message, IActorRef sender)
     {
-        if (!IsConnected || PaxosSerializer.MessageCodec(message.GetType()) is not { } codec) return false;
+        if (!_wasConnected || PaxosSerializer.MessageCodec(message.GetType()) is not { } codec) return false;
         var form = codec.ToForm(message);
         var size = form.Size;
-        if ((size > SmallBytes ? _large : _small) is not { } connection) return false;
+        if ((size > SmallBytes ? _large : _small) is not { } connection)
+        {
+            if (size <= SmallBytes || TryReserveRemoting(size)) return false;
+            traffic.Dropped();
+            return true;
+        }
         var value = size >= LinkConnection.LargeBytes ? codec.ValueIn(message) : null;
         var sent = connection.Send(form, codec.Manifest, target, Name(sender), value);
         if (sent == Sending.Sent) traffic.Sent(size);
         else if (sent == Sending.Dropped) traffic.Dropped();
         return sent != Sending.Closed;
+    }
+
+    private bool TryReserveRemoting(int bytes)
+    {
+        var (now, busyUntil) = (Environment.TickCount64, Volatile.Read(ref _remotingBusyUntil));
+        if (busyUntil > now + 1000) return false; // a burst of one second passes
+        Volatile.Write(ref _remotingBusyUntil, Math.Max(now, busyUntil) + (bytes / RemotingBytesPerMs)); // a race only lets one more pass
+        return true;
     }
 
     private static string Name(IActorRef sender)

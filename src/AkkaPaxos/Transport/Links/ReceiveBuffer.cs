@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace AkkaPaxos.Links;
 
 /// <summary>The received bytes of a connection. A frame of any size is read into one array, and parsed there. Not thread-safe.</summary>
@@ -26,9 +24,9 @@ internal sealed class ReceiveBuffer
         var needed = (int)Math.Min(_frameBytes, Math.Max(TrustedBytes, 2L * unread.Length));
         if (_start > 0 || _end == Bytes.Length || (_rented is null && needed > OwnBytes))
         {
-            var rented = needed > OwnBytes ? ArrayPool<byte>.Shared.Rent(needed) : null;
+            var rented = needed > OwnBytes ? LinkBuffers.Rent(needed) : null;
             unread.CopyTo(rented ?? _own);
-            if (_rented is not null) ArrayPool<byte>.Shared.Return(_rented);
+            if (_rented is not null) LinkBuffers.Return(_rented);
             (_rented, _start, _end) = (rented, 0, unread.Length);
         }
         // A large frame is read up to its end only, so that the next one need not be moved.

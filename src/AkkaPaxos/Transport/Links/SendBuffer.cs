@@ -22,7 +22,7 @@ internal sealed class SendBuffer : IBufferWriter<byte>
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
         if (_chunks is not [.., var last] || last.Array!.Length - last.Count < Math.Max(sizeHint, 1))
-            _chunks.Add(last = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(Math.Max(sizeHint, ChunkBytes)), 0, 0));
+            _chunks.Add(last = new ArraySegment<byte>(LinkBuffers.Rent(Math.Max(sizeHint, ChunkBytes)), 0, 0));
         return last.Array.AsMemory(last.Count);
     }
 
@@ -39,7 +39,7 @@ internal sealed class SendBuffer : IBufferWriter<byte>
     /// <summary>Empties the buffer, and returns its chunks to the pool.</summary>
     public void Clear()
     {
-        foreach (var chunk in _chunks) ArrayPool<byte>.Shared.Return(chunk.Array!);
+        foreach (var chunk in _chunks) LinkBuffers.Return(chunk.Array!);
         _chunks.Clear();
         Large.Clear();
         Length = 0;

@@ -6,7 +6,7 @@ internal enum Operation
     /// <summary>Replaces an account's document.</summary>
     Save,
 
-    /// <summary>Every second command is a save; the others start a message, an effect or a timer. All have idempotency keys.</summary>
+    /// <summary>Three of four commands are saves; the others start a message, an effect or a timer. All have idempotency keys.</summary>
     Mixed,
 
     /// <summary>Adds <see cref="LoadPlan.RowsPerCommand"/> rows.</summary>

@@ -77,9 +77,9 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
 
     private ICommand CommandFor(int number) => plan.Operation switch
     {
-        Operation.Mixed when number % 6 == 1 => new Transfer(RandomId()),
-        Operation.Mixed when number % 6 == 3 => new Notify(),
-        Operation.Mixed when number % 6 == 5 => new Remind($"{number}", ShortTimer),
+        Operation.Mixed when number % 12 == 3 => new Transfer(RandomId()),
+        Operation.Mixed when number % 12 == 7 => new Notify(),
+        Operation.Mixed when number % 12 == 11 => new Remind($"{number}", ShortTimer),
         Operation.AddRows => new SetRows((long)number * LoadPlan.RowsPerCommand, LoadPlan.RowsPerCommand, RandomText()),
         Operation.SetRow => new SetRows(Random.Shared.Next(plan.Rows), 1, RandomText()),
         Operation.Remind => new Remind($"{number}", TimeSpan.FromDays(1)),

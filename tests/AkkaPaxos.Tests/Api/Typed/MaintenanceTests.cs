@@ -10,6 +10,8 @@ public sealed class MaintenanceTests : IDisposable
 {
     private static readonly byte[] Sweep = new Calls.Call { Maintenance = Calls.Maintenance.Sweep }.ToByteArray();
     private static readonly byte[] Alarm = new Calls.Call { Maintenance = Calls.Maintenance.MemoryAlarm }.ToByteArray();
+    private static readonly byte[] CriticalAlarm =
+        new Calls.Call { Maintenance = Calls.Maintenance.CriticalMemoryAlarm, Content = ByteString.CopyFromUtf8("n3") }.ToByteArray();
 
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private Driver<Open> _driver;
@@ -164,6 +166,94 @@ public sealed class MaintenanceTests : IDisposable
         _driver.Wait(MemoryAlarm.Lifetime);
         _driver.Run(_ => _map[600] = 1, keyed);
         _driver.Look(_ => Assert.Equal([600], _map.Keys));
+    }
+
+    [Fact]
+    public void Idempotency_keys_obey_the_alarm_which_deletes_the_expired_ones()
+    {
+        Fill(2);
+        for (var i = 0; i < 100; i++) _driver.Run(_ => _map[0] = 0, Key($"old {i}"));
+        _driver.Apply(Alarm);
+        var full = _driver.Machine.Store.Bytes;
+        Assert.Throws<CommandRefusedException>(() => _driver.Run(_ => _map[0] = 1, Key("update")));
+        Assert.Throws<CommandRefusedException>(() => _driver.Run(_ => throw new FormatException(), Key("failure")));
+        _driver.Run(_ => _map[0] = 1, Key("old 0")); // a retry
+        Assert.Equal(full, _driver.Machine.Store.Bytes);
+        _driver.Run(_ => _map.Remove(1), Key("deletion"));
+        _driver.Look(_ => Assert.Equal([KeyValuePair.Create(0, 0)], _map));
+
+        _driver.Wait(TimeSpan.FromHours(1));
+        _driver.Apply(Alarm);
+        Assert.InRange(_driver.Machine.Store.Bytes, 0, full / 10);
+
+        static CommandOptions Key(string key) => new() { IdempotencyKey = key };
+    }
+
+    [Fact]
+    public void The_critical_alarm_postpones_only_timers_that_grow_the_state()
+    {
+        _driver.Run(Repeat);
+        _driver.Apply(CriticalAlarm);
+        _driver.Apply(Assert.Single(_driver.TimersDueIn(default)));
+        Assert.Contains("the node at n3", Assert.Throws<CommandRefusedException>(() => Fill(1)).Message);
+
+        _driver.Machine.OnRun = context =>
+        {
+            _map[_map.Count] = 1;
+            Repeat(context);
+        };
+        _driver.Apply(Assert.Single(_driver.TimersDueIn(default)));
+        Assert.Empty(_driver.TimersDueIn(default));
+        _driver.Look(_ => Assert.Empty(_map));
+        _driver.Wait(MemoryAlarm.Lifetime);
+        _driver.Apply(Assert.Single(_driver.TimersDueIn(default)));
+        _driver.Look(_ => Assert.Single(_map));
+
+        static void Repeat(CommandContext context) => context.Schedule("again", TimeSpan.Zero, new Open.Run());
+    }
+
+    [Fact]
+    public async Task The_critical_alarm_defers_messages_and_answers_without_losing_or_repeating_them()
+    {
+        List<LocalOutbox> service = [];
+        service.Add(new("importer", new Importer(), service));
+        var (group, effects, answers) = (service[0], 0, 0);
+        group.Driver.Submit(new Importer.Begin());
+        group.Driver.Apply(CriticalAlarm);
+        await group.DeliverAsync();
+        Assert.Equal((1, 0), (group.Backlog, group.Driver.Query(new Importer.Count())));
+
+        group.BeforeSubmit = call => group.Driver.Wait(call.AnswerTo > 0 && ++answers == 3 ? MemoryAlarm.Lifetime : default);
+        var runner = new EffectRunner(group, group.Driver.Machine.Contract,
+            (_, _, _) => Task.FromResult<ICommand>(new Importer.Store(++effects)), () => { });
+        await runner.PollAsync(default);
+        await group.DeliverAsync();
+        Assert.Equal((0, 1, 3, 2), (group.Backlog, effects, answers, group.Driver.Query(new Importer.Count())));
+    }
+
+    private sealed class Importer : Open
+    {
+        public sealed record Begin : ICommand;
+
+        public sealed record Store(int Page) : ICommand;
+
+        public sealed record Fetch;
+
+        public sealed record Count : IQuery<int>;
+
+        public Importer()
+        {
+            var pages = Queue<int>("pages");
+            Sends<Importer, Store>();
+            Emits<Fetch>();
+            Handle<Begin>((_, context) =>
+            {
+                context.Send<Importer>(new Store(0));
+                context.Emit(new Fetch());
+            });
+            Handle<Store>((store, _) => pages.Enqueue(store.Page));
+            Answer<Count, int>(_ => pages.Count);
+        }
     }
 
     [Fact]

@@ -75,10 +75,13 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
             if (reply.KeyReused) ReportReusedKey(call, group, options);
             return reply;
 
-            Task<ReadOnlyMemory<byte>> Send() =>
-                read is not null ? group.Query(call.ToByteArray(), read == ReadConsistency.Local, deadline.Token)
-                : group.Runtime.Session.Execute(
-                    submitted = new(call.ToByteArray(), CallKind.Command) { Epoch = epoch ?? 0 }, deadline.Token);
+            Task<ReadOnlyMemory<byte>> Send()
+            {
+                var operation = call.ToByteArray();
+                call.Content = ByteString.Empty; // the memory budget counts only one copy
+                return read is not null ? group.Query(operation, read == ReadConsistency.Local, deadline.Token)
+                    : group.Runtime.Session.Execute(submitted = new(operation, CallKind.Command) { Epoch = epoch ?? 0 }, deadline.Token);
+            }
         }
         catch (OperationCanceledException e)
         {

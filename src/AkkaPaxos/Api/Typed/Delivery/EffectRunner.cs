@@ -122,6 +122,7 @@ internal sealed class EffectRunner(
         var call = contract.Deferred(answer, effect.Entity, groups: 0, new CodecRules(version, version, Verifies: VerifiesValues));
         (call.AnswerTo, call.Version, call.TraceParent) = (effect.Sequence, version, traceParent);
         var reply = await host.ExecuteAsync("answer", call).ConfigureAwait(false);
+        if (reply.IsDeferred) throw new OverloadedException(reply.Message);
         if (reply.Receipt == Receipt.NotTaken) throw Replies.ExceptionOf(reply);
         if (reply.Receipt == Receipt.Failed) _failures.Write($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply);
     }

@@ -1,3 +1,4 @@
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -7,8 +8,8 @@ namespace AkkaPaxos.Typed;
 internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
 {
     private static readonly TimeSpan FollowerInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LevelInterval = TimeSpan.FromMilliseconds(100);
     private static readonly byte[] Sweep = new Proto.Call { Maintenance = Proto.Maintenance.Sweep }.ToByteArray();
-    private static readonly byte[] Alarm = new Proto.Call { Maintenance = Proto.Maintenance.MemoryAlarm }.ToByteArray();
 
     /// <param name="isInMemory">Whether this node keeps the group's state in memory.</param>
     public void Start(bool isInMemory)
@@ -21,17 +22,30 @@ internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
     private async Task SweepAsync()
     {
         await foreach (var _ in group.Subscribe(Sweep, loops.Stopping).ConfigureAwait(false))
-            if (await loops.IsLeaderAsync().ConfigureAwait(false)) await SubmitAsync(Sweep).ConfigureAwait(false);
+            if (await loops.IsLeaderAsync().ConfigureAwait(false))
+                await group.Runtime.Session.SubmitInBackground(Sweep, loops.Stopping).ConfigureAwait(false);
             else await Task.Delay(FollowerInterval, loops.Stopping).ConfigureAwait(false);
     }
 
     // Any member raises it, because the leader may have more memory.
     private async Task RaiseAlarmAsync()
     {
-        await group.Runtime.Node.Memory.StateFull.WaitAsync(loops.Stopping).ConfigureAwait(false);
-        if (group.Runtime.IsHeld && group.Runtime.Node.Memory.IsStateFull) await SubmitAsync(Alarm).ConfigureAwait(false);
-        await Task.Delay(MemoryAlarm.Lifetime / 3, loops.Stopping).ConfigureAwait(false);
+        var memory = group.Runtime.Node.Memory;
+        await memory.StateFull.WaitAsync(loops.Stopping).ConfigureAwait(false);
+        var level = memory.StateLevel;
+        if (group.Runtime.IsHeld && level >= StateLevel.Full)
+            await group.Runtime.Session.Execute(Alarm(level), loops.Stopping).ConfigureAwait(false);
+        for (var waited = TimeSpan.Zero; waited < MemoryAlarm.Interval && memory.StateLevel <= level; waited += LevelInterval)
+            await Task.Delay(LevelInterval, loops.Stopping).ConfigureAwait(false);
     }
 
-    private Task SubmitAsync(byte[] operation) => group.Runtime.Session.SubmitInBackground(operation, loops.Stopping);
+    private ClientCall Alarm(StateLevel level)
+    {
+        var alarm = new Proto.Call
+        {
+            Maintenance = level == StateLevel.Critical ? Proto.Maintenance.CriticalMemoryAlarm : Proto.Maintenance.MemoryAlarm,
+            Content = ByteString.CopyFromUtf8(group.Settings.Address),
+        };
+        return new ClientCall(alarm.ToByteArray(), CallKind.Command) { IsBackground = true, IsUrgent = true };
+    }
 }

@@ -13,6 +13,7 @@ internal sealed class Executor
 {
     private const int RowsPerSweep = 256;
     private const int BytesPerSweep = 1 << 20;
+    private const int ExpiriesPerAlarm = 4096;
 
     private readonly Contract _contract;
     private readonly StateStore _store;
@@ -114,7 +115,11 @@ internal sealed class Executor
         try
         {
             if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted(RowsPerSweep, BytesPerSweep);
-            else MemoryAlarm.Raise(Transaction);
+            else
+            {
+                MemoryAlarm.Raise(Transaction, call);
+                _idempotencyKeys.DeleteExpired(ExpiriesPerAlarm); // the commands that usually do this are now refused
+            }
             return default;
         }
         finally
@@ -165,6 +170,7 @@ internal sealed class Executor
         if (call.Version > 0 && call.Version < Transaction.At.Version && IsOutdated(handler, call))
             return Replies.OtherRelease($"command {call.Name} was sent by a release with version {call.Version}, and one of its "
                 + "properties has been replaced since; finish the deployment");
+        var bytesWithTimer = _store.Bytes;
         if (call.Timer.Length > 0)
         {
             if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
@@ -174,14 +180,15 @@ internal sealed class Executor
         var reply = Run(handler, call, new CommandContext(this, call, operation, _ordinal));
         // A command removes more deleted rows than it adds, or commands that clear and refill would outrun the background sweep.
         if (_store.Bytes > bytes && _store.Deleted.HasAny) Transaction.SweepDeleted(int.MaxValue, 2 * (_store.Bytes - bytes));
-        // Work without a caller was accepted earlier, and nothing would retry it.
-        if (_store.Bytes > bytes && OutboxLimits.HasCaller(call) && MemoryAlarm.IsRaised(Transaction))
+        var isDeletion = _store.Bytes < bytes; // it passes the alarm even if its idempotency key takes more than it frees
+        if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
+        if (!isDeletion && _store.Bytes > bytesWithTimer && MemoryAlarm.Refusal(Transaction, call) is { } refusal)
         {
             Transaction.Rollback();
-            reply = MemoryAlarm.Refusal(call.Name);
+            if (call.Timer.Length > 0) Timers.Postpone(call, MemoryAlarm.Interval);
+            reply = refusal;
         }
         if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
-        if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
         WasLastRejected = reply.Status != Proto.Status.Ok;
         if (!WasLastRejected) _changes.OnCommand(call.Entity, _slot);
         return reply;

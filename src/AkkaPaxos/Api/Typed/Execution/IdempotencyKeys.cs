@@ -10,6 +10,8 @@ internal sealed class IdempotencyKeys(Transaction transaction)
     // More than one, so that expired keys are deleted faster than new ones are added.
     private const int ExpiriesPerKey = 4;
 
+    private long Now => transaction.At.Time.ToUnixTimeMilliseconds();
+
     /// <summary>The reply to an earlier command with the call's key; null if there was none.</summary>
     public Proto.Reply? Find(Proto.Call call)
     {
@@ -29,14 +31,7 @@ internal sealed class IdempotencyKeys(Transaction transaction)
     /// <summary>Keeps a reply. A failure is kept too, because a delayed duplicate must not succeed after the caller has seen it.</summary>
     public void Keep(Proto.Call call, Proto.Reply reply)
     {
-        var now = transaction.At.Time.ToUnixTimeMilliseconds();
-        for (var i = 0; i < ExpiriesPerKey && transaction.After(Keys.RepliesByExpiry, Keys.RepliesByExpiry) is { } oldest; i++)
-        {
-            if (Keys.TimeOf(oldest) > now) break;
-            var expired = Proto.KeptReply.Parser.ParseFrom(transaction.Replace(oldest.Value, default).Span);
-            if (expired.Reply?.Status == Proto.Status.Threw) transaction.Replace(ExceptionKeyOf(oldest.Value.Span), default);
-            transaction.Replace(oldest.Key, default);
-        }
+        DeleteExpired(ExpiriesPerKey);
         // An exception's message and stack trace differ between releases, so they are not kept. Its type may too, so it is an annotation.
         var kept = new Proto.KeptReply { Name = call.Name, Reply = new() { Status = reply.Status, Result = reply.Result } };
         var key = KeyOf(call);
@@ -47,7 +42,18 @@ internal sealed class IdempotencyKeys(Transaction transaction)
         }
         else kept.Reply.ExceptionType = reply.ExceptionType;
         transaction.Replace(key, kept.ToByteArray());
-        transaction.Replace(Keys.Join(Keys.RepliesByExpiry, Keys.Number(now + call.KeyLifetimeMs), key.AsSpan(1)), key);
+        transaction.Replace(Keys.Join(Keys.RepliesByExpiry, Keys.Number(Now + call.KeyLifetimeMs), key.AsSpan(1)), key);
+    }
+
+    public void DeleteExpired(int maxKeys)
+    {
+        for (var i = 0; i < maxKeys && transaction.After(Keys.RepliesByExpiry, Keys.RepliesByExpiry) is { } oldest; i++)
+        {
+            if (Keys.TimeOf(oldest) > Now) break;
+            var expired = Proto.KeptReply.Parser.ParseFrom(transaction.Replace(oldest.Value, default).Span);
+            if (expired.Reply?.Status == Proto.Status.Threw) transaction.Replace(ExceptionKeyOf(oldest.Value.Span), default);
+            transaction.Replace(oldest.Key, default);
+        }
     }
 
     private static int VersionOf(Proto.Call call) => call.EncodedAt > 0 ? call.EncodedAt : call.Version;

@@ -40,7 +40,8 @@ internal sealed class Outbox(Contract contract, StateStore store, Transaction tr
                 if (inbox.Screen(envelope) is { } screened) return screened;
                 if (call.Version > transaction.At.Version)
                     return Replies.OtherRelease(Contract.WhyUnavailable(call.Name, new(call.Version), transaction.At.Version)!);
-                inbox.Record(envelope, reply = WithReceipt(execute()));
+                if ((reply = execute()).IsDeferred) return reply;
+                inbox.Record(envelope, WithReceipt(reply));
                 return reply;
             case { FailureOf: { } id }:
                 if (!Messages.AwaitsCompensation(call)) return Replies.Refusal("it has run, or a backup holds the messages");
@@ -51,8 +52,8 @@ internal sealed class Outbox(Contract contract, StateStore store, Transaction tr
                 if (Effects.FirstOf(call.Entity) is not { } effect || effect.Sequence != call.AnswerTo)
                     return new Reply { Receipt = Receipt.Done };
                 if (call.Version != transaction.At.Version) return Replies.OtherRelease("the group was upgraded while the effect ran");
-                reply = WithReceipt(execute());
-                Effects.Remove(effect, reply.Receipt == Receipt.Failed);
+                if ((reply = execute()).IsDeferred) return reply;
+                Effects.Remove(effect, WithReceipt(reply).Receipt == Receipt.Failed);
                 NoteChange();
                 return reply;
         }

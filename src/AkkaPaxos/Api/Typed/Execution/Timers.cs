@@ -51,6 +51,14 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         }
     }
 
+    /// <summary>Starts a timer again that was taken, but could not run.</summary>
+    public void Postpone(Proto.Call timer, TimeSpan delay)
+    {
+        var now = transaction.At.Time.ToUnixTimeMilliseconds();
+        var call = new Proto.Call(timer) { StartedMs = now, DueMs = now + (long)delay.TotalMilliseconds };
+        Store(call, call.ToByteArray());
+    }
+
     private void Store(Proto.Call call, byte[] operation)
     {
         var name = Keys.Text(call.Timer);

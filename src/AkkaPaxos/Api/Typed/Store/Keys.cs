@@ -24,7 +24,7 @@ namespace AkkaPaxos.Typed;
 /// h sequence                  the key of an entity's first row in e, if it has not failed
 /// r retry sequence            the same if it has failed
 /// g                           the totals of effects
-/// q                           when the memory alarm was last raised
+/// q, qq                       when and by which node the memory alarm, and the critical one, was last raised
 /// z last 1                    the first key of a range of deleted rows in c
 /// ~i entity key               the type of the exception in a row of i
 /// ~f subject                  the details of a format
@@ -73,6 +73,8 @@ internal static class Keys
     public static ReadOnlySpan<byte> EffectTotals => "g"u8;
 
     public static ReadOnlySpan<byte> MemoryAlarm => "q"u8;
+
+    public static ReadOnlySpan<byte> CriticalMemoryAlarm => "qq"u8;
 
     public static ReadOnlySpan<byte> DeletedRanges => "z"u8;
 
