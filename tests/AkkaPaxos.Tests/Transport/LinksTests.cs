@@ -238,6 +238,21 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
         await otherwise.ExpectMsgAsync(new LinkAt(2), InTime);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Large_messages_by_remoting_are_limited_only_if_a_link_has_ended(bool hadLink)
+    {
+        var (_, _, peer) = await Pair();
+        _hubs[1].Dispose();
+        await Until(() => !peer.IsConnected);
+        if (!hadLink) peer = _hubs[0].Node("akka.tcp://links@127.0.0.1:9");
+        var large = OfBytes(1 << 20);
+
+        var byRemoting = Enumerable.Range(0, 1000).Count(_ => !peer.TrySend("/user/door", large, ActorRefs.NoSender));
+
+        Assert.InRange(byRemoting, hadLink ? 2 : 1000, hadLink ? 100 : 1000);
+        Assert.False(peer.TrySend("/user/door", OfBytes(100), ActorRefs.NoSender));
+    }
+
     [Fact]
     public async Task Votes_and_heartbeats_do_not_wait_behind_values_that_the_peer_does_not_take()
     {

@@ -225,7 +225,7 @@ public sealed class MaintenanceTests : IDisposable
 
         group.BeforeSubmit = call => group.Driver.Wait(call.AnswerTo > 0 && ++answers == 3 ? MemoryAlarm.Lifetime : default);
         var runner = new EffectRunner(group, group.Driver.Machine.Contract,
-            (_, _, _) => Task.FromResult<ICommand>(new Importer.Store(++effects)), () => { });
+            (_, _, _) => Task.FromResult<ICommand>(new Importer.Save(++effects)), () => { });
         await runner.PollAsync(default);
         await group.DeliverAsync();
         Assert.Equal((0, 1, 3, 2), (group.Backlog, effects, answers, group.Driver.Query(new Importer.Count())));
@@ -235,7 +235,7 @@ public sealed class MaintenanceTests : IDisposable
     {
         public sealed record Begin : ICommand;
 
-        public sealed record Store(int Page) : ICommand;
+        public sealed record Save(int Page) : ICommand;
 
         public sealed record Fetch;
 
@@ -244,14 +244,14 @@ public sealed class MaintenanceTests : IDisposable
         public Importer()
         {
             var pages = Queue<int>("pages");
-            Sends<Importer, Store>();
+            Sends<Importer, Save>();
             Emits<Fetch>();
             Handle<Begin>((_, context) =>
             {
-                context.Send<Importer>(new Store(0));
+                context.Send<Importer>(new Save(0));
                 context.Emit(new Fetch());
             });
-            Handle<Store>((store, _) => pages.Enqueue(store.Page));
+            Handle<Save>((save, _) => pages.Enqueue(save.Page));
             Answer<Count, int>(_ => pages.Count);
         }
     }

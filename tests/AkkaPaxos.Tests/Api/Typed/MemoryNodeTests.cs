@@ -80,7 +80,7 @@ public sealed class MemoryNodeTests : GroupsTestBase
         for (; refusal is null; await Task.Delay(20, deadline.Token))
             refusal = await Record.ExceptionAsync(() => document.SubmitAsync(new Put(key++, "more")));
         Assert.Contains("would grow the state", Assert.IsType<CommandRefusedException>(refusal).Message);
-        Assert.Contains("are refused above 6 MiB", (await Paxos.GetAll(node)[0].Status()).Warning);
+        Assert.Contains("limit of 6 MiB, so commands that grow it are refused", (await Paxos.GetAll(node)[0].Status()).Warning);
         Assert.Equal(9000, (await document.QueryAsync(new Get(5))).Length);
 
         await document.SubmitAsync(new Erase());
