@@ -31,6 +31,7 @@ internal sealed class ServiceCluster(string program, string folder, long? heapBy
         _nodes.Add(added);
         Start(added);
         await WaitUntilReadyAsync(added, cancel);
+        await WaitUntilHealthyAsync(cancel);
         await added.PostAsync($"/drain?node={old.Address}", cancel);
         _nodes.Remove(old);
         old.Dispose();
@@ -69,6 +70,7 @@ internal sealed class ServiceCluster(string program, string folder, long? heapBy
     private Task WaitUntilReadyAsync(ServiceNode node, CancellationToken cancel) =>
         WaitAsync(async () => await node.IsReadyAsync(cancel) ? null : $"node {node.Number} is not ready", cancel);
 
-    private Task WaitUntilHealthyAsync(CancellationToken cancel) =>
-        WaitAsync(async () => await _nodes[0].GetAsync<bool>("/healthy", cancel) ? null : "some groups are not healthy", cancel);
+    private Task WaitUntilHealthyAsync(CancellationToken cancel) => WaitAsync(
+        async () => await _nodes[^1].GetAsync<bool>($"/healthy?nodes={_nodes.Count}", cancel) ? null : "the cluster is not healthy",
+        cancel);
 }

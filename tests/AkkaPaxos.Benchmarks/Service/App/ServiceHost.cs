@@ -56,9 +56,10 @@ internal static class ServiceHost
             await foreach (var (_, totals) in all.QueryAllAsync(new GetTotals())) sum = sum.Add(totals);
             return sum;
         });
-        app.MapGet("/healthy", async (ActorSystem system) =>
-            (await PaxosPlacement.Get(system).GetStatusAsync()).Groups is { Count: > 1 } groups
-            && groups.All(group => group.State == PlacedGroupState.Healthy));
+        app.MapGet("/healthy", async (ActorSystem system, int nodes) =>
+            await PaxosPlacement.Get(system).GetStatusAsync() is { Groups.Count: > 1 } status
+            && status.Nodes.Count(node => node.IsReachable) >= nodes
+            && status.Groups.All(group => group.State == PlacedGroupState.Healthy));
         app.MapPost("/drain", (ActorSystem system, string node) => PaxosPlacement.Get(system).DrainAsync(node));
         app.MapPost("/backup", async (ActorSystem system, string path) => { await PaxosBackup.SaveToFileAsync(system, path); });
         app.MapGet("/heap", LiveHeap);
