@@ -106,7 +106,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         return _groups[^1];
     }
 
-    /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at their ticks, and before they propose.</summary>
+    /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before they propose.</summary>
     public void Review(TimeSpan now)
     {
         lock (_reviewing)
