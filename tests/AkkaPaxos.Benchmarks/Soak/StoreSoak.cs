@@ -24,7 +24,7 @@ internal sealed class StoreSoak
     // An eighth of what they are by default: after a tenth the journal has been shortened often already, and what keys were compacted, so
     // both hold as much as they ever will.
     private static readonly string[] Shortened = ["akkapaxos.snapshot.bytes=8 MiB", "akkapaxos.kv.max-history=8 MiB"];
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     private readonly Plan _plan;
     private readonly LocalCluster _cluster;
@@ -49,7 +49,7 @@ internal sealed class StoreSoak
         var soak = new StoreSoak(plan, kind, [.. Shortened, .. settings]);
         using var cluster = soak._cluster;
         cluster.StartAll();
-        await cluster.WaitForLeader(Patience, cancel);
+        await cluster.WaitForLeader(Timeout, cancel);
         var links = settings.Contains("akkapaxos.links=akka") ? "akka" : "direct";
         using var system = ActorSystem.Create("soak",
             ConfigurationFactory.ParseString($"akka {{ loglevel = OFF, stdout-loglevel = OFF }}\nakkapaxos.links = {links}")
@@ -59,7 +59,7 @@ internal sealed class StoreSoak
         Console.Error.WriteLine($"{kind}: {tenth.Commands:N0} of {plan.Commands:N0} puts, {tenth.PerSecond:N0} per second");
         var end = await soak.WriteAndMeasure(client, tenth.Commands, plan.Commands, cancel);
         await system.Terminate();
-        cluster.StopAll(Patience);
+        cluster.StopAll(Timeout);
         return (tenth, end);
     }
 
@@ -68,7 +68,7 @@ internal sealed class StoreSoak
         var clock = Stopwatch.StartNew();
         await Write(client, from, to, cancel);
         var perSecond = (to - from) / clock.Elapsed.TotalSeconds;
-        await _cluster.WaitForAgreement(Patience, cancel);
+        await _cluster.WaitForAgreement(Timeout, cancel);
         var (disk, memory) = (Middle(_cluster.Nodes.Select(Disk)), Middle(_cluster.Nodes.Select(Memory)));
         List<(double Seconds, double Work)> restarts = [];
         foreach (var node in _cluster.Nodes) restarts.Add(await Restart(node, cancel));
@@ -90,14 +90,14 @@ internal sealed class StoreSoak
 
     private async Task<(double Seconds, double Work)> Restart(LocalNode node, CancellationToken cancel)
     {
-        LocalCluster.Stop(node, Patience);
+        LocalCluster.Stop(node, Timeout);
         var clock = Stopwatch.StartNew();
         _cluster.Start(node);
         while (!await IsHealthy(node, cancel))
         {
-            if (clock.Elapsed > Patience)
+            if (clock.Elapsed > Timeout)
                 throw new TimeoutException(
-                    $"node {node.Id} is not serving {Patience.TotalSeconds:0} s after startup: {node.LastLogLine()}");
+                    $"node {node.Id} is not serving {Timeout.TotalSeconds:0} s after startup: {node.LastLogLine()}");
             await Task.Delay(20, cancel);
         }
         var seconds = clock.Elapsed.TotalSeconds;

@@ -12,7 +12,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <param name="memory">The group's share of the node's memory for requests.</param>
 internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memory)
 {
-    private const int BytesOfPatience = 1 << 20; // commands of so many bytes are given as long again
+    private const int BytesPerTimeout = 1 << 20; // each MiB of pending commands adds one forward timeout
 
     private readonly Dictionary<CommandId, PendingCommand> _byId = [];
     private readonly Queue<(PendingCommand Command, long Since)> _passed = new();
@@ -130,18 +130,18 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
     /// </summary>
     /// <param name="leadership">Which node leads.</param>
     /// <param name="congestion">See <see cref="MemoryBudget.Congestion"/>.</param>
-    public void Tick(Leadership leadership, long congestion = 1)
+    public void Tick(Leadership leadership, long congestion)
     {
         _tick++;
         // Many bytes take long to arrive, and sending them once more would make it longer.
-        var patience = settings.ForwardTicks * Math.Max(1 + (_bytes / BytesOfPatience), congestion);
-        while (_passed.TryPeek(out var passed) && (!IsStillPassed(passed) || _tick - passed.Since >= patience))
+        var timeoutTicks = settings.ForwardTicks * Math.Max(1 + (_bytes / BytesPerTimeout), congestion);
+        while (_passed.TryPeek(out var passed) && (!IsStillPassed(passed) || _tick - passed.Since >= timeoutTicks))
         {
             _passed.Dequeue();
             // Where the leader is reached by way of another node, a proposal to every leader would not reach the one that leads.
             if (IsStillPassed(passed)) Enqueue(passed.Command, leadership.IsRelayed ? ForLeader.AddFirst : ForAllLeaders.Add);
         }
-        while (!leadership.IsLed && ForLeader.Peek() is { } waiting && _tick - waiting.Since >= patience)
+        while (!leadership.IsLed && ForLeader.Peek() is { } waiting && _tick - waiting.Since >= timeoutTicks)
             Enqueue(ForLeader.Take(), ForAllLeaders.Add);
     }
 

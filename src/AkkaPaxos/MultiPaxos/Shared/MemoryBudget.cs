@@ -16,7 +16,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     private readonly List<GroupMemory> _groups = [];
     private readonly Lock _reviewing = new();
-    private TimeSpan? _reviewedAt;
+    private long _nextReviewTicks = long.MinValue;
     private long _shrinkLogsFrom = long.MaxValue;
     private long _logsFullFrom = long.MaxValue;
     private volatile int _groupsWithFiles = 1;
@@ -109,10 +109,11 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before they propose.</summary>
     public void Review(TimeSpan now)
     {
+        if (now.Ticks < Volatile.Read(ref _nextReviewTicks)) return; // proposals of all groups would otherwise contend for the lock
         lock (_reviewing)
         {
-            if (now - _reviewedAt < ReviewInterval) return;
-            _reviewedAt = now;
+            if (now.Ticks < _nextReviewTicks) return;
+            Volatile.Write(ref _nextReviewTicks, (now + ReviewInterval).Ticks);
             _groupsWithFiles = Math.Max(1, _groups.Count(group => group.HasFiles));
             ReviewLogs();
             ReviewState();
@@ -124,11 +125,16 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private void ReviewLogs()
     {
         var (limit, total) = (LogLimit, _groups.Sum(group => group.Log));
-        var room = limit;
-        var from = total > limit ? _groups.Select(group => group.Log).Order().FirstOrDefault(log => (room -= log) < 0, long.MaxValue)
-            : long.MaxValue;
+        var from = total > limit ? FirstLogThatExceeds(limit) : long.MaxValue;
         Volatile.Write(ref _shrinkLogsFrom, from);
         Volatile.Write(ref _logsFullFrom, total > Accepted.Limit ? from : long.MaxValue);
+    }
+
+    private long FirstLogThatExceeds(long room)
+    {
+        foreach (var log in _groups.Select(group => group.Log).Order())
+            if ((room -= log) < 0) return log;
+        return long.MaxValue;
     }
 
     private void ReviewState()
@@ -138,6 +144,22 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         else if (StateFull.IsCompleted) _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
         if (level > _warnedLevel && Warning is { } warning) Warn?.Invoke(warning);
         // A state that hovers around a threshold is reported once.
-        _warnedLevel = State.Used < State.Limit / 2 ? StateLevel.Normal : level > _warnedLevel ? level : _warnedLevel;
+        if (State.Used < State.Limit / 2) _warnedLevel = StateLevel.Normal;
+        else if (level > _warnedLevel) _warnedLevel = level;
     }
+}
+
+/// <summary>How much of <see cref="MemoryBudget.State"/> is in use.</summary>
+internal enum StateLevel
+{
+    Normal,
+
+    /// <summary>More than three quarters of the limit.</summary>
+    High,
+
+    /// <summary>More than the limit.</summary>
+    Full,
+
+    /// <summary>More than five quarters of the limit.</summary>
+    Critical,
 }

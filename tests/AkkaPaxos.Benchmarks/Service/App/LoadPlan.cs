@@ -46,7 +46,7 @@ internal sealed record LoadPlan(Operation Operation)
     /// <summary>The number of closed-loop callers, which retry failed commands.</summary>
     public int Callers { get; init; } = 64;
 
-    /// <summary>If not 0, so many commands start each second, however the earlier ones fare, and none is retried.</summary>
+    /// <summary>Commands per second of an open-loop load, without retries; 0 for closed-loop callers.</summary>
     public double Rate { get; init; }
 }
 
