@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace AkkaPaxos.Benchmarks.Service;
 
-/// <summary>A new cluster of <see cref="ServiceHost"/>, with three nodes at first.</summary>
+/// <summary>A new cluster of <see cref="ServiceProgram"/>, with three nodes at first.</summary>
 /// <param name="program">The result of <see cref="ServiceProgram.BuildAsync"/>.</param>
 /// <param name="folder">For the nodes' data and logs; it is emptied first.</param>
 /// <param name="heapBytes">The limit of each node's managed heap; null for none.</param>

@@ -5,7 +5,7 @@ using AkkaPaxos.Cli;
 
 namespace AkkaPaxos.Benchmarks.Service;
 
-/// <summary>One process of <see cref="ServiceHost"/> on the loopback interface. It keeps its ports and data across restarts.</summary>
+/// <summary>One process of <see cref="ServiceProgram"/> on the loopback interface. It keeps its ports and data across restarts.</summary>
 internal sealed class ServiceNode : IDisposable
 {
     private readonly int _akkaPort = LocalPorts.Claim();

@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Benchmarks.Service;
 
-/// <summary>Builds <see cref="ServiceHost"/> as a user would: from the packages, with the project file of the service template.</summary>
+/// <summary>Builds the service in <c>App</c> as a user would: from the packages, with the project file of the service template.</summary>
 internal static class ServiceProgram
 {
     private const string Package = "AkkaPaxos.AspNetCore";
@@ -21,7 +21,7 @@ internal static class ServiceProgram
 
         var template = File.ReadAllText(Path.Combine(repository, "src/AkkaPaxos.Templates/templates/service/NewService.csproj"));
         Write("Service.csproj", template.Replace("AKKAPAXOS_VERSION", version, StringComparison.Ordinal));
-        Write("Program.cs", $"await {typeof(ServiceHost).FullName}.{nameof(ServiceHost.RunAsync)}(args);");
+        Write("Program.cs", $"await {typeof(ServiceProgram).Namespace}.ServiceHost.RunAsync(args);");
         // These hide the checkout's own, which have runtime settings.
         foreach (var name in (string[])["Directory.Build.props", "Directory.Build.targets"]) Write(name, "<Project />");
         foreach (var source in Directory.GetFiles(Path.Combine(repository, "tests/AkkaPaxos.Benchmarks/Service/App")))

@@ -46,7 +46,7 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
             Count = _commandsPerPhase,
             Accounts = Accounts,
             Bytes = DocumentBytes,
-            Callers = 128,
+            Callers = 256,
         };
         var load = Caller.LoadAsync(plan, cancel);
         var restart = RestartSoonAsync(cluster.Nodes[1 + (phase % 2)], cancel);
