@@ -122,7 +122,8 @@ internal sealed class ServiceNode : IDisposable
         {
             reason = e.Message;
         }
-        throw new InvalidOperationException($"{path} failed at node {Number}: {reason}; see {LogFile}");
+        throw new InvalidOperationException($"{path} failed at node {Number}: {reason}; {LogFile} ends with:\n"
+            + string.Join('\n', File.ReadLines(LogFile).TakeLast(10)));
     }
 
     private static async Task<T> ReadAsync<T>(HttpResponseMessage response, CancellationToken cancel)

@@ -126,6 +126,23 @@ public sealed class MemoryBudgetTests
         }
     }
 
+    [Fact]
+    public void A_full_log_is_not_released_because_the_smaller_ones_have_outgrown_it()
+    {
+        foreach (var group in _groups) group.Accepted.Set(2 * MiB);
+        Review();
+        foreach (var group in _groups.Skip(1)) group.Accepted.Set(3 * MiB);
+        Review();
+        Assert.Equal((true, 64), (_groups[0].IsLogFull, _budget.ShrinkingLogs));
+
+        _groups[0].Accepted.Set(MiB);
+        Assert.False(_groups[0].IsLogFull);
+        foreach (var group in _groups) group.Accepted.Set(0);
+        Review();
+        _groups[0].Accepted.Set(3 * MiB);
+        Assert.Equal((false, 1), (_groups[0].MustShrinkLog, _budget.ShrinkingLogs));
+    }
+
     [Theory, InlineData(31, 1), InlineData(64, 3), InlineData(500, 4)]
     public void Resends_wait_longer_if_many_groups_together_have_many_bytes_pending(int kibPerGroup, int factor)
     {

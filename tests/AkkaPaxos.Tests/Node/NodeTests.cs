@@ -427,4 +427,12 @@ public sealed class NodeTests : IAsyncLifetime
         Assert.Contains(Address(4), error.Message);
         await system.Terminate();
     }
+
+    [Fact]
+    public async Task A_memory_budget_above_the_heap_limit_is_a_warning()
+    {
+        var log = TestLogs.FileOf("node-1");
+        Start(1, "akkapaxos.memory = 1000000 GiB");
+        await Eventually.Holds(() => File.Exists(log) && File.ReadAllText(log).Contains("MiB, but the heap is limited to"));
+    }
 }

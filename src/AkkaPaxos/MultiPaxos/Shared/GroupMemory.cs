@@ -53,7 +53,7 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>The slot that the peers' snapshots must reach so that the acceptor can truncate its log; 0 if there is no hurry.</summary>
     public long WantedSnapshot { get => Volatile.Read(ref _wantedSnapshot); set => Volatile.Write(ref _wantedSnapshot, value); }
 
-    /// <summary>Whether a snapshot is being saved, and has not stalled.</summary>
+    /// <summary>Whether a snapshot is being saved or about to be, and has neither failed nor stalled.</summary>
     public bool IsSaving { get => _isSaving; set => _isSaving = value; }
 
     /// <summary>Whether the replica is running a state machine with its own files.</summary>
@@ -64,6 +64,9 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
 
     /// <summary>Whether the node's logs exceed twice their share of its memory, and this is one of the largest.</summary>
     public bool IsLogFull => Log >= node.LogsFullFrom;
+
+    /// <summary>Whether the log must shrink, and needs this node's snapshot for that. Otherwise only the peers' snapshots help.</summary>
+    public bool NeedsOwnSnapshot => MustShrinkLog && 2 * Unsaved >= Log;
 
     /// <summary>A budget for a role that has no node, as in a test.</summary>
     public static GroupMemory Alone() => new MemoryBudget(Heap.Limit).AddGroup(static () => { });

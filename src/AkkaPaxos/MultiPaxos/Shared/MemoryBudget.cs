@@ -19,6 +19,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private long _nextReviewTicks = long.MinValue;
     private long _shrinkLogsFrom = long.MaxValue;
     private long _logsFullFrom = long.MaxValue;
+    private volatile int _shrinkingLogs = 1;
     private volatile int _groupsWithFiles = 1;
     private volatile TaskCompletionSource _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private StateLevel _warnedLevel;
@@ -48,6 +49,9 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     /// <summary>The size from which a log should not grow.</summary>
     public long LogsFullFrom => Volatile.Read(ref _logsFullFrom);
+
+    /// <summary>The number of groups whose logs need a snapshot; at least 1.</summary>
+    public int ShrinkingLogs => _shrinkingLogs;
 
     /// <summary>The number of running groups whose state is in files; at least 1.</summary>
     public int GroupsWithFiles => _groupsWithFiles;
@@ -126,8 +130,11 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     {
         var (limit, total) = (LogLimit, _groups.Sum(group => group.Log));
         var from = total > limit ? FirstLogThatExceeds(limit) : long.MaxValue;
+        // If the threshold rose with the smaller logs, it would release the larger ones again, and all would grow in turn.
+        if (total > Accepted.Limit) from = Math.Min(from, _logsFullFrom);
         Volatile.Write(ref _shrinkLogsFrom, from);
         Volatile.Write(ref _logsFullFrom, total > Accepted.Limit ? from : long.MaxValue);
+        _shrinkingLogs = Math.Max(1, _groups.Count(group => group.MustShrinkLog));
     }
 
     private long FirstLogThatExceeds(long room)

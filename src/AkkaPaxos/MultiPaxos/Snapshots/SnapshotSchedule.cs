@@ -31,9 +31,6 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
         _headStart = (long)(_settings.SnapshotBytes * share);
     }
 
-    /// <summary>When the last snapshot was captured; null if none was.</summary>
-    public TimeSpan? CapturedAt => _capturedAt;
-
     public void Require(long slotOut) => _requiredSlot = Math.Max(_requiredSlot, slotOut);
 
     public void OnCaptured(long slotOut, TimeSpan now) => (_lastAt, _capturedAt, _headStart) = (slotOut, now, 0);
@@ -45,10 +42,7 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
     public void OnFetched(TimeSpan now) => _inUseUntil = now + InUse;
 
     public bool IsDue(ReplicaStatus replica, TimeSpan now) =>
-        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica) || FreesMemory;
-
-    // If most of the log is older than this node's snapshot, only the peers' snapshots can truncate it.
-    private bool FreesMemory => context.Memory is { MustShrinkLog: true } memory && 2 * memory.Unsaved >= memory.Log;
+        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica) || context.Memory.NeedsOwnSnapshot;
 
     private bool IsWanted(ReplicaStatus replica, TimeSpan now)
     {
