@@ -19,6 +19,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     public const string Name = "paxos";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinClockJump = TimeSpan.FromSeconds(5);
     // Longer than the plugins' timeout for a write.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
 
@@ -27,6 +28,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     private readonly GroupPresence _presence = new(node.Settings);
     private readonly HashSet<GroupRuntime> _quiescent = []; // at the last poll
     private StoresSetup? _abandoned;
+    private DateTimeOffset? _clockAtZero; // the wall clock minus the monotonic one, at the last poll
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -70,10 +72,13 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
                     _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as "
                         + "this node", member, string.Join(", ", groups));
                 foreach (var group in FixedGroups) Poll(group);
+                WakeAfterClockJump();
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
             case NodeAcknowledged: JoinAkkaCluster(); break;
-            case StartAgain: TellGroups(message); break;
+            case StartAgain: // ClusterJoin repeats it
+                if (node.ServingPeers.InAllGroups) TellGroups(message);
+                break;
             case StopGroup stop:
                 _log.Error("node {0} is stopping: {1}", node.Settings.NodeId, stop.Failure.Message);
                 TellGroups(stop);
@@ -109,6 +114,16 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
         if (!group.Ticks.IsQuiescent) _quiescent.Remove(group);
         else if (!_quiescent.Add(group)) return;
         group[Introduction.Name].Tell(new GetSeen(), Self);
+    }
+
+    // Peers know this node's clock from its hellos, which a quiescent group hardly sends.
+    private void WakeAfterClockJump()
+    {
+        var clock = Context.System.Scheduler;
+        var before = _clockAtZero;
+        _clockAtZero = clock.Now - clock.MonotonicClock;
+        if (!((_clockAtZero - before)?.Duration() > MinClockJump)) return;
+        foreach (var group in node.Groups) group.Ticks.Wake();
     }
 
     private void TellGroups(object message)

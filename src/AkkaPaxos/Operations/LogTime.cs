@@ -32,13 +32,19 @@ internal sealed class LogTime(GroupRuntime group)
     /// <inheritdoc cref="Paxos.ResetLogTimeAsync"/>
     public async Task<TimeSpan> ResetAsync(CancellationToken cancellationToken)
     {
-        DateTimeOffset? wrong = null;
+        var (wrong, start) = ((DateTimeOffset?)null, Clock.MonotonicClock);
         for (; ; await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false))
         {
             group.ThrowIfStopped();
             if (!group.Settings.Roles.Contains("replica")) return TimeSpan.Zero;
             var replica = await group.AskReplica(cancellationToken).ConfigureAwait(false);
             if (replica is not { IsLed: true, IsRecalling: false, Doubt: null }) continue;
+            // A quiescent group's readings of the members' clocks may be from before those were corrected.
+            if (IsAheadOf(Clock.Now, replica.Time) && !group.Settings.Membership.Clocks.AreFreshSince(start))
+            {
+                group.Ticks.Wake();
+                continue;
+            }
             if (!IsAhead(replica.Time))
             {
                 if (wrong is not null)
@@ -53,7 +59,9 @@ internal sealed class LogTime(GroupRuntime group)
         }
     }
 
-    // Two tolerated clocks may be twice the skew apart. The members' time lags briefly after a pause, so the local clock must agree.
-    private bool IsAhead(DateTimeOffset logTime) =>
-        2 * MaxSkew + Margin is var tolerance && logTime - Clock.Now > tolerance && logTime - group.Now > tolerance;
+    // The members' time lags briefly after a pause, so the local clock must agree.
+    private bool IsAhead(DateTimeOffset logTime) => IsAheadOf(Clock.Now, logTime) && IsAheadOf(group.Now, logTime);
+
+    // Two tolerated clocks may be twice the skew apart.
+    private bool IsAheadOf(DateTimeOffset now, DateTimeOffset logTime) => logTime - now > (2 * MaxSkew) + Margin;
 }

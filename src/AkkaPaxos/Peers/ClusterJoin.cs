@@ -26,7 +26,7 @@ internal sealed record StartAgain(string Reason) : INodeMessage;
 /// <remarks>
 /// A node joins a member that is in an Akka cluster. If it reaches none, it votes for one of the reachable nodes, and the node with a
 /// majority bootstraps the cluster. A partition may still divide the members, if a majority restarts while an old member is cut off. Akka
-/// never merges clusters, so a node that finds a larger one restarts its actor system.
+/// never merges clusters, so a node restarts its actor system if another cluster has a majority of every group, which goes on serving.
 /// </remarks>
 /// <param name="settings">The node's settings.</param>
 /// <param name="find">Finds this actor's counterpart on another node.</param>
@@ -40,7 +40,7 @@ internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef>
     private const int VoteTicks = 20;
     // A join is repeated, as a member that started again is let in only once its former incarnation has been taken out.
     private const int JoinTicks = 2;
-    // Gossip gets around in less time; two views that still differ are of two clusters.
+    // Views that are disjoint for this long are of two clusters.
     private const int ApartTicks = 20;
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -87,7 +87,7 @@ internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef>
         {
             Say(own, others);
             if (!others.Exists(o => AreApart(own, o))) _apart = 0;
-            else if (++_apart >= ApartTicks && Larger(own, others) is { } side)
+            else if (++_apart >= ApartTicks && OtherMajority(own, others, IsMajority) is { } side)
                 Context.Parent.Tell(
                     new StartAgain($"this node was in a separate Akka cluster, and will join that of node{(side.Count > 1 ? "s" : "")} "
                         + $"{string.Join(", ", side)}"), Self);
@@ -146,18 +146,15 @@ internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef>
     private static bool AreTogether(ClusterView one, ClusterView other) =>
         one.Sees.Contains(other.Incarnation) && other.Sees.Contains(one.Incarnation);
 
+    // Late gossip makes the views of one cluster differ, but they share the member through which the later node joined.
     private static bool AreApart(ClusterView one, ClusterView other) =>
-        one.Sees.Count > 0 && other.Sees.Count > 0 && !AreTogether(one, other);
+        one.Sees.Count > 0 && other.Sees.Count > 0 && !one.Sees.Intersect(other.Sees).Any();
 
-    /// <summary>
-    /// The nodes of another Akka cluster that this one is to yield to, as they are more, or as many with a lower first number; null where
-    /// this node stays.
-    /// </summary>
-    private static List<NodeId>? Larger(ClusterView own, List<ClusterView> others)
+    /// <summary>The nodes of another Akka cluster that are a majority of every group; null if there are none.</summary>
+    internal static List<NodeId>? OtherMajority(ClusterView own, List<ClusterView> others, Func<HashSet<NodeId>, bool> isMajority)
     {
-        var mine = Side(own, others);
-        return others.Where(o => AreApart(own, o)).Select(o => Side(o, others))
-            .FirstOrDefault(theirs => theirs.Count > mine.Count || (theirs.Count == mine.Count && theirs[0].CompareTo(mine[0]) < 0));
+        var apart = others.FindAll(o => AreApart(own, o));
+        return apart.Select(o => Side(o, apart)).FirstOrDefault(side => isMajority([.. side]));
     }
 
     private static List<NodeId> Side(ClusterView one, List<ClusterView> others) =>

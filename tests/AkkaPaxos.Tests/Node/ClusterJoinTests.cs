@@ -82,6 +82,23 @@ public sealed class ClusterJoinTests : IAsyncLifetime
         Assert.False(nodes[2].Failed.IsCompleted);
     }
 
+    // The views of nodes 1, 2 and so on; each digit is a node in that view. Node 1 decides.
+    [Theory]
+    [InlineData("1 23 23", "23")]
+    [InlineData("12 12 345 345 345", "345")]
+    [InlineData("12 123 23", null)] // late gossip
+    [InlineData("123 23 23", null)]
+    [InlineData("1 2 3", null)]
+    [InlineData("14 23 23 14", null)]
+    [InlineData("12 12 3", null)]
+    public void A_node_yields_only_to_a_separate_cluster_with_a_majority(string views, string? yieldsTo)
+    {
+        List<ClusterView> all = [.. views.Split(' ')
+            .Select((sees, i) => new ClusterView(new NodeId(i + 1), i + 1, [.. sees.Select(c => c - '0')], NodeId.None))];
+        var side = ClusterJoin.OtherMajority(all[0], all[1..], nodes => 2 * nodes.Count > all.Count);
+        Assert.Equal(yieldsTo, side is null ? null : string.Concat(side));
+    }
+
     [Fact, Trait("Circle", "outer")]
     public async Task A_node_that_a_peer_has_quarantined_is_to_be_started_again_and_is_well_then()
     {

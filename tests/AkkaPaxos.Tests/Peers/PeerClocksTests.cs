@@ -23,4 +23,17 @@ public sealed class PeerClocksTests
         Assert.Equal(start.AddSeconds(expected) + hour, clocks.Correct(own, 2 * hour, TimeSpan.FromSeconds(10)));
         Assert.Equal(own, clocks.Correct(own, 2 * hour, TimeSpan.Zero));
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false, 1, 1)]
+    [InlineData(true, 1, 3)]
+    [InlineData(false, 1)] // with two readings, the earlier clock wins
+    [InlineData(true, 3, 3, 1, 1, 1)] // the last three are not members
+    public void Readings_are_fresh_once_the_old_ones_cannot_decide_the_median(bool expected, params int[] takenAt)
+    {
+        var clocks = new Membership(new Configuration(Enumerable.Range(1, 3).Select(id => new Member(new NodeId(id), $"n{id}")))).Clocks;
+        foreach (var (i, hour) in takenAt.Index()) clocks.Record(new NodeId(i + 2), DateTimeOffset.UnixEpoch, TimeSpan.FromHours(hour));
+        Assert.Equal(expected, clocks.AreFreshSince(TimeSpan.FromHours(2)));
+    }
 }
