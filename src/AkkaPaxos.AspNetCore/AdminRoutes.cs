@@ -152,7 +152,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
             await new SelectedGroup(Node, call).MoveLeader(request.TargetID, cancel);
             return new MoveLeaderResponse { Header = Node.Header() };
         },
-        "the leader may still change",
+        "the leader may still change, but not to a node that is stalled or far behind",
         call.CancellationToken);
 
     private Task Metrics(HttpContext context)

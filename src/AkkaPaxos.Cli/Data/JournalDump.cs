@@ -67,6 +67,7 @@ internal static partial class JournalDump
             {
                 // A later entry of the same slot has the higher ballot.
                 case AcceptorAccepted e: accepted[e.PValue.Slot] = e.PValue; break;
+                case SlotsExecuted e: Array.ForEach(e.Missed, chosen => accepted[chosen.Slot] = chosen); break;
                 case AcceptorTruncated e: from = Math.Max(from, e.BelowSlot); break;
             }
         return accepted.Values.Where(pvalue => pvalue.Slot >= from);

@@ -36,11 +36,10 @@ internal sealed class NewNodeOptions
     /// <summary>Gives a command these options, and makes it call the library.</summary>
     /// <param name="command">The command.</param>
     /// <param name="terminal">Gets the outcome.</param>
-    /// <param name="source">The file or directory that the command line names.</param>
-    /// <param name="fill">The library call.</param>
+    /// <param name="fill">The library call, for the source that the command line names.</param>
     /// <param name="ownCommand">The equivalent command of a service's own executable.</param>
-    public void AddTo(Command command, Terminal terminal, Func<ParseResult, string> source,
-        Func<string, Akka.Configuration.Config, RestoreOptions, CancellationToken, Task<RestoreResult>> fill, string ownCommand)
+    public void AddTo(Command command, Terminal terminal,
+        Func<ParseResult, Akka.Configuration.Config, RestoreOptions, CancellationToken, Task<RestoreResult>> fill, string ownCommand)
     {
         _node.AddTo(command);
         foreach (var option in (Option[])[_groups, _backup, _rolledBack, _revision, _markCompacted, _epoch]) command.Add(option);
@@ -72,7 +71,7 @@ internal sealed class NewNodeOptions
                 return (config, isAlone);
             });
             JitBuild.RequireForStores(config);
-            var result = await SnapshotCommand.Call(() => fill(source(parsed), config, options, cancel));
+            var result = await SnapshotCommand.Call(() => fill(parsed, config, options, cancel));
             foreach (var line in BackupText.Describe(result)) terminal.Text.WriteLine(line);
             if (isAlone)
                 terminal.Text.WriteLine("the restored cluster has only this node, because neither --config nor AKKAPAXOS__MEMBERS lists "

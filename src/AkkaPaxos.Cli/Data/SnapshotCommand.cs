@@ -144,8 +144,9 @@ internal static class SnapshotCommand
         {
             file,
         };
-        new NewNodeOptions()
-            .AddTo(command, terminal, parsed => parsed.GetRequiredValue(file), PaxosBackup.RestoreAsync, "paxos restore FILE");
+        new NewNodeOptions().AddTo(command, terminal,
+            (parsed, config, options, cancel) => PaxosBackup.RestoreAsync(parsed.GetRequiredValue(file), config, options, cancel),
+            "paxos restore FILE");
         return command;
     }
 }

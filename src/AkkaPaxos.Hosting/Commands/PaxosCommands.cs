@@ -22,7 +22,7 @@ public static class PaxosCommands
           recover --from DIR  Fills this node's empty data directory from the one that survived the
                               permanent loss of a majority. Stop all old nodes, run it as the node that
                               owned DIR, and start the others with empty directories. DIR is only read.
-                              Repeat --from to take each group from the most advanced of several disks.
+                              Repeat --from to use everything that several surviving disks have.
           inspect FILE        Verifies a backup, and lists its groups.
 
         Options of restore and recover:

@@ -26,10 +26,10 @@ internal static partial class StateText
 {
     private static readonly Type[] LeftOut =
     [
-        typeof(RoleContext), typeof(ProtocolSettings), typeof(RoleLink), typeof(RoleJournal), typeof(LeaderTimeout), typeof(Takeover),
+        typeof(RoleContext), typeof(ProtocolSettings), typeof(RoleLink), typeof(RoleJournal), typeof(LeaderTimeout), typeof(Transfer),
         typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(ExecutedSlot), typeof(Dictionary<long, ExecutedSlot>),
         typeof(Delegate), typeof(SynodContext), typeof(SynodSettings), typeof(SynodLink), typeof(SharedBytes.Share),
-        typeof(CommandCost),
+        typeof(CommandCost), typeof(Fitness),
     ];
 
     private static readonly string[] LeftOutNames =

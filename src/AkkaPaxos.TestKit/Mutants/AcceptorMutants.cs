@@ -127,3 +127,12 @@ internal sealed class ForgetsDigests(RoleContext context) : Acceptor(context)
         _ => message,
     });
 }
+
+/// <summary>This acceptor does not journal the decisions that only its replica received (D1).</summary>
+internal sealed class SkipsFetchedDecisions(RoleContext context) : Acceptor(context)
+{
+    protected override void OnCommand(object message)
+    {
+        if (message is not CheckJournal) base.OnCommand(message);
+    }
+}

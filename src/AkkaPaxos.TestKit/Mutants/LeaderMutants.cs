@@ -144,3 +144,41 @@ internal sealed class OutlivesItsLease(RoleContext context) : Leader(context)
 }
 
 internal sealed class LeadsWhileStalled(RoleContext context) : Leader(context with { Health = new ReplicaHealth() });
+
+/// <summary>This leader sees its node's health, except for how far the replica is behind (L1).</summary>
+internal sealed class LeadsWhileBehind(RoleContext context, ReplicaHealth seen) : Leader(context with { Health = seen })
+{
+    private readonly ReplicaHealth _health = context.Health;
+
+    public LeadsWhileBehind(RoleContext context) : this(context, new ReplicaHealth())
+    {
+    }
+
+    protected override void OnCommand(object message)
+    {
+        (seen.IsFailing, seen.IsHalted, seen.IsBehindSnapshot) = (_health.IsFailing, _health.IsHalted, _health.IsBehindSnapshot);
+        (seen.BusySince, seen.AcceptorJournal) = (_health.BusySince, _health.AcceptorJournal);
+        base.OnCommand(message);
+    }
+}
+
+/// <summary>This leader always assumes that callers wait for its blocked replica (L2).</summary>
+internal sealed class HandsOverWithoutCallers(RoleContext context) : Leader(context)
+{
+    private readonly ReplicaHealth _health = context.Health;
+    private Ballot _adopted;
+
+    protected override void OnCommand(object message)
+    {
+        if (message is Adopted adopted) _adopted = adopted.Ballot;
+        if (message is Tick && _health.BusySince is not null) base.OnCommand(new SlotChosen(_adopted, 0));
+        base.OnCommand(message);
+    }
+}
+
+/// <summary>This leader treats the request of a stalled one as a planned move, and so does not compare their delays (L2).</summary>
+internal sealed class TakesOverFromEquals(RoleContext context) : Leader(context)
+{
+    protected override void OnCommand(object message) =>
+        base.OnCommand(message is Lead { Delay: not null } request ? Lead.Planned(request.Instead) : message);
+}

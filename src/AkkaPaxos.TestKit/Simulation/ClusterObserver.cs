@@ -225,6 +225,12 @@ internal sealed class ClusterObserver(
         }
     }
 
+    /// <summary>The slot of the latest snapshot on a node's disk; 1 if it has none.</summary>
+    public long SnapshotSlotOf(string node) => _snapshots.GetValueOrDefault(node, 1);
+
+    /// <summary>The chosen value of a slot; null if there is none.</summary>
+    public Value? ChosenIn(long slot) => Slot(slot).Chosen;
+
     /// <summary>The slot below which a node's journal has a digest of what execution produced; 0 if it has none.</summary>
     public long LastDigestSlot(string node) => IsRolledBack(node) ? 0 : _acceptors.GetValueOrDefault(node)?.LastDigestSlot ?? 0;
 

@@ -12,7 +12,8 @@ internal static class InvariantNames
         "L1", "history", "linearizability",
     ];
 
-    private static readonly string[] Exemptible = [.. Standard, "corruption", "dead letters", "journal", "snapshot", "snapshot-store"];
+    private static readonly string[] Exemptible =
+        [.. Standard, "L2", "D1", "corruption", "dead letters", "journal", "snapshot", "snapshot-store"];
 
     /// <summary>Why one of the names cannot be exempted; null if all can.</summary>
     public static string? WhyNotExemptible(IEnumerable<string> names, Type? checker) =>

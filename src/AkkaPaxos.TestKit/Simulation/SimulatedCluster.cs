@@ -151,7 +151,9 @@ public sealed class SimulatedCluster
         _world.Observer.Count(_world.Groups.All(g => g.Observer.CanDecide) ? "liveness" : "no disks left");
         Recovery = recovery;
         _world.CheckWhole();
-        if (Violations.Count == 0 && minOperations > 0) _world.CheckStalledLeader();
+        if (minOperations == 0) return;
+        _world.CheckEachDisk();
+        _world.CheckLeadership();
     }
 
     // Faults can prevent every election: on a link without reordering, each delayed message holds up all later ones. Without more

@@ -22,7 +22,7 @@ internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider pr
     {
         if (message is null) throw new InvalidMessageException("Message is null");
         // What a replica and the acceptor beside it say about their disk is no step of the protocol, and no scenario holds it back.
-        if (message is MultiPaxos.Decided or MultiPaxos.Recall or MultiPaxos.RecordExecuted)
+        if (message is MultiPaxos.Decided or MultiPaxos.Recall or MultiPaxos.RecordExecuted or MultiPaxos.CheckJournal)
             provider.ResolveActorRef(path).Tell(message, sender);
         else Send(message, sender);
     }

@@ -204,7 +204,7 @@ public sealed record SimulationSettings
     /// </summary>
     internal TimeSpan? LostPeers { get; init; }
 
-    /// <summary>The mean time between hung disks, and between blocked replicas; null for none. Such a run also checks L1.</summary>
+    /// <summary>The mean time between hung disks, and between blocked replicas; null for none. Such a run checks L1 or L2.</summary>
     internal TimeSpan? Stalls { get; init; }
 
     /// <summary>The longest time that a crashed node stays down.</summary>

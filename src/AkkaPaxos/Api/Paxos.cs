@@ -171,7 +171,9 @@ public sealed class Paxos : IExtension
     /// <summary>Transfers leadership to a node, which takes over the proposals in flight.</summary>
     /// <param name="node">The new leader.</param>
     /// <param name="cancellation">Stops waiting. The node may still become the leader.</param>
-    /// <returns>Completes when this node sees it lead. Without a majority, or if that node is down, only cancellation ends it.</returns>
+    /// <returns>
+    /// Completes when this node sees it lead. Without a majority, or while that node is down, stalled or far behind, it waits.
+    /// </returns>
     /// <exception cref="ArgumentException">The node is not a member, is a learner, or has priority 0; or none can lead.</exception>
     public Task MoveLeader(NodeId node, CancellationToken cancellation = default) => Runtime.MoveLeader(node, cancellation);
 

@@ -30,7 +30,7 @@ internal static class LeaderTransfer
             var replica = await group.AskReplica(cancellation).ConfigureAwait(false);
             if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
             if (poll % PollsUntilResend == 0 && replica is not null)
-                group.Peers.Leader(node).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
+                group.Peers.Leader(node).Tell(Lead.Planned(replica.Ballot), ActorRefs.NoSender);
             await group.Node.Waiter.Delay(MovePollInterval, cancellation).ConfigureAwait(false);
         }
     }

@@ -16,6 +16,9 @@ internal sealed class DecidedRuns
 {
     private readonly List<DecidedRun> _runs = [];
 
+    /// <summary>The first slot of the oldest run; null if there is none.</summary>
+    public long? FirstSlot => _runs is [var first, ..] ? first.FromSlot : null;
+
     /// <summary>Adds a run, or makes the last one longer by it.</summary>
     public void Add(DecidedRun run)
     {

@@ -25,7 +25,11 @@ public sealed record AcceptorAccepted(PValue PValue) : IPaxosRecord
 /// <param name="Decided">See <see cref="AcceptorAccepted.Decided"/>.</param>
 /// <param name="Digest">See <see cref="AcceptorAccepted.Digest"/>.</param>
 /// <param name="ForgetsDigests">Whether all earlier digests are void.</param>
-internal sealed record SlotsExecuted(DecidedRun[] Decided, RecordedDigest? Digest, bool ForgetsDigests) : IPaxosRecord;
+internal sealed record SlotsExecuted(DecidedRun[] Decided, RecordedDigest? Digest, bool ForgetsDigests) : IPaxosRecord
+{
+    /// <summary>Chosen values that the replica has executed and the acceptor has not accepted (D1). They are not votes.</summary>
+    public PValue[] Missed { get; init; } = [];
+}
 
 /// <summary>
 /// In an acceptor's journal: it forgot the pvalues of slots that the snapshots of a quorum hold. The entry also has what no pvalue says, so

@@ -233,6 +233,15 @@ public sealed record Lead(Ballot Instead) : IPaxosMessage
 {
     /// <summary>For the case that the sender does not know who leads.</summary>
     public static readonly Lead InsteadOfAnybody = new(new Ballot(long.MaxValue, NodeId.None));
+
+    /// <summary>
+    /// How long the leader has been stalled; zero in a planned move. If it is set, the leader still serves, so the receiver first checks
+    /// that it reaches a quorum.
+    /// </summary>
+    internal TimeSpan? Delay { get; init; }
+
+    /// <summary>The request for a planned move away from the leader of this ballot.</summary>
+    internal static Lead Planned(Ballot instead) => new(instead) { Delay = TimeSpan.Zero };
 }
 
 /// <summary>Scout to its leader: a page of a promise has arrived, and more follow.</summary>

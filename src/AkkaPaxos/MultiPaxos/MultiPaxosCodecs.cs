@@ -78,7 +78,10 @@ internal sealed class MultiPaxosCodecs : ICodecs
             },
             p => new(new(p.From), p.Id, p.Ballot.ToBallot(), p.Heard, p.HasAgeMs
                 ? TimeSpan.FromMilliseconds(Math.Clamp(p.AgeMs, 0, int.MaxValue)) : null)),
-        Codec.Of<Lead, Proto.Lead>("Lead/1", m => new() { Instead = m.Instead.ToProto() }, p => new(p.Instead.ToBallot())),
+        Codec.Of<Lead, Proto.Lead>("Lead/1",
+            m => m.Delay is { } delay ? new() { Instead = m.Instead.ToProto(), DelayMs = (long)delay.TotalMilliseconds }
+                : new() { Instead = m.Instead.ToProto() },
+            p => new(p.Instead.ToBallot()) { Delay = p.HasDelayMs ? TimeSpan.FromMilliseconds(p.DelayMs) : null }),
         Codec.Of<ReadIndex, Proto.ReadIndex>("ReadIndex/1", m => new() { Id = m.Id, Hops = m.Hops }, p => new(p.Id, p.Hops)),
         Codec.Of<ReadIndexResult, Proto.ReadIndexResult>("ReadIndexResult/1",
             m => new() { Id = m.Id, Slot = m.Slot, Round = m.Round },
@@ -136,8 +139,10 @@ internal sealed class MultiPaxosCodecs : ICodecs
                 Digest = ToProto(m.Digest?.Digest),
                 DigestSlot = m.Digest?.SlotOut ?? 0,
                 ForgetsDigests = m.ForgetsDigests,
+                Missed = { m.Missed.Select(pvalue => pvalue.ToProto()) },
             },
-            p => new(ToRuns(p.Decided), ToRecorded(p.DigestSlot, p.Digest), p.ForgetsDigests)),
+            p => new(ToRuns(p.Decided), ToRecorded(p.DigestSlot, p.Digest), p.ForgetsDigests)
+            { Missed = [.. p.Missed.Select(pvalue => pvalue.ToPValue())] }),
         Codec.Of<AcceptorTruncated, Proto.AcceptorTruncated>("AcceptorTruncated/1",
             m => new() { BelowSlot = m.BelowSlot, Promised = m.Promised.ToProto(), LongestLeaseTicks = m.LongestLease.Ticks },
             p => new(p.BelowSlot, p.Promised.ToBallot(), new TimeSpan(p.LongestLeaseTicks))),

@@ -100,7 +100,7 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
         foreach (var machine in _cluster) await Ready(load, machine);
     }
 
-    // Recovery refuses the disk of a node that crashed after it fetched slots and before its next snapshot.
+    // Recovery refuses the disk of a node that crashed while it was journaling the slots that it had fetched.
     private static async Task SnapshotsCoverExecutedSlots(BookingLoad load, Machine machine)
     {
         var executed = (await Groups()).ToDictionary(group => group.Group, group => group.SlotOut);

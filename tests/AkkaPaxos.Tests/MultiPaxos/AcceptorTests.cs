@@ -109,6 +109,34 @@ public class AcceptorTests() : RoleTestBase(GatedJournal.Hocon)
         Assert.Equal([P(B(1), 4, "4")], Recall(acceptor, 4));
     }
 
+    private JournalChecked Check(IActorRef acceptor, long belowSlot, params PValue[] decided)
+    {
+        acceptor.Tell(new CheckJournal(1, belowSlot, [.. decided.Select(p => new Decision(p.Slot, p.Ballot, p.Value))]), TestActor);
+        return ExpectMsg<JournalChecked>(InTime);
+    }
+
+    [Fact]
+    public void Missed_decisions_are_journaled_for_the_replica_but_are_no_votes()
+    {
+        var acceptor = Acceptor();
+        PValue[] log = [P(B(2), 1, "a"), P(B(2), 2, "b"), P(B(2), 3, "c"), P(B(2), 4, "d")];
+        Accept(acceptor, P(B(1), 3, "not chosen"));
+        Accept(acceptor, log[0]);
+        acceptor.Tell(new Decided([new DecidedRun(1, 4, B(2))]));
+        Assert.Equal(new JournalChecked(1, HasGap: false), Check(acceptor, 4)); // the report waits for the next pvalue
+        Accept(acceptor, log[3]);
+        Assert.Equal(new JournalChecked(2, HasGap: true), Check(acceptor, 4));
+        Assert.Equal(new JournalChecked(5, HasGap: false), Check(acceptor, 5, log));
+        Assert.Equal(new JournalChecked(5, HasGap: false), Check(acceptor, 5, log));
+        Assert.Equal(4, Gate.Writes.Sum());
+
+        Assert.Equal(log, Recall(acceptor, 1));
+        Assert.Equal([log[0], P(B(1), 3, "not chosen"), log[3]], Prepare(acceptor, B(3)).Accepted);
+        acceptor.Tell(new Truncate(3));
+        Prepare(acceptor, B(4));
+        Assert.Empty(Recall(acceptor, 2));
+    }
+
     [Fact]
     public void A_pvalue_is_recalled_under_the_deciding_ballot_or_a_higher_one_and_not_under_a_lower_one()
     {

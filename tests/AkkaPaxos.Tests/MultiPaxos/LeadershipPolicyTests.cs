@@ -14,6 +14,8 @@ public class LeadershipPolicyTests
     private static readonly Ballot Own = new(1, Nodes[1]);
     private static readonly Ballot Other = new(3, Nodes[2]);
     private static readonly LeaderLease NoLease = new(Settings);
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    private static readonly LeaderStep[] ProbesQuorum = [new CancelProbes(), new Probe(ProbeReason.Takeover, Other)];
 
     private readonly RoleContext _context = new(Nodes[1], "default",
         new Membership(Nodes[1..].Select(n => new Member(n, $"akka.tcp://akkapaxos@10.0.0.{n}:4053"))), null!, Settings, () => null!, 1);
@@ -30,12 +32,13 @@ public class LeadershipPolicyTests
     }
 
     // The nodes that are asked to lead within some time.
-    private List<int> Asked(LeadershipPolicy policy, TimeSpan time)
+    private List<int> Asked(LeadershipPolicy policy, TimeSpan time, bool hasCallers = true)
     {
         List<int> asked = [];
         for (var end = _clock.MonotonicClock + time; _clock.MonotonicClock < end; _clock.MonotonicClock += Settings.HeartbeatInterval)
         {
             policy.OnQuorumAnswered(NoLease);
+            if (hasCallers) policy.OnSlotChosen();
             asked.AddRange(policy.OnTick().OfType<TellLeader>().Select(step => step.Node.Value));
         }
         return asked;
@@ -49,9 +52,10 @@ public class LeadershipPolicyTests
         return policy;
     }
 
-    private LeadershipPolicy Active()
+    private LeadershipPolicy Active(RoleContext? context = null) => Adopt(Watching(context ?? _context));
+
+    private static LeadershipPolicy Adopt(LeadershipPolicy policy)
     {
-        var policy = Watching(_context);
         policy.OnRoundStarting(insists: false);
         policy.OnScouting(Own, 1);
         policy.OnAdopted();
@@ -111,7 +115,7 @@ public class LeadershipPolicyTests
     {
         var policy = Watching(_context with { Settings = Settings with { LeaderPriority = 2 } });
         var steps = Enumerable.Range(0, 20).SelectMany(_ => policy.Handle(new Heartbeat(Other) { Executed = 1 })!);
-        Assert.Equal([new CancelProbes(), new Probe(ProbeReason.Takeover, Other)], Decisions(steps));
+        Assert.Equal(ProbesQuorum, Decisions(steps));
         Assert.Equal([new TryToLead(Insists: true)], policy.OnQuorumAnswered(NoLease));
     }
 
@@ -124,29 +128,85 @@ public class LeadershipPolicyTests
     }
 
     [Fact]
-    public void Hung_journal_causes_a_hand_over_once_other_disks_have_chosen_a_slot()
+    public void Leader_with_a_hung_journal_asks_the_others_in_turn_but_only_while_callers_wait()
     {
         var (policy, journal) = (Active(), _context.Health.AcceptorJournal = new StoreWatch { Clock = _clock });
         journal.Asked("the journal", TimeSpan.MaxValue, _clock.Now);
         _clock.Now += TimeSpan.FromHours(1);
         Assert.Equal(TimeSpan.Zero, journal.Waits(_clock.Now));
-        Assert.Empty(Asked(policy, 2 * HandOver.Limit));
-        policy.OnSlotChosen();
+        Assert.Empty(Asked(policy, 2 * Second, hasCallers: false));
         Assert.Equal([2, 3, 2], Asked(policy, 5 * Settings.LeaderTimeout));
         journal.Answered(_clock.Now);
-        Assert.Empty(Asked(policy, 2 * HandOver.Limit));
+        Assert.Empty(Asked(policy, 2 * Second));
+    }
+
+    [Theory, InlineData(0.3, 1), InlineData(10, 10)]
+    public void Leader_with_a_blocked_replica_asks_after_a_second_or_its_timeout(double timeout, int limit)
+    {
+        var policy = Active(_context with { Settings = Settings with { LeaderTimeout = timeout * Second } });
+        _context.Health.BusySince = _clock.MonotonicClock;
+        Assert.Empty(Asked(policy, limit * Second));
+        Assert.Equal([2], Asked(policy, Settings.LeaderTimeout));
+        Assert.True(policy.IsActive);
+    }
+
+    [Theory, InlineData("behind"), InlineData("receiving"), InlineData("blocked")]
+    public void Node_that_cannot_serve_leads_only_as_the_last_resort(string cause)
+    {
+        var policy = Watching(_context);
+        if (cause == "behind") _context.Health.ObservePeer(2 + _context.Window);
+        else if (cause == "receiving") _context.Health.IsReceivingState = true;
+        else Block(policy, Second, ends: false);
+        Assert.Empty(policy.Handle(Lead.Planned(Other))!);
+        foreach (var insists in (bool[])[false, true]) Assert.Empty(Decisions(policy.TryToLead(insists, isAllowed: true, round: 1)));
+
+        policy.Handle(Silence.Instance);
+        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(policy.OnTick());
+        Assert.Empty(Decisions(policy.TryToLead(insists: true, isAllowed: true, round: 1)));
+        Assert.Equal([new SpawnScout(Insists: false)], policy.TryToLead(insists: false, isAllowed: true, round: 1));
     }
 
     [Fact]
-    public void Node_with_a_blocked_replica_asks_another_to_lead_and_declines_to_replace_one()
+    public void Leader_hands_over_without_callers_if_it_is_more_than_a_window_behind()
     {
         var policy = Active();
-        _context.Health.BusySince = _clock.MonotonicClock;
-        Assert.Empty(Asked(policy, HandOver.Limit));
+        _context.Health.ObservePeer(1 + _context.Window);
+        Assert.Empty(Asked(policy, Second));
+        _context.Health.ObservePeer(2 + _context.Window);
+        Assert.Equal([2], Asked(policy, Settings.LeaderTimeout, hasCallers: false));
+    }
+
+    [Fact]
+    public void Node_replaces_a_stalled_leader_only_if_it_has_been_clearly_better()
+    {
+        var policy = Watching(_context);
+        Block(policy, Second, ends: true);
+        Assert.Empty(policy.Handle(new Lead(Other) { Delay = 3 * Second })!);
+        Assert.Equal(ProbesQuorum, policy.Handle(new Lead(Other) { Delay = 4 * Second }));
+        Assert.Equal(ProbesQuorum, policy.Handle(Lead.Planned(Other)));
+        _clock.MonotonicClock += 6 * Second;
+        Assert.Equal(ProbesQuorum, policy.Handle(new Lead(Other) { Delay = Second }));
+        Assert.Equal([new TryToLead(Insists: true)], policy.OnQuorumAnswered(NoLease));
+    }
+
+    [Theory, InlineData(0, 4), InlineData(40, 1)]
+    public void Successor_tolerates_twice_the_stall_of_its_predecessor_for_a_while(int stallsAfter, int tolerates)
+    {
+        var policy = Watching(_context);
+        policy.Handle(new Lead(Other) { Delay = 2 * Second });
+        policy.OnQuorumAnswered(NoLease);
+        Adopt(policy);
+        _context.Health.BusySince = _clock.MonotonicClock += stallsAfter * Second;
+        Assert.Empty(Asked(policy, tolerates * Second));
         Assert.Equal([2], Asked(policy, Settings.LeaderTimeout));
-        Assert.True(policy.IsActive);
-        Assert.Empty(Watching(_context).TryToLead(insists: true, isAllowed: true, round: 1));
-        Assert.Equal([new SpawnScout(Insists: false)], Watching(_context).TryToLead(insists: false, isAllowed: true, round: 1));
+    }
+
+    private void Block(LeadershipPolicy policy, TimeSpan time, bool ends)
+    {
+        _context.Health.BusySince = _clock.MonotonicClock;
+        _clock.MonotonicClock += time;
+        policy.Handle(new Heartbeat(Other));
+        if (ends) _context.Health.BusySince = null;
     }
 
     [Fact]
@@ -155,7 +215,7 @@ public class LeadershipPolicyTests
         var policy = Watching(_context with { Settings = Settings with { LeaderPriority = 2 }, IsNodeStopping = () => true });
         Assert.Empty(Decisions(Enumerable.Range(0, 40).SelectMany(_ => policy.Handle(new Heartbeat(Other) { Executed = 1 })!)));
         _context.Health.IsHalted = true;
-        Assert.Equal([2], Asked(Active(), Settings.LeaderTimeout));
+        Assert.Equal([2], Asked(Active(), Settings.LeaderTimeout, hasCallers: false));
     }
 
     [Fact]

@@ -10,19 +10,23 @@ public sealed class TakeoverTests() : RoleTestBase(GatedJournal.Hocon, virtualTi
     private const int Pause = 20; // heartbeats
     private static readonly NodeId Two = new(2);
 
-    private Takeover WithPriority(int priority)
+    private readonly LeaderSlots _slots = new(window: 64, windowBytes: 1 << 20);
+
+    private Transfer WithPriority(int priority)
     {
         Settings = Settings with { LeaderPriority = priority };
-        return new Takeover(Node());
+        var node = Node();
+        _slots.SetExecuted(101);
+        return new Transfer(node, new Fitness(node, _slots, Sys.Scheduler), Sys.Scheduler);
     }
 
     private static Heartbeat Beat(long executed = 100) => new(B(3, 2)) { Executed = executed };
 
     /// <summary>How many heartbeats it hears until it is due, up to a limit.</summary>
-    private static int HeardUntilDue(Takeover takeover, int most = 1000)
+    private static int HeardUntilDue(Transfer takeover, int most = 1000)
     {
         for (var heard = 1; heard <= most; heard++)
-            if (takeover.CountHeartbeat(Beat(), 101)) return heard;
+            if (takeover.TryAccept(Beat())) return heard;
         return 0;
     }
 
@@ -30,11 +34,11 @@ public sealed class TakeoverTests() : RoleTestBase(GatedJournal.Hocon, virtualTi
     public void It_waits_for_a_second_and_takes_over_once_acceptors_have_answered()
     {
         var takeover = WithPriority(2);
-        Assert.False(takeover.TryBegin()); // acceptors answered another question
+        Assert.Null(takeover.Begin()); // acceptors answered another question
         Assert.Equal(Pause, HeardUntilDue(takeover));
         Assert.Equal(Pause, HeardUntilDue(takeover)); // the answer was lost
-        Assert.True(takeover.TryBegin());
-        Assert.False(takeover.TryBegin());
+        Assert.NotNull(takeover.Begin());
+        Assert.Null(takeover.Begin());
     }
 
     [Theory]
@@ -51,10 +55,12 @@ public sealed class TakeoverTests() : RoleTestBase(GatedJournal.Hocon, virtualTi
     public void Not_while_its_replica_is_a_window_behind_nor_where_the_leader_does_not_say_how_far_it_is()
     {
         var takeover = WithPriority(2);
-        for (var i = 0; i < Pause - 1; i++) Assert.False(takeover.CountHeartbeat(Beat(), 101));
-        Assert.False(takeover.CountHeartbeat(Beat(101 + Settings.Window), 101));
-        Assert.Equal(Pause, HeardUntilDue(takeover)); // it counts anew
-        for (var i = 0; i < 10 * Pause; i++) Assert.False(takeover.CountHeartbeat(Beat(0), 101));
+        for (var i = 0; i < Pause - 1; i++) Assert.False(takeover.TryAccept(Beat()));
+        for (var i = 0; i < 10 * Pause; i++) Assert.False(takeover.TryAccept(Beat(0)));
+        Assert.False(takeover.TryAccept(Beat(101 + Settings.Window)));
+        Assert.Equal(0, HeardUntilDue(takeover));
+        _slots.SetExecuted(102);
+        Assert.Equal(Pause, HeardUntilDue(takeover)); // it counts again
     }
 
     [Fact]
@@ -64,9 +70,9 @@ public sealed class TakeoverTests() : RoleTestBase(GatedJournal.Hocon, virtualTi
         foreach (var pause in (int[])[1, 2, 4, 8])
         {
             Assert.Equal(pause * Pause, HeardUntilDue(takeover));
-            Assert.True(takeover.TryBegin());
+            Assert.NotNull(takeover.Begin());
         }
-        for (var i = 0; i < 16 * Pause; i++) takeover.CountActiveTick();
+        for (var i = 0; i < 16 * Pause; i++) takeover.OnActiveTick(B(4), i, hasCallers: false);
         Assert.Equal(Pause, HeardUntilDue(takeover));
     }
 

@@ -63,6 +63,8 @@ public class WireTests : RoleTestBase
         new PollResult(new NodeId(2), 17, Ballot.Bottom, false, null),
         new Lead(B(4, 1)),
         Lead.InsteadOfAnybody,
+        Lead.Planned(B(4, 1)),
+        new Lead(B(4, 1)) { Delay = TimeSpan.FromSeconds(1.5) },
         new ReadIndex(17),
         new ReadIndex(17, Hops: 3),
         new ReadIndexResult(17, 9, 3),

@@ -8,10 +8,11 @@ internal abstract partial class ClusterWorld
     protected const string HungDisk = "hung-disk";
     protected const string BlockedReplica = "blocked-replica";
 
-    private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(3);
+    protected static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<string, TimeSpan> _hungUntil = []; // by node
     private readonly Dictionary<string, (string Group, SimulatedProcess Node, TimeSpan Until)> _blocked = []; // by actor path
+    private readonly HashSet<string> _throttled = [], _full = []; // permanently
     private readonly Random _disks;
     private readonly SortedDictionary<string, TimeSpan> _failedAt = new(StringComparer.Ordinal); // the last refusal of a write, by node
     private readonly SortedDictionary<string, TimeSpan> _slowUntil = new(StringComparer.Ordinal);
@@ -74,8 +75,16 @@ internal abstract partial class ClusterWorld
         };
     }
 
-    public override TimeSpan SyncDelay(SimulatedNode node) => HangOf(node) ?? Settings.SyncDelay ?? TimeSpan.FromMicroseconds(
-        _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));
+    public override TimeSpan SyncDelay(SimulatedNode node) => HangOf(node)
+        ?? (_throttled.Contains(node.Name) ? TimeSpan.FromMilliseconds(_disks.Next(900, 1700)) : Settings.SyncDelay)
+        ?? TimeSpan.FromMicroseconds(
+            _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));
+
+    /// <summary>Makes every later sync of a node take about as long as a stall.</summary>
+    protected void Throttle(SimulatedNode node) => _throttled.Add(node.Name);
+
+    /// <summary>Makes every later write of a node fail.</summary>
+    protected void FillDisk(SimulatedNode node) => _full.Add(node.Name);
 
     // A snapshot's writer runs concurrently, for seconds if the state is a single part. So other actors get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
@@ -85,16 +94,17 @@ internal abstract partial class ClusterWorld
     public override bool DiskFails(SimulatedNode node, out bool stored)
     {
         stored = false;
-        if (!_failingUntil.TryGetValue(node.Name, out var until) || until <= Now || _disks.Next(3) > 0) return false;
+        var isFull = _full.Contains(node.Name);
+        if (!isFull && (!_failingUntil.TryGetValue(node.Name, out var until) || until <= Now || _disks.Next(3) > 0)) return false;
         Faults.Count("failed-write");
         _failedAt[node.Name] = Now;
-        stored = _disks.Next(2) == 0;
+        stored = !isFull && _disks.Next(2) == 0;
         return true;
     }
 
     // A role is notified of a failed write only when the sync would have been done, so its errors may come a little later.
-    private bool HasJustFailed(SimulatedNode node) =>
-        _failedAt.TryGetValue(node.Name, out var at) && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero);
+    private bool HasJustFailed(SimulatedNode node) => _full.Contains(node.Name) || (_failedAt.TryGetValue(node.Name, out var at)
+        && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero));
 
     private bool CorruptSomeRecord(SeededChance chance)
     {

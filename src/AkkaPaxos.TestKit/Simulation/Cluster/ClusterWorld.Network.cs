@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -10,6 +11,7 @@ internal abstract partial class ClusterWorld
     private int _heals; // the number of heals, by which a partition that was healed early does not end a later one
     private readonly Dictionary<(string From, string To), Link> _links = [];
     private readonly Dictionary<string, TimeSpan> _busyUntil = []; // by node, the time until which its processor is busy
+    private readonly HashSet<string> _keptBehind = [];
     private readonly WideAreaNetwork? _wideArea;
 
     private sealed class Link(ulong key)
@@ -47,7 +49,8 @@ internal abstract partial class ClusterWorld
         var chance = known.Next();
         // Chance is always drawn in this order, so that leaving one kind out does not change the others.
         var (dropped, duplicated) = (Strikes(Settings.Drop, ref chance), Strikes(Settings.Duplicate, ref chance));
-        if (_cut.ContainsKey((frame.From.Name, frame.To)))
+        if (_cut.ContainsKey((frame.From.Name, frame.To))
+            || (frame.Message is Decision or Decisions or SnapshotChunk && _keptBehind.Contains(frame.To)))
         {
             Events.Lost(Now, frame, "cut off");
             return;
@@ -158,6 +161,9 @@ internal abstract partial class ClusterWorld
         Cut(cuts, Settings.PartitionTime * chance.NextDouble());
         return true;
     }
+
+    /// <summary>Permanently drops the messages with which a node's replica could catch up.</summary>
+    protected void WithholdDecisions(SimulatedNode node) => _keptBehind.Add(node.Name);
 
     public bool IsCut(string from, string to) => _cut.ContainsKey((from, to));
 

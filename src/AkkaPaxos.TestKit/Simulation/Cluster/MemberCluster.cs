@@ -191,38 +191,6 @@ internal sealed partial class MemberCluster : ClusterWorld
         + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}"
         + (group.Observer.Executions.IsTotal ? "" : $"; checksums: {string.Join(", ", Statuses(group).Select(s => $"{s?.Checksum:x}"))}");
 
-    /// <summary>Stalls the leader of a cluster without other faults, and checks that another node takes over and serves.</summary>
-    public void CheckStalledLeader()
-    {
-        var kind = new SeededChance(Seed, "stall").Next(2) == 0 ? HungDisk : BlockedReplica;
-        if (!HadStalls || !Faults.Has(kind) || !Observer.CanDecide) return;
-        // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
-        for (var until = Now + TimeToDecide; Observer.AreQuorumsChanging && Now < until && Observer.Violations.Count == 0;)
-            RunTo(Now + _protocol.LeaderTimeout);
-        if (Leader() is not { } stalled) return;
-        var members = Observer.Members;
-        // A node keeps a stale disk, and does not vote, while another of its groups has no majority.
-        HashSet<NodeId> healthy = [.. members.Voters.Where(voter => $"n{voter}" != stalled && !Observer.IsRolledBack($"n{voter}"))];
-        if (!members.IsKeptBy(healthy) || healthy.All(voter => ProtocolOf(First, voter.Value).LeaderPriority == 0)) return;
-        // The probe needs the seconds, because it retries at random nodes.
-        var limit = HandOver.Limit + 6 * _protocol.LeaderTimeout + TimeSpan.FromSeconds(8);
-        var (deadline, isServed) = (Now + limit, false);
-        Stall(kind, First.Name, Node(stalled), 2 * limit);
-        Faults.Count(kind);
-        while (!isServed && Now < deadline && Observer.Violations.Count == 0)
-        {
-            var hasMoved = Leader() is { } leader && leader != stalled;
-            First.Clients.Open["probe"] = 1;
-            Tell(ClientNode, "probe", Probe.Begin.Instance);
-            do RunTo(Now + HandOver.Limit / 2);
-            while (First.Clients.Open["probe"] > 0 && Now < deadline && Observer.Violations.Count == 0);
-            isServed = hasMoved && First.Clients.Open["probe"] == 0;
-        }
-        if (Observer.Violations.Count == 0)
-            Observer.Check("L1", isServed,
-                () => $"{limit.TotalSeconds} s after a {kind} at leader {stalled}, no other node leads and serves: {Describe(First)}");
-    }
-
     /// <summary>Makes the checks that need a whole run.</summary>
     public void CheckWhole()
     {

@@ -44,12 +44,8 @@ internal sealed class AcceptedPValues
                 _bySlot.SetValueAtIndex(i, entry with { IsChosen = true });
     }
 
-    /// <summary>The decisions that are known here from a slot on, without a gap, up to so many bytes but at least one.</summary>
-    public IReadOnlyList<Decision> Decisions(long fromSlot, long pageBytes) =>
-    [
-        .. Page(fromSlot, pageBytes).PValues.TakeWhile((p, i) => p.Slot == fromSlot + i && _bySlot[p.Slot].IsChosen)
-            .Select(p => new Decision(p.Slot, p.Ballot, p.Value)),
-    ];
+    /// <summary>The pvalue of a slot if it is known to have the chosen value; otherwise null.</summary>
+    public PValue? FindChosen(long slot) => _bySlot.TryGetValue(slot, out var entry) && entry.IsChosen ? entry.PValue : null;
 
     /// <summary>
     /// The pvalues from a slot on, up to so many bytes but at least one, and where the next page starts; 0 where there is none.

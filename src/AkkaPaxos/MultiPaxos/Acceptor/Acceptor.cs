@@ -29,6 +29,7 @@ public class Acceptor : JournaledRole
     private readonly AcceptorLease _lease;
     private readonly LivenessHints _hints;
     private SpillFile? _spill;                      // only during recovery
+    private bool _isChecking;                       // the replica waits for a reply to CheckJournal
     private bool _isStopping;
 
     /// <summary>Creates the acceptor of the node that <paramref name="context"/> describes.</summary>
@@ -62,6 +63,7 @@ public class Acceptor : JournaledRole
             case TryJournal: PersistTruncation(); break; // usually redundant, but shows whether the journal is writable again
             case Decided m: _durable.Executions.Add(m); break;
             case RecordExecuted m: OnRecordExecuted(m, Sender); break;
+            case CheckJournal m: OnCheckJournal(m, Sender); break;
             case Recall m: Sender.Tell(_durable.Recall(m.FromSlot, _context.Settings.PageBytes), Self); break;
             case StopAccepting m: OnStopAccepting(m, Sender); break;
             default: Unhandled(message); break;
@@ -203,6 +205,23 @@ public class Acceptor : JournaledRole
         if (!caller.Equals(Context.System.DeadLetters)) DeferAsync(request, done => caller.Tell(done, Self));
     }
 
+    // One check at a time, so that fetched decisions cannot pile up behind a slow disk.
+    private void OnCheckJournal(CheckJournal check, IActorRef replica)
+    {
+        if (_isChecking || _isStopping || !Journal.MayWrite) return;
+        _isChecking = true;
+        if (_durable.RecordOf(check.Decisions) is { } record) Write(record, e => _durable.Apply(e, LastSequenceNr));
+        var recordedBelow = Math.Min(check.BelowSlot, _durable.Executions.FirstWaiting ?? long.MaxValue);
+        DeferAsync(check, _ =>
+        {
+            _isChecking = false;
+            ReportMemory();
+            var from = Math.Max(check.FromSlot, _durable.TruncatedBelow);
+            var below = from + _durable.ChosenFrom(from).LongCount();
+            replica.Tell(new JournalChecked(below, HasGap: below < recordedBelow), Self);
+        });
+    }
+
     private void OnStopAccepting(StopAccepting request, IActorRef caller)
     {
         _isStopping = true;
@@ -229,11 +248,8 @@ public class Acceptor : JournaledRole
     /// <inheritdoc/>
     protected override void OnRecover(object message)
     {
-        if (message is AcceptorAccepted accepted)
-        {
-            _context.Skips.PlanFrom(accepted.PValue.Value);
-            message = SpillIfOverBudget(accepted);
-        }
+        if (message is AcceptorAccepted accepted) message = accepted with { PValue = Recover(accepted.PValue) };
+        if (message is SlotsExecuted executed) message = executed with { Missed = Array.ConvertAll(executed.Missed, Recover) };
         _durable.Replay(message, LastSequenceNr);
         ReportMemory();
         if (message is not RecoveryCompleted) return;
@@ -246,17 +262,23 @@ public class Acceptor : JournaledRole
             _context.Self, _ballot, _durable.Accepted.Count, _truncatedBelow - 1);
     }
 
-    // ---- the node's memory budget (B1) ----
-
-    private AcceptorAccepted SpillIfOverBudget(AcceptorAccepted e)
+    private PValue Recover(PValue pvalue)
     {
-        var budget = _context.Memory.Node;
-        if (budget.Accepted.Used <= budget.Accepted.Limit || budget.SpillDirectory is not { } directory) return e;
-        _spill ??= new SpillFile(Path.Combine(directory, $"{PersistenceId}.spill"));
-        return e with { PValue = e.PValue with { Value = _spill.Spill(e.PValue.Value) } };
+        _context.Skips.PlanFrom(pvalue.Value);
+        return SpillIfOverBudget(pvalue);
     }
 
-    private void ReportMemory() => _context.Memory.Accepted.Set(_durable.Accepted.Bytes);
+    // ---- the node's memory budget (B1) ----
+
+    private PValue SpillIfOverBudget(PValue pvalue)
+    {
+        var budget = _context.Memory.Node;
+        if (budget.Accepted.Used <= budget.Accepted.Limit || budget.SpillDirectory is not { } directory) return pvalue;
+        _spill ??= new SpillFile(Path.Combine(directory, $"{PersistenceId}.spill"));
+        return pvalue with { Value = _spill.Spill(pvalue.Value) };
+    }
+
+    private void ReportMemory() => _context.Memory.Accepted.Set(_durable.Accepted.Bytes + _durable.Missed.Bytes);
 
     /// <inheritdoc/>
     protected override void PostStop()

@@ -13,6 +13,9 @@ internal sealed class DurableAcceptorState(NodeId self)
     /// <summary>The accepted pvalues from the truncation point on.</summary>
     public AcceptedPValues Accepted { get; } = new();
 
+    /// <summary>The chosen values that only the local replica received. They serve replay and recovery, never a vote.</summary>
+    public AcceptedPValues Missed { get; } = new();
+
     /// <summary>The truncation point: a majority's snapshots cover every lower slot (A3).</summary>
     public long TruncatedBelow { get; private set; } = 1;
 
@@ -46,6 +49,7 @@ internal sealed class DurableAcceptorState(NodeId self)
 
     public void Apply(SlotsExecuted e, long sequenceNr)
     {
+        foreach (var pvalue in e.Missed.Where(pvalue => pvalue.Slot >= TruncatedBelow)) Missed.Set(pvalue, sequenceNr);
         foreach (var run in e.Decided) Accepted.Decided(run);
         if (e.ForgetsDigests) Executions.ForgetDigests();
         Executions.Written(e.Digest, sequenceNr);
@@ -57,6 +61,7 @@ internal sealed class DurableAcceptorState(NodeId self)
         TruncatedBelow = Math.Max(TruncatedBelow, e.BelowSlot);
         if (e.LongestLease > LongestLease) LongestLease = e.LongestLease;
         Accepted.Truncate(TruncatedBelow);
+        Missed.Truncate(TruncatedBelow);
         Executions.Truncate(TruncatedBelow);
     }
 
@@ -68,9 +73,50 @@ internal sealed class DurableAcceptorState(NodeId self)
     }
 
     /// <summary>The first journal entry that a pvalue or a digest needs, or <paramref name="latest"/> if that is earlier.</summary>
-    public long FirstNeeded(long latest) => Executions.FirstNeeded(Accepted.FirstNeeded(latest));
+    public long FirstNeeded(long latest) => Executions.FirstNeeded(Missed.FirstNeeded(Accepted.FirstNeeded(latest)));
 
-    /// <summary>A page of the pvalues that are known to be chosen, for the local replica to replay. No vote depends on it.</summary>
-    public Recalled Recall(long fromSlot, long pageBytes) =>
-        new(fromSlot, Accepted.Decisions(fromSlot, pageBytes)) { Digests = Executions.Digests };
+    // ---- the log as this disk has it; no vote depends on it (D1) ----
+
+    /// <summary>The pvalue of a slot if it is known to have the chosen value; otherwise null.</summary>
+    public PValue? FindChosen(long slot) => Missed.Find(slot) ?? Accepted.FindChosen(slot);
+
+    /// <summary>The values that are known to be chosen, from a slot up to the first gap.</summary>
+    public IEnumerable<PValue> ChosenFrom(long slot)
+    {
+        for (; FindChosen(slot) is { } pvalue; slot++) yield return pvalue;
+    }
+
+    /// <summary>The chosen or else the accepted values, from a slot up to the first gap: what a recovery executes.</summary>
+    public IEnumerable<PValue> ValuesFrom(long slot)
+    {
+        for (; (Missed.Find(slot) ?? Accepted.Find(slot)) is { } pvalue; slot++) yield return pvalue;
+    }
+
+    /// <summary>A page of the chosen values, for the local replica to replay. It has at least one if there is any.</summary>
+    public Recalled Recall(long fromSlot, long pageBytes)
+    {
+        var page = ChosenFrom(fromSlot).TakeWhile((pvalue, index) => (pageBytes -= pvalue.Value.Encoded.Length) >= 0 || index == 0);
+        return new(fromSlot, [.. page.Select(p => new Decision(p.Slot, p.Ballot, p.Value))]) { Digests = Executions.Digests };
+    }
+
+    /// <summary>The journal entry that records those of the decisions that are not known here; null if all are.</summary>
+    public SlotsExecuted? RecordOf(IEnumerable<Decision> decisions)
+    {
+        var (runs, missed) = (new DecidedRuns(), new List<PValue>());
+        foreach (var (slot, ballot, value) in decisions.Where(decision => FindChosen(decision.Slot) is null))
+        {
+            runs.Add(new DecidedRun(slot, slot + 1, ballot));
+            if (!(Accepted.Find(slot)?.Ballot >= ballot)) missed.Add(new PValue(ballot, slot, value!));
+        }
+        return runs.FirstSlot is null ? null : new SlotsExecuted(runs.Take(), null, ForgetsDigests: false) { Missed = [.. missed] };
+    }
+
+    /// <summary>Adds the log of another disk of the group, for a recovery: its chosen values, and those of higher ballots.</summary>
+    public void Merge(DurableAcceptorState other)
+    {
+        if (other.Ballot > Ballot) Ballot = other.Ballot;
+        foreach (var pvalue in other.Accepted.Page(1, long.MaxValue).PValues.Concat(other.Missed.Page(1, long.MaxValue).PValues))
+            if (other.FindChosen(pvalue.Slot) is { } chosen) Missed.Set(chosen, 0);
+            else if (!(Accepted.Find(pvalue.Slot)?.Ballot >= pvalue.Ballot)) Accepted.Set(pvalue, 0);
+    }
 }

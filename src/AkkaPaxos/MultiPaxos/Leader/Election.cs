@@ -3,8 +3,7 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// The election of a leader, which PMMC 3 leaves open: which leader a node follows, when it tries a ballot of its own, and which node
-/// relays to a leader that it cannot reach. Safety needs none of this, as acceptors judge ballots.
+/// Leader election, which PMMC 3 leaves open: which leader a node follows or is relayed to, and when it campaigns. Safety needs none of it.
 /// </summary>
 /// <remarks>
 /// An election is a function, as in OmniPaxos: it takes messages and ticks, and returns what the leader is to do. It knows no actor.
@@ -36,7 +35,7 @@ internal sealed class Election
     private readonly ElectionSteps _steps = new();
 
     // These are ticks.
-    private long _scoutsSince;
+    private long _pollsSince, _scoutsSince;
     private long _insistsUntil;
     private long _polledAt; // by another node, which is not idle then
 
@@ -79,7 +78,10 @@ internal sealed class Election
     /// <summary>Whether the leader is to ask acceptors at this tick, as the polled leaders do not help: once a timeout.</summary>
     public bool NeedsAcceptors => IsStuck && Ticks % TimeoutTicks == 0;
 
-    private bool IsStuck => Phase == LeaderPhase.Polling && _poller.IsStuck(Ticks);
+    /// <summary>Whether the node has polled for three timeouts.</summary>
+    public bool IsOverdue => Phase == LeaderPhase.Polling && Ticks - _pollsSince >= 3 * TimeoutTicks;
+
+    private bool IsStuck => IsOverdue && _poller.KnowsNoLeader(Ticks);
 
     /// <summary>Takes a message that is about who leads.</summary>
     /// <param name="message">The message.</param>
@@ -180,7 +182,7 @@ internal sealed class Election
 
     // A timeout of polling has found no higher ballot that leads, so the campaign for Known has failed.
     private bool HasOutlasted(Ballot lower) =>
-        Phase == LeaderPhase.Polling && Ticks - _poller.Since >= TimeoutTicks && _poller.Route(Ticks)?.Ballot == lower;
+        Phase == LeaderPhase.Polling && Ticks - _pollsSince >= TimeoutTicks && _poller.Route(Ticks)?.Ballot == lower;
 
     /// <summary>The node has work, and needs a leader that is awake.</summary>
     public IReadOnlyList<LeaderStep> Wake()
@@ -262,7 +264,7 @@ internal sealed class Election
     private void BeginPoll(long fromSlot)
     {
         if (Phase == LeaderPhase.Active) _steps.Announce(Known, false);
-        (Phase, _poller.Since, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
+        (Phase, _pollsSince, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
         _steps.Add(_detector.Stop());
         TickLater();
         _poller.SendNew();
@@ -323,7 +325,7 @@ internal sealed class Election
         {
             if (!_poller.IsSomebodyHeard(Ticks)) return;
             _steps.Add(new LeaderStep.EndBallot()); // its scout did not get through to a quorum, and another leader does
-            (Phase, _poller.Since) = (LeaderPhase.Polling, Ticks);
+            (Phase, _pollsSince) = (LeaderPhase.Polling, Ticks);
         }
 
         _poller.CampaignOrRoute(fromSlot, Ticks);

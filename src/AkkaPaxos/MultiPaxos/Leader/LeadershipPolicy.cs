@@ -11,12 +11,12 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// <code>
 /// cause                                        transition                           details
-/// this node has a higher priority              Watching -> Scouting                 Takeover
+/// a request, or this node's higher priority    Watching -> Scouting                 Transfer
 /// this node has a new disk                     Scouting waits for a quorum's reply  TryToLead
 /// no quorum replies (check-quorum)             Active -> Polling                    CheckQuorum
-/// the local replica fails                      Scouting, Active -> Polling          HandOver
-/// the local journal or replica stalls          another node is asked to lead        HandOver
-/// this node no longer votes                    Scouting, Active -> Watching         HandOver
+/// the local replica fails                      Scouting, Active -> Polling          CheckReplica
+/// this node stalls, or is far behind           another node is asked to lead        Transfer
+/// this node no longer votes                    Scouting, Active -> Watching         OnMembershipCheck
 /// the quorums change                           Scouting, Active -> new ballot       ScoutedConfigurations
 /// the local replica lost slots                 Scouting, Active -> new ballot       OnReplicaStalled
 /// the log shows a later epoch                  Active -> Watching                   OnExecuted
@@ -40,8 +40,7 @@ internal sealed class LeadershipPolicy(
     public static readonly IReadOnlyList<LeaderStep> NewBallot = [new LeaderStep.EndBallot(), new LeaderStep.SpawnScout(Insists: false)];
 
     private readonly Election _election = new(context);
-    private readonly Takeover _takeover = new(context);
-    private readonly HandOver _handOver = new(context, clock);
+    private readonly Fitness _fitness = new(context, slots, clock);
     private readonly Mastership _master = new(context);
     private readonly ScoutedConfigurations _scouted = new(context.Membership);
 
@@ -51,7 +50,9 @@ internal sealed class LeadershipPolicy(
     // While the leader is active:
     private long _quorumAnsweredAt; // the last tick at which a quorum replied
     private bool _hasProgressed; // whether a slot was chosen or executed since the last tick
-    private long? _progressedAt; // the last tick at which that was true
+    private bool _hasReportedStall;
+
+    private Transfer Transfer => field ??= new(context, _fitness, clock);
 
     /// <summary>Whether the leader's ballot is adopted and has not ended: figure 7's <c>active</c>.</summary>
     public bool IsActive => _election.Phase == LeaderPhase.Active;
@@ -76,21 +77,22 @@ internal sealed class LeadershipPolicy(
     /// <summary>Handles an election message; returns null for any other message.</summary>
     public IEnumerable<LeaderStep>? Handle(object message)
     {
+        _fitness.Sample();
+        if (message is Lead { Delay: not null } request)
+            return !_election.IsRunning && Transfer.TryAccept(request) ? RestartProbe(ProbeReason.Takeover) : [];
         if (_election.Handle(message, slots.Floor) is not { } steps) return null;
         if (message is not Heartbeat { IsScouting: false } heartbeat || _election.Phase != LeaderPhase.Watching
-            || heartbeat.Ballot != _election.Known || context.IsNodeStopping() || _handOver.IsUnfit) return steps;
-        return _takeover.CountHeartbeat(heartbeat, slots.Executed) ? [.. steps, .. RestartProbe(ProbeReason.Takeover)] : steps;
+            || heartbeat.Ballot != _election.Known || context.IsNodeStopping()) return steps;
+        return Transfer.TryAccept(heartbeat) ? [.. steps, .. RestartProbe(ProbeReason.Takeover)] : steps;
     }
 
-    /// <summary>Starts a ballot unless this node is unfit to lead.</summary>
+    /// <summary>Starts a ballot if this node can serve, or if no better node has been elected for three timeouts.</summary>
     /// <param name="insists">As in <see cref="LeaderStep.TryToLead"/>.</param>
     /// <param name="isAllowed">Whether the journal is writable and a custom leader does not object.</param>
     /// <param name="round">The highest round in the leader's journal.</param>
     public IEnumerable<LeaderStep> TryToLead(bool insists, bool isAllowed, long round)
     {
-        if (!isAllowed || context.Health.IsFailing || context.Settings.LeaderPriority == 0
-            || !context.Membership.Latest.Counts(context.Self, context.Disk)
-            || (insists ? _handOver.IsUnfit : context.Health.IsBehindSnapshot)) return _election.StayBack();
+        if (!isAllowed || !(_election.IsOverdue && !insists ? _fitness.MayLead : _fitness.CanServe)) return _election.StayBack();
 
         // A replaced disk may lack rounds that this node has used (S2). If such a ballot was adopted, any quorum that replies reports it.
         var isDiskNew = round == 0 && context.Membership.Founding.Latest.Find(context.Self)?.Disk != context.Disk;
@@ -113,8 +115,7 @@ internal sealed class LeadershipPolicy(
     /// <summary>The ballot is adopted, and the proposals include what the scout found.</summary>
     public IEnumerable<LeaderStep> OnAdopted()
     {
-        (_quorumAnsweredAt, _progressedAt) = (Ticks, null);
-        _handOver.Reset();
+        (_quorumAnsweredAt, _hasReportedStall) = (Ticks, false);
         _master.SuspendUntilExecuted(slots.Answerable);
         log().Info("leader of node {0} is active with ballot {1}; slots up to {2} are in use", context.Self, _ballot, slots.Highest);
         return _election.Leads();
@@ -141,7 +142,7 @@ internal sealed class LeadershipPolicy(
     private IReadOnlyList<NodeId> Leaders => context.Membership.Leaders(slots.Floor);
 
     private IReadOnlyList<LeaderStep> HandOverTo(IEnumerable<NodeId> candidates) =>
-        _handOver.PickNext(candidates) is { } next ? [new LeaderStep.TellLeader(next, new Lead(_ballot))] : [];
+        Transfer.PickNext(candidates) is { } next ? [new LeaderStep.TellLeader(next, new Lead(_ballot))] : [];
 
     private IEnumerable<LeaderStep> StepDown() => [new LeaderStep.EndBallot(), .. _election.StartPolling(slots.Floor)];
 
@@ -181,8 +182,8 @@ internal sealed class LeadershipPolicy(
         (_hasQuorumAnswered, _quorumAnsweredAt) = (true, Ticks);
         if (IsActive) _master.Renew(_ballot, lease);
         var steps = _election.AcceptorsAnswer();
-        if (_election.Phase != LeaderPhase.Watching || context.IsNodeStopping() || !_takeover.TryBegin()) return steps;
-        return [.. steps, new LeaderStep.TryToLead(Insists: true)];
+        if (Transfer.Begin() is not { } request || context.IsNodeStopping()) return steps;
+        return [.. steps, .. _election.Handle(request, slots.Floor)!];
     }
 
     /// <summary>The local replica has reported its position.</summary>
@@ -215,7 +216,7 @@ internal sealed class LeadershipPolicy(
     /// <summary>Expands <see cref="LeaderStep.TellOthers"/> to one step per node.</summary>
     public IEnumerable<LeaderStep> Broadcast(object message)
     {
-        if (message is Heartbeat heartbeat) message = _takeover.WithProgress(heartbeat, slots.Executed);
+        if (message is Heartbeat heartbeat && Transfer.IsAwaited) message = heartbeat with { Executed = slots.Executed - 1 };
         foreach (var node in context.Membership.Replicas(slots.Floor))
             if (node != context.Self)
                 yield return new LeaderStep.TellLeader(node, message);
@@ -230,22 +231,18 @@ internal sealed class LeadershipPolicy(
     private IEnumerable<LeaderStep> TickSteps()
     {
         foreach (var step in CheckReplica()) yield return step;
-        if (IsActive && _hasProgressed)
-        {
-            _progressedAt = Ticks;
-            _election.Succeeds();
-        }
+        if (IsActive && _hasProgressed) _election.Succeeds();
+        var hasCallers = _hasProgressed || slots.Highest >= slots.Executed;
         _hasProgressed = false;
+        _fitness.Sample();
 
         // A master must renew its lease, and a node that is about to take over counts heartbeats.
-        var mayIdle = IsActive && tryJoinIdle() && !_master.IsWanted && !_takeover.IsAwaited && !slots.Commanders.Any()
-            && !_handOver.IsUnfit;
+        var mayIdle = IsActive && tryJoinIdle() && !_master.IsWanted && !Transfer.IsAwaited && !slots.Commanders.Any() && _fitness.CanServe;
         foreach (var step in _election.OnTick(slots.Floor, mayIdle)) yield return step;
 
         if (IsActive)
         {
-            _takeover.CountActiveTick();
-            foreach (var step in CheckStall()) yield return step;
+            foreach (var step in CheckStall(hasCallers)) yield return step;
             foreach (var step in RenewMasterLease()) yield return step;
             foreach (var step in CheckQuorum()) yield return step;
         }
@@ -264,12 +261,15 @@ internal sealed class LeadershipPolicy(
         return [.. HandOverTo(Leaders), .. StepDown()];
     }
 
-    private IEnumerable<LeaderStep> CheckStall()
+    private IEnumerable<LeaderStep> CheckStall(bool hasCallers)
     {
-        if (!_handOver.IsDue(Ticks - _progressedAt) || _handOver.PickNext(Leaders) is not { } next) return [];
-        if (_handOver.IsFirstRequest && !context.Health.IsHalted)
-            log().Warning("leader of node {0}: {1}; transferring leadership to node {2}", context.Self, _handOver.Cause, next);
-        return [new LeaderStep.TellLeader(next, new Lead(_ballot))];
+        _hasReportedStall &= !_fitness.HasServedWithin(_fitness.Limit / 2);
+        if (Transfer.OnActiveTick(_ballot, Ticks, hasCallers) is not { } request || Transfer.PickNext(Leaders) is not { } next) return [];
+        if (!_hasReportedStall && !context.Health.IsHalted)
+            log().Warning("leader of node {0}: {1}; transferring leadership to node {2} if it serves better", context.Self,
+                _fitness.Problem, next);
+        _hasReportedStall = true;
+        return [new LeaderStep.TellLeader(next, request)];
     }
 
     private IEnumerable<LeaderStep> RenewMasterLease()

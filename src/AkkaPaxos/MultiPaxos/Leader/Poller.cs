@@ -22,9 +22,6 @@ internal sealed class Poller(RoleContext context, ElectionSteps steps)
     private long _acceptorsAnswerSince; // they have answered regularly from this tick ...
     private long _acceptorsAnsweredAt = long.MinValue / 2; // ... to this one
 
-    /// <summary>The tick at which the election last entered <see cref="LeaderPhase.Polling"/>.</summary>
-    public long Since { get; set; }
-
     /// <summary>The highest round that others have reported.</summary>
     public long HighestRound { get; private set; }
 
@@ -88,9 +85,8 @@ internal sealed class Poller(RoleContext context, ElectionSteps steps)
     /// <summary>Whether any node receives heartbeats from an active leader.</summary>
     public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result is { IsHeard: true, Age: not null });
 
-    /// <summary>Whether the node has polled for three timeouts, and no node that answers knows of a leader.</summary>
-    public bool IsStuck(long tick) =>
-        tick - Since >= 3 * _timeoutTicks && Route(tick) is null && !_answers.Values.Any(a => IsFresh(a, tick) && a.Result.IsHeard);
+    /// <summary>Whether no node that answers knows of a leader.</summary>
+    public bool KnowsNoLeader(long tick) => Route(tick) is null && !_answers.Values.Any(a => IsFresh(a, tick) && a.Result.IsHeard);
 
     /// <summary>The highest ballot whose leader others reach, which of them got its last heartbeat, and how long ago; or null.</summary>
     public (Ballot Ballot, NodeId Via, TimeSpan Age)? Route(long tick)

@@ -15,7 +15,7 @@ internal enum ProbeReason
     /// <summary>The active leader renews its master lease.</summary>
     MasterLease,
 
-    /// <summary>A node with a higher priority checks that it reaches a quorum before it preempts the active leader.</summary>
+    /// <summary>A node checks that it reaches a quorum before it preempts the active leader.</summary>
     Takeover,
 
     /// <summary>A node with a new disk learns which rounds it may have used before.</summary>

@@ -10,8 +10,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// </summary>
 /// <remarks>
 /// The acceptor beside the replica has the values in its journal, but does not know which of them were chosen. So the replica tells it at
-/// each tick which slots it has executed, and asks for them after its next start. What that acceptor lacks, the <see cref="Fetcher"/>
-/// brings from other nodes. Each report includes a digest of the execution, for the <see cref="ReplayCheck"/>.
+/// each tick which slots it has executed, and asks for them after its next start. It also gives the acceptor the decisions that only the
+/// replica received, so that the disk has no gaps (D1). Each report includes a digest of the execution, for the <see cref="ReplayCheck"/>.
 /// </remarks>
 /// <param name="replica">The replica.</param>
 /// <param name="context">What the replica was given.</param>
@@ -25,6 +25,8 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
 
     private readonly DecidedRuns _untold = new();
     private long _executedBelow;
+    private long _reportedBelow;
+    private long _journaledBelow; // the snapshot and the journal have every lower slot
     private long _askedFrom;
     private long _silentTicks;
     private long? _downAt; // the value of _silentTicks when the acceptor was last seen to be down
@@ -69,11 +71,13 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     /// <summary>A resend interval has passed.</summary>
     public void Tick(long slotOut)
     {
+        var reportedBefore = _reportedBelow;
         if (!Report() && _isUnwritten)
         {
             Acceptor.Tell(new RecordExecuted(), ActorRefs.NoSender);
             _isUnwritten = false;
         }
+        if (FirstUnjournaled < reportedBefore && context.Health.AcceptorKeepsDigests && !Acceptor.IsNobody()) CheckJournal([]);
         if (!IsUnderWay && !log.AwaitsDigests) return;
         IsUnderWay &= ++_silentTicks * context.Settings.ResendInterval < Patience;
         if (_silentTicks > 1 || !IsUnderWay) Ask(slotOut); // the acceptor may have been started again
@@ -81,6 +85,20 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
         if (log.AwaitsDigests && Acceptor.IsNobody() && log.Uncaptured / MaxUnverifiedIntervals > context.Settings.SnapshotBytes)
             throw new TimeoutException("the replica cannot verify its state while this node's acceptor is down: see the acceptor's error");
     }
+
+    /// <summary>The acceptor has checked its journal. If that has a gap, this sends it the next page of decisions.</summary>
+    public void OnChecked(JournalChecked journal)
+    {
+        _journaledBelow = Math.Max(_journaledBelow, journal.BelowSlot);
+        if (journal.HasGap && MissingPage is [_, ..] page) CheckJournal(page);
+    }
+
+    private long FirstUnjournaled => Math.Max(_journaledBelow, log.SnapshotSlot);
+
+    private List<Decision> MissingPage => [.. (log.From(FirstUnjournaled)?.Entries ?? []).TakeWhile(d => d.Slot < _reportedBelow)];
+
+    private void CheckJournal(IReadOnlyList<Decision> missing) =>
+        Acceptor.Tell(new CheckJournal(FirstUnjournaled, _reportedBelow, missing), replica);
 
     /// <summary>Has the acceptor journal everything that was executed, and then answer <paramref name="waiting"/>.</summary>
     public void Flush(IActorRef waiting)
@@ -113,6 +131,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     {
         var (runs, digest) = (_untold.Take(), NewDigest());
         if (runs.Length == 0 && digest is null) return false;
+        _reportedBelow = _executedBelow;
         if (digest is not null) (_digestSlot, _isUnwritten) = (digest.SlotOut, true);
         Acceptor.Tell(new Decided(runs) { Digest = digest }, replica);
         return true;

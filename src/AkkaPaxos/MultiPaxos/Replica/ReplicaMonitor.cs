@@ -35,7 +35,8 @@ internal sealed class ReplicaMonitor(
     public void UpdateIdleMode(object message, ITimeProvider clock, bool isRecovering)
     {
         context.Ticks.SlotOut = log.SlotOut;
-        var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog || (message as Progress)?.SlotOut == log.SlotOut;
+        var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog or JournalChecked { HasGap: false }
+            || (message as Progress)?.SlotOut == log.SlotOut;
         if (!isRoutine || isRecovering || HasWork || !context.Membership.Version.HasIdleMode) context.Ticks.Wake();
         else if (message is Tick) context.Ticks.EnterIdleIfQuiet(clock.MonotonicClock);
     }

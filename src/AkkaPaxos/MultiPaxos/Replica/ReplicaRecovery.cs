@@ -59,6 +59,7 @@ internal sealed class ReplicaRecovery(
                 if (_replay.Answered(m)) return new ReplicaStep(ReplicaAction.ExecuteReplayed, m.Entries);
                 EndLoading();
                 break;
+            case JournalChecked m: _replay.OnChecked(m); break;
             case Progress m: OnProgress(m); break;
             case GetSnapshot: Reply(log.CaptureWhole()); break;
             case CaptureState when log.Doubt is not null: Reply(new NotCaptured()); break;
@@ -99,6 +100,7 @@ internal sealed class ReplicaRecovery(
     /// <summary>Handles or stashes a message to a replica that is loading its state.</summary>
     public ReplicaStep HandleWhileLoading(object message, IStash stash)
     {
+        if (message is Progress peer) context.Health.ObservePeer(peer.SlotOut);
         if (message is Tick) _loading.Tick();
         else if (_loading.Handle(message, stash))
         {
@@ -159,6 +161,7 @@ internal sealed class ReplicaRecovery(
             throw;
         }
         reconfigurations.Heard(peer);
+        context.Health.ObservePeer(peer.SlotOut);
         _peerSnapshot = Math.Max(_peerSnapshot, peer.SnapshotSlot);
         UpdateIsBehindSnapshot();
         Fetcher.Tell(peer, replica.Self);

@@ -15,6 +15,7 @@ internal sealed class ReplicaHealth
     private volatile bool _isHalted;
     private long _busySince = -1; // ticks of the monotonic clock; -1 between messages
     private long _lostSlot;
+    private long _peerSlotOut;
     private RecordedDigest? _digest;
 
     /// <summary>
@@ -51,6 +52,9 @@ internal sealed class ReplicaHealth
     /// <summary>Whether the replica is receiving a peer's state, or the log after it. The local acceptor then bounds its log.</summary>
     public bool IsReceivingState { get => _isReceivingState; set => _isReceivingState = value; }
 
+    /// <summary>The highest slot_out that a peer has reported.</summary>
+    public long PeerSlotOut => Volatile.Read(ref _peerSlotOut);
+
     /// <summary>Whether damaged state files were moved aside, and the replica has not regained what they held.</summary>
     public bool IsRebuilding => _isRebuilding;
 
@@ -71,6 +75,12 @@ internal sealed class ReplicaHealth
 
     /// <summary>Takes the digest that was offered last; null if there is no new one.</summary>
     public RecordedDigest? TakeDigest() => Interlocked.Exchange(ref _digest, null);
+
+    /// <summary>Raises <see cref="PeerSlotOut"/>. If the replica and the leader race, the peer's next report corrects it.</summary>
+    public void ObservePeer(long slotOut)
+    {
+        if (slotOut > PeerSlotOut) Volatile.Write(ref _peerSlotOut, slotOut);
+    }
 
     /// <summary>The node has moved the state files aside.</summary>
     public void BeginRebuild() => _isRebuilding = true;

@@ -97,7 +97,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
 
     private ReplicatedState RequireNoGap(ReplicatedState state, string damage)
     {
-        var end = state.SlotOut + AcceptedFrom(state.SlotOut).Count;
+        var end = state.SlotOut + _saved.Acceptor.ValuesFrom(state.SlotOut).Count();
         var executed = Math.Max(_saved.SnapshotSlot, _saved.Acceptor.TruncatedBelow);
         if (end < executed)
             throw Failure(_saved.StateFolder is not null && !state.HasFiles
@@ -108,8 +108,8 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
         return state;
     }
 
-    // An intact disk can fail this too: a replica fetches the slots that its acceptor missed, and only its next snapshot stores them. That
-    // disk may be the last one, so the operator can accept the loss.
+    // An intact disk can fail this too, if its node crashed while it was journaling fetched slots, or ran a release that did not journal
+    // them. That disk may be the last one, so the operator can accept the loss.
     private void RequireExecutedSlots(long end, string damage)
     {
         if (end >= _saved.ExecutedBelow) return;
@@ -123,16 +123,12 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
         warnings.Add($"{Subject}: {loss}, so all writes from that slot on are lost");
     }
 
-    /// <summary>The accepted values from a slot on, up to the first missing one.</summary>
-    private List<PValue> AcceptedFrom(long slot) =>
-        [.. _saved.Acceptor.Accepted.Page(slot, long.MaxValue).PValues.TakeWhile((pvalue, index) => pvalue.Slot == slot + index)];
-
     private void ExecuteAccepted(ReplicatedState state)
     {
-        var (accepted, digests) = (_saved.Acceptor.Accepted, _saved.Acceptor.Executions.Digests);
-        var chosenBelow = state.SlotOut + accepted.Decisions(state.SlotOut, long.MaxValue).Count;
+        var digests = _saved.Acceptor.Executions.Digests;
+        var chosenBelow = state.SlotOut + _saved.Acceptor.ChosenFrom(state.SlotOut).Count();
         long? doubtful = null; // a later leader may have chosen another value in this slot, which would explain a different digest
-        var slots = AcceptedFrom(state.SlotOut);
+        var slots = _saved.Acceptor.ValuesFrom(state.SlotOut).ToList();
         // The record of a skip follows the operation. Only records that will be executed count, so no skip stays provisional.
         var skips = slots.SelectMany(pvalue => Skip.In(pvalue.Value)).ToLookup(skip => skip.Slot);
         var verifies = group.Protocol.VerifyReplay;
@@ -176,7 +172,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>
     private (RestoredGroup, NewCluster) CopyUndecoded()
     {
-        if (_saved.Parts is null || _saved.StateFolder is not null || _saved.Acceptor.Accepted.Find(_saved.SnapshotSlot) is not null
+        if (_saved.Parts is null || _saved.StateFolder is not null || _saved.Acceptor.ValuesFrom(_saved.SnapshotSlot).Any()
             || _saved.SnapshotSlot < _saved.Acceptor.TruncatedBelow)
             throw BackupException.Usage($"{Subject} cannot be recovered without its state machine's class, which this program lacks, "
                 + $"because no snapshot holds its latest state; {options.WrongClassAdvice}");

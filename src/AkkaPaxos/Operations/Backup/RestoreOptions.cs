@@ -16,7 +16,7 @@ public sealed record RestoreOptions
     /// </summary>
     public IReadOnlyCollection<string>? Groups { get; init; }
 
-    /// <summary>For a recovery, the data directories of the other surviving nodes. Each group is taken from the most advanced.</summary>
+    /// <summary>For a recovery, the data directories of the other surviving nodes. Each group gets all that its disks have.</summary>
     public IReadOnlyCollection<string>? OtherDirectories { get; init; }
 
     /// <summary>An earlier backup file. It supplies the groups that have no surviving replica, or that a partial backup lacks.</summary>

@@ -1,8 +1,9 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>The data directories that have survived the loss of a majority. Each group is read from its most advanced replica.</summary>
+/// <summary>The data directories that have survived the loss of a majority. A group gets one snapshot, and the logs of all.</summary>
 internal sealed class SurvivingDisks : IStateSource, IDisposable
 {
     private readonly List<SurvivingDisk> _disks = [];
@@ -42,11 +43,15 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         var replicas = _disks.Where(disk => disk.Groups.Contains(group)).Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
         if (replicas.DistinctBy(replica => Placement.PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
             throw BackupException.Usage($"{one.Location} and {other.Location} have group {group} from different clusters; leave one out");
-        var (location, best) = replicas.MaxBy(replica => ProgressOf(replica.Data));
-        if (_disks.Count > 1)
-            _choices.Add($"group {group} is taken from {location} (surviving replicas: {replicas.Count}); writes that had not reached "
-                + "that node are lost");
-        return best;
+        var logs = new DurableAcceptorState(NodeId.None);
+        foreach (var replica in replicas) logs.Merge(replica.Data.Acceptor);
+        var (location, best) = replicas.MaxBy(replica =>
+            (replica.Data.SnapshotSlot + logs.ValuesFrom(replica.Data.SnapshotSlot).Count(), ProgressOf(replica.Data)));
+        if (_disks.Count == 1) return best;
+        _choices.Add($"group {group} is taken from {location} (surviving replicas: {replicas.Count}); writes that had reached none of "
+            + "them are lost");
+        best.Acceptor.Merge(logs);
+        return best with { ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed) };
     }
 
     // Executed slots are certain. Beyond them, the values of a later leader replace those of an earlier one.

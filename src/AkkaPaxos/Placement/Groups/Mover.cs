@@ -140,6 +140,6 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         if (successor is null || Now < _transfersFrom) return;
         if (successor.SlotOut < _slotsOut.Peek()) return;
         _transfersFrom = Now + TransferInterval;
-        context.Peers.Leader(successor.From).Tell(new Lead(replica.Ballot), ActorRefs.NoSender);
+        context.Peers.Leader(successor.From).Tell(Lead.Planned(replica.Ballot), ActorRefs.NoSender);
     }
 }

@@ -210,11 +210,20 @@ public sealed class RestoreTests : RestoreTestBase
         }
     }
 
-    [Fact, Trait("Circle", "outer")]
-    public async Task A_disk_that_lacks_slots_that_its_node_had_executed_is_refused_unless_the_loss_is_accepted()
+    /// <summary>As in release 9942fe50, or until a crash shortly after a fetch.</summary>
+    public sealed class SkipsFetchedDecisions(MultiPaxos.RoleContext context) : MultiPaxos.Acceptor(context)
     {
-        var (list, ports) = (Group<WithoutSnapshots>("a"), Ports.Free(3));
-        var configs = Cluster("old", 3, list, ports);
+        protected override void OnCommand(object message)
+        {
+            if (message is not MultiPaxos.CheckJournal) base.OnCommand(message);
+        }
+    }
+
+    // Node 3 fetches "apple", and node 2 misses the words after it. Returns the configuration for a recovery of node 3.
+    private async Task<Config> LoseClusterAfterRestarts(string settings, Func<ActorSystem, Task> afterWrites)
+    {
+        var ports = Ports.Free(3);
+        var configs = Cluster("old", 3, Group<WithoutSnapshots>("a") + settings, ports);
         ActorSystem[] old = [.. configs.Select(Start)];
         await AllVote(old);
         await Kill(old[2]);
@@ -223,13 +232,36 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal("apple", await Words(old[2], "a"));
         await Kill(old[1]);
         foreach (var word in (string[])["apricot", "avocado", "acorn"]) await Add(old[2], "a", word);
+        await afterWrites(old[2]);
         await Task.WhenAll(Kill(old[0]), Kill(old[2]));
+        return Cluster("new", 3, Group<ListMachine>("a"), ports)[2];
+    }
 
-        var target = Cluster("new", 3, Group<ListMachine>("a"), ports)[2];
+    [Fact, Trait("Circle", "outer")]
+    public async Task A_disk_has_the_slots_that_its_node_has_fetched()
+    {
+        var target = await LoseClusterAfterRestarts("", node => Eventually.Holds(async () =>
+            await Paxos.Get(node, "a").Runtime["acceptor"].Ask<MultiPaxos.Recalled>(new MultiPaxos.Recall(1), Soon) is var journal
+            && journal.Entries.Count + 1 == (await Paxos.Get(node, "a").Status(Soon)).SlotOut));
+
+        await PaxosBackup.RecoverAsync(Data("old-3"), target);
+        Assert.Equal("apple,apricot,avocado,acorn", await Words(Start(target), "a"));
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task A_disk_with_a_gap_is_refused_unless_another_disk_fills_it_or_the_loss_is_accepted()
+    {
+        var target = await LoseClusterAfterRestarts($"role.acceptor = \"{typeof(SkipsFetchedDecisions).AssemblyQualifiedName}\"",
+            _ => Task.CompletedTask);
+
         Assert.Matches("cannot be recovered: the node had executed up to slot [0-9]+, but slot [0-9]+ is missing",
             await Refusal(PaxosBackup.RecoverAsync(Data("old-3"), target)));
         var accepting = ConfigurationFactory.ParseString("akkapaxos.verify-replay = off").WithFallback(target);
         Assert.EndsWith("all writes from that slot on are lost", (await PaxosBackup.RecoverAsync(Data("old-3"), accepting)).Warnings[0]);
+
+        var second = Cluster("both", 3, Group<ListMachine>("a"))[1]; // the lowest surviving node is the first voter
+        await PaxosBackup.RecoverAsync(Data("old-3"), second, new() { OtherDirectories = [Data("old-2")] });
+        Assert.Equal("apple,apricot,avocado,acorn", await Words(Start(second), "a"));
     }
 
     [Fact, Trait("Circle", "outer")]

@@ -1,0 +1,174 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+// This part ends a run with one episode in the first group: a fault that lasts (L1), or a cause that no other leader would cure (L2).
+internal sealed partial class MemberCluster
+{
+    private static readonly TimeSpan Forever = TimeSpan.FromDays(1);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan SharedCauseTime = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MasterWork = TimeSpan.FromSeconds(2.5);
+
+    private long _lastToken;
+
+    // Nodes remember the stalls from before, and a leader that took over from a stalled one waits longer.
+    private TimeSpan TimeToServe => (6 * _protocol.LeaderTimeout) + (7 * MaxStall);
+
+    private IEnumerable<SimulatedNode> Voters => Observer.Members.Voters.Select(voter => Node($"n{voter}"));
+
+    /// <summary>Runs the seed's episode, if the run had stalls. Call it after the replicas converged.</summary>
+    public void CheckLeadership()
+    {
+        if (!IsSound || !HadStalls || !Observer.CanDecide) return;
+        // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
+        for (var until = Now + TimeToDecide; Observer.AreQuorumsChanging && Now < until && IsSound;) RunTo(Now + _protocol.LeaderTimeout);
+        if (Leader() is not { } name) return;
+        var (leader, chance) = (Node(name), new SeededChance(Seed, "episode"));
+        var stall = new SeededChance(Seed, "stall").Next(2) == 0 ? HungDisk : BlockedReplica;
+        if (!Faults.Has(stall)) return;
+        // A node keeps a stale disk, and does not vote, while another of its groups has no majority.
+        var isWhole = _groups.TrueForAll(group => group.Observer.CanDecide);
+        switch (HasStandardRoles && isWhole ? chance.Next(8) : 0)
+        {
+            case < 2: CheckStalledLeader(leader, stall); break;
+            case < 5: CheckFaultyMinority(leader, ref chance); break;
+            case 5: CheckSharedCause(stall); break;
+            default: CheckMasterWork(hasCallers: chance.Next(2) == 0); break;
+        }
+    }
+
+    // ---- L1: the healthy majority serves, whatever the others do ----
+
+    private void CheckStalledLeader(SimulatedNode stalled, string kind)
+    {
+        if (HealthyMajority([stalled]) is not { } healthy) return;
+        Stall(kind, First.Name, stalled, Forever);
+        Faults.Count(kind);
+        var deadline = Now + TimeToServe;
+        bool HasMoved() => Leader() is { } leader && leader != stalled.Name;
+        while (!HasMoved() && Write(healthy, 1, deadline)) RunTo(Now + ResendAfter);
+        Check("L1", Write(healthy, 1, deadline) && HasMoved(),
+            $"{TimeToServe.TotalSeconds} s after a {kind} at leader {stalled.Name}, no other node leads and serves");
+    }
+
+    private void CheckFaultyMinority(SimulatedNode leader, ref SeededChance chance)
+    {
+        var others = Voters.Where(node => node != leader).ToList();
+        List<SimulatedNode> faulty = [.. others.Skip(chance.Next(Math.Max(1, others.Count))).Take(others.Count / 2)];
+        if (faulty.Count == 0 || HealthyMajority(faulty) is not { } healthy || !healthy.Contains(leader)) return;
+        var fault = Pick(ref chance, "down", "cut off", "slow", "blocked", "full", "far behind", "far behind", "far behind");
+        foreach (var node in faulty) Impair(node, fault);
+        // More than a window, so that a leader needs its replica, and enough for snapshots if those are frequent.
+        var writes = (int)(_protocol.Window + 2);
+        var isServed = Write(healthy, writes + (2 * (int)Math.Min(_protocol.SnapshotSlots, 20)), Now + TimeToServe);
+        RunTo(Now + (3 * _protocol.ProgressInterval));
+
+        var trouble = Pick(ref chance, "restart", "stall", "move");
+        if (trouble == "restart") Redeploy(leader);
+        else if (trouble == "stall") Stall(HungDisk, First.Name, leader, 2 * MaxStall / 3);
+        else if (faulty[0].Current is not null) Tell(faulty[0].Name, "leader", Lead.Planned(Observer.HighestAdopted));
+        for (var until = Now + MaxStall; isServed && Now < until; RunTo(Now + ResendAfter)) isServed = Write(healthy, 1, Now + TimeToServe);
+        Check("L1", isServed && Write(healthy, writes, Now + TimeToServe), $"with {string.Join(" and ", faulty.Select(n => n.Name))} "
+            + $"{fault}, and a {trouble} of leader {leader.Name}, the others do not serve within {TimeToServe.TotalSeconds} s");
+
+        static string Pick(ref SeededChance chance, params string[] choices) => choices[chance.Next(choices.Length)];
+    }
+
+    private void Impair(SimulatedNode node, string fault)
+    {
+        switch (fault)
+        {
+            case "down": Crash(node.Name); break;
+            case "cut off": Partition([node.Name]); break;
+            case "slow": Throttle(node); break;
+            case "blocked": Stall(BlockedReplica, First.Name, node, Forever); break;
+            case "full": FillDisk(node); break;
+            default: WithholdDecisions(node); break;
+        }
+    }
+
+    // Null if the other voters are no quorum, or none of them may lead.
+    private List<SimulatedNode>? HealthyMajority(List<SimulatedNode> faulty)
+    {
+        HashSet<NodeId> healthy =
+            [.. Observer.Members.Voters.Where(v => !faulty.Contains(Node($"n{v}")) && !Observer.IsRolledBack($"n{v}"))];
+        return Observer.Members.IsKeptBy(healthy) && healthy.Any(voter => PriorityOf(voter) > 0)
+            ? [.. healthy.Order().Select(voter => Node($"n{voter}"))] : null;
+    }
+
+    // ---- L2: leadership does not go round ----
+
+    private void CheckSharedCause(string kind)
+    {
+        if (kind == HungDisk) Members.ForEach(Throttle);
+        var moves = CountMoves(hasCallers: true, _ =>
+        {
+            if (kind == BlockedReplica) Members.ForEach(node => Stall(BlockedReplica, First.Name, node, MasterWork));
+            return MasterWork + ResendAfter;
+        });
+        Check("L2", moves <= 1, $"with equally slow {(kind == HungDisk ? "disks" : "commands")}, leadership moved {moves} times");
+    }
+
+    // Each new leader starts the same long query, as a master service would.
+    private void CheckMasterWork(bool hasCallers)
+    {
+        RunTo(Now + ResendAfter); // so that no slot is in flight
+        var master = Ballot.Bottom;
+        var moves = CountMoves(hasCallers, ballot =>
+        {
+            if (ballot != master) Stall(BlockedReplica, First.Name, Node($"n{(master = ballot).Leader}"), MasterWork);
+            return Step;
+        });
+        // The third leader tolerates it. A node with a higher priority may start the circle once more.
+        var allowed = !hasCallers ? 0 : Settings.LeaderPriorities is null && Settings.GroupSize is null ? 2 : 4;
+        Check("L2", moves <= allowed,
+            $"work that follows the leader moved leadership {moves} times, with{(hasCallers ? "" : "out")} callers");
+    }
+
+    // Counts the new leaders that have no higher priority. The cause gets the current ballot, and returns when to call it again.
+    private int CountMoves(bool hasCallers, Func<Ballot, TimeSpan> cause)
+    {
+        var (ballot, moves, causeAt, callAt) = (Observer.HighestAdopted, 0, Now, Now);
+        for (var end = Now + SharedCauseTime; Now < end && IsSound; RunTo(Now + Step))
+        {
+            var current = Observer.HighestAdopted;
+            if (current.Leader != ballot.Leader && PriorityOf(current.Leader) <= PriorityOf(ballot.Leader)) moves++;
+            ballot = current;
+            if (Now >= causeAt) causeAt = Now + cause(ballot);
+            if (!hasCallers || Now < callAt) continue;
+            callAt = Now + ResendAfter;
+            foreach (var node in Voters) Call(node, ++_lastToken, static () => { });
+        }
+        return moves;
+    }
+
+    // ---- callers ----
+
+    // Makes writes one after the other, at these nodes in turn. Returns whether all were answered in time.
+    private bool Write(List<SimulatedNode> nodes, int count, TimeSpan deadline)
+    {
+        for (var turn = 0; count > 0 && Now < deadline && IsSound; turn++)
+        {
+            var isAnswered = false;
+            Call(nodes[turn % nodes.Count], ++_lastToken, () => isAnswered = true);
+            for (var until = Now + (2 * ResendAfter); !isAnswered && Now < until && IsSound;) RunTo(Now + Step);
+            if (isAnswered) count--;
+        }
+        return count == 0;
+    }
+
+    // A request for a session takes a slot with any state machine.
+    private static void Call(SimulatedNode node, long token, Action answered) => node.Current?.Role("replica").Tell(
+        new Request([new Command(0, token, 1, default)]), node.Current.NewAsker(_ => answered()));
+
+    private int PriorityOf(NodeId node) => ProtocolOf(First, node.Value).LeaderPriority;
+
+    private void Check(string invariant, bool holds, string what)
+    {
+        if (IsSound) Observer.Check(invariant, holds, () => $"{what}: {Describe(First)}");
+    }
+}

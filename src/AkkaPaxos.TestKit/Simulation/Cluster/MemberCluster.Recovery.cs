@@ -1,0 +1,45 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+// This part checks what a recovery from a single disk would keep (D1).
+internal sealed partial class MemberCluster
+{
+    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(3);
+
+    // A variant may elect its leader and store its log in its own way.
+    private bool HasStandardRoles => Settings.Roles.Values.All(type =>
+        type.Assembly == typeof(Leader).Assembly || type.Assembly == typeof(MemberCluster).Assembly);
+
+    private bool IsSound => Observer.Violations.Count == 0;
+
+    /// <summary>Checks that each member's disk soon has all that its replica has executed. Call it after the replicas converged.</summary>
+    public void CheckEachDisk()
+    {
+        if (!IsSound || !HasStandardRoles || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
+        var deadline = Now + Moment;
+        foreach (var group in _groups)
+            foreach (var node in Members.Where(n => group.Observer.IsMember(n.Name) && !group.Observer.IsRolledBack(n.Name)))
+            {
+                if (StatusOf(group, node) is not { SlotOut: var executed }) continue;
+                var kept = RecoveredBelow(group, node);
+                for (; kept < executed && Now < deadline && IsSound; kept = RecoveredBelow(group, node)) RunTo(Now + (Moment / 8));
+                if (IsSound)
+                    group.Observer.Check("D1", kept >= executed,
+                        () => $"{node.Name} has executed slot {kept}, but a recovery from its disk would not have that slot's value");
+            }
+    }
+
+    // Reads the disk as SurvivingDisk does, and returns the first slot in which GroupRestorer would not execute the chosen value.
+    private static long RecoveredBelow(SimulatedGroup group, SimulatedNode node)
+    {
+        if (node.Current is not { } life) return long.MaxValue; // it has not finished a restart, which the liveness check covers
+        var id = new NodeId(group.Nodes.First(number => $"n{number}" == node.Name));
+        var journal = new DurableAcceptorState(id);
+        foreach (var (number, stored) in node.Disk.Journal(RoleContext.PersistenceId(group.Name, id, "acceptor")).Events)
+            journal.Replay(stored.Object.Load(life.System), number);
+        var from = group.Observer.SnapshotSlotOf(node.Name);
+        return from + journal.ValuesFrom(from).TakeWhile(pvalue => pvalue.Value.Equals(group.Observer.ChosenIn(pvalue.Slot))).Count();
+    }
+}

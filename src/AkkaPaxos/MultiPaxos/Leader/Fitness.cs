@@ -1,0 +1,47 @@
+using Akka.Actor;
+
+namespace AkkaPaxos.MultiPaxos;
+
+/// <summary>How well this node can serve as the leader. Every election and transfer asks it, on the candidate (L1, L2).</summary>
+internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvider clock)
+{
+    /// <summary>A delay is remembered for this many times its length, and counts for less as that time passes.</summary>
+    public const int Memory = 8;
+
+    private TimeSpan _forgetsAt;
+
+    /// <summary>The delay from which a node is stalled.</summary>
+    public TimeSpan Limit { get; } = TimeSpan.FromSeconds(Math.Max(1, context.Settings.LeaderTimeout.TotalSeconds));
+
+    /// <summary>Whether the node may lead at all, as the last resort.</summary>
+    public bool MayLead => !context.Health.IsFailing && !context.Health.IsBehindSnapshot && context.Settings.LeaderPriority > 0
+        && context.Membership.Latest.Counts(context.Self, context.Disk);
+
+    /// <summary>Whether it cannot propose the next slots, because a leader stays within a window of its replica.</summary>
+    public bool IsBehind => context.Health.IsReceivingState || context.Health.PeerSlotOut > slots.Executed + context.Window;
+
+    /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
+    public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
+
+    /// <summary>How long the journal or the replica has not responded. Neither raises an error when it hangs.</summary>
+    public TimeSpan Delay => JournalDelay > ReplicaDelay ? JournalDelay : ReplicaDelay;
+
+    /// <summary>Why it cannot serve, for the log.</summary>
+    public string Problem => IsBehind ? "the local replica is far behind"
+        : JournalDelay >= ReplicaDelay ? $"the local journal has not answered for {JournalDelay.TotalSeconds:0.0} s"
+        : $"the local replica has been blocked for {ReplicaDelay.TotalSeconds:0.0} s";
+
+    private TimeSpan ReplicaDelay => clock.MonotonicClock - context.Health.BusySince ?? TimeSpan.Zero;
+
+    private TimeSpan JournalDelay => context.Health.AcceptorJournal?.Waits(clock.Now) ?? TimeSpan.Zero;
+
+    /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
+    public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);
+
+    /// <summary>Remembers the current delay, unless it is the journal's recovery. Call it at every heartbeat.</summary>
+    public void Sample()
+    {
+        var forgetsAt = clock.MonotonicClock + (Memory * Delay);
+        if (forgetsAt > _forgetsAt && context.Health.AcceptorJournal?.IsReading != true) _forgetsAt = forgetsAt;
+    }
+}
