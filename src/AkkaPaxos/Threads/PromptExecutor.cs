@@ -133,12 +133,14 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
             return;
         }
         worker.IsInLongTurn = true;
+        worker.Turns.BeginTurn();
         try
         {
             turn.Run();
         }
         finally
         {
+            worker.Turns.EndTurn();
             worker.IsInLongTurn = false;
         }
     }
@@ -174,6 +176,8 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
         public bool IsInRun { get; set; }
 
         public bool IsInLongTurn { get; set; }
+
+        public BlockedTurns.Counter Turns => field ??= new();
 
         public Queue<IRunnable> ShortTurns { get; } = new();
 

@@ -62,12 +62,14 @@ internal sealed partial class MemberCluster
         if (faulty.Count == 0 || HealthyMajority(faulty) is not { } healthy || !healthy.Contains(leader)) return;
         var fault = Pick(ref chance, "down", "cut off", "slow", "blocked", "full", "far behind", "far behind", "far behind");
         foreach (var node in faulty) Impair(node, fault);
-        // More than a window, so that a leader needs its replica, and enough for snapshots if those are frequent.
+        // More than a window, so that a leader needs its replica. After the snapshots no acceptor has these slots.
         var writes = (int)(_protocol.Window + 2);
-        var isServed = Write(healthy, writes + (2 * (int)Math.Min(_protocol.SnapshotSlots, 20)), Now + TimeToServe);
-        RunTo(Now + (3 * _protocol.ProgressInterval));
+        var isServed = Write(healthy, writes, Now + TimeToServe);
+        foreach (var node in healthy.Where(node => node.Current is not null))
+            Tell(node.Name, "snapshotter", new RequireSnapshot(StatusOf(First, node)?.SlotOut ?? 1));
+        RunTo(Now + (6 * _protocol.ProgressInterval));
 
-        var trouble = Pick(ref chance, "restart", "stall", "move");
+        var trouble = Pick(ref chance, "restart", "stall", "move", "move");
         if (trouble == "restart") Redeploy(leader);
         else if (trouble == "stall") Stall(HungDisk, First.Name, leader, 2 * MaxStall / 3);
         else if (faulty[0].Current is not null) Tell(faulty[0].Name, "leader", Lead.Planned(Observer.HighestAdopted));

@@ -1,0 +1,91 @@
+namespace AkkaPaxos.Threads;
+
+/// <summary>
+/// Raises the thread pool's minimum while replicas occupy its threads with slow commands or queries. The pool also serves the sockets and
+/// ticks of all groups, and by itself adds threads too slowly to prevent elections.
+/// </summary>
+/// <remarks>It watches from its own thread, because a starved pool runs no timers. That thread sleeps while no long turn runs.</remarks>
+internal static class BlockedTurns
+{
+    // More than one, because the new threads may pick up slow turns too.
+    private const int ThreadsPerBlockedTurn = 2;
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(30);
+
+    private static readonly List<Counter> Counters = [];
+    private static readonly AutoResetEvent Wake = new(false);
+    private static int _isAsleep = 1;
+    private static int _ownMinimum; // what this class last set
+    private static int _added;
+
+    static BlockedTurns() => new Thread(Watch) { IsBackground = true, Name = "AkkaPaxos blocked turns" }.UnsafeStart();
+
+    private static void Watch()
+    {
+        while (Wake.WaitOne())
+        {
+            do Thread.Sleep(Interval);
+            while (Sample());
+            Interlocked.Exchange(ref _isAsleep, 1);
+            if (Sample()) Rouse(); // a turn may have started before it could see the flag
+        }
+    }
+
+    private static void Rouse()
+    {
+        if (Volatile.Read(ref _isAsleep) == 1 && Interlocked.Exchange(ref _isAsleep, 0) == 1) Wake.Set();
+    }
+
+    // Returns whether any long turn is running.
+    private static bool Sample()
+    {
+        var (running, blocked) = (0, 0);
+        lock (Counters)
+        {
+            Counters.RemoveAll(counter => !counter.Thread.IsAlive);
+            foreach (var counter in Counters)
+                if (counter.Sample() is { } isSameTurn) (running, blocked) = (running + 1, blocked + (isSameTurn ? 1 : 0));
+        }
+        SetAdded(ThreadsPerBlockedTurn * blocked);
+        return running > 0;
+    }
+
+    private static void SetAdded(int added)
+    {
+        if (added == _added) return;
+        ThreadPool.GetMinThreads(out var minimum, out var completionThreads);
+        var hostsMinimum = minimum == _ownMinimum ? minimum - _added : minimum; // the application may have changed it meanwhile
+        // This fails if the application has fixed the minimum in its runtime configuration.
+        _ownMinimum = ThreadPool.SetMinThreads(hostsMinimum + added, completionThreads) ? hostsMinimum + added : 0;
+        _added = added;
+    }
+
+    /// <summary>Counts the long turns of the thread that creates it.</summary>
+    internal sealed class Counter
+    {
+        private int _edges; // odd during a turn
+        private int _sampled;
+
+        public Counter()
+        {
+            lock (Counters) Counters.Add(this);
+        }
+
+        public Thread Thread { get; } = Thread.CurrentThread;
+
+        public void BeginTurn()
+        {
+            Interlocked.Increment(ref _edges);
+            Rouse();
+        }
+
+        public void EndTurn() => Volatile.Write(ref _edges, _edges + 1);
+
+        /// <summary>Whether the thread is in the same turn as at the last sample; null if it is in none.</summary>
+        public bool? Sample()
+        {
+            var before = _sampled;
+            _sampled = Volatile.Read(ref _edges);
+            return _sampled % 2 == 0 ? null : _sampled == before;
+        }
+    }
+}
