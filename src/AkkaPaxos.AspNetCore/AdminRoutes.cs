@@ -152,7 +152,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
             await new SelectedGroup(Node, call).MoveLeader(request.TargetID, cancel);
             return new MoveLeaderResponse { Header = Node.Header() };
         },
-        "the leader may still change, but not to a node that is stalled or far behind",
+        $"node {request.TargetID} has not taken over, but still may; check that it is running and has caught up",
         call.CancellationToken);
 
     private Task Metrics(HttpContext context)

@@ -104,6 +104,6 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
             await new SelectedGroup(node, context).MoveLeader(request.TargetID, cancel);
             return new MoveLeaderResponse { Header = node.Header() };
         },
-        "the leader may still change, but not to a node that is stalled or far behind",
+        $"node {request.TargetID} has not taken over, but still may; check that it is running and has caught up",
         context.CancellationToken);
 }

@@ -48,8 +48,8 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         var (location, best) = replicas.MaxBy(replica =>
             (replica.Data.SnapshotSlot + logs.ValuesFrom(replica.Data.SnapshotSlot).Count(), ProgressOf(replica.Data)));
         if (_disks.Count == 1) return best;
-        _choices.Add($"group {group} is taken from {location} (surviving replicas: {replicas.Count}); writes that had reached none of "
-            + "them are lost");
+        var nodes = replicas.DistinctBy(replica => replica.Data.Owner).Count(); // copies of one disk are one replica
+        _choices.Add($"group {group} is taken from {location} (surviving replicas: {nodes}); writes that had reached none are lost");
         best.Acceptor.Merge(logs);
         return best with { ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed) };
     }
