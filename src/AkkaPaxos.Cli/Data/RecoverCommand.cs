@@ -16,7 +16,7 @@ internal static class RecoverCommand
             Required = true
         };
         var command = new Command("recover", """
-            Starts a new cluster from the surviving disks when a majority is lost.
+            Starts a new cluster from old disks when a majority is lost.
 
             Use it only if the majority is permanently lost, and stop all old nodes
             first. Run it with the settings of the node that owned a disk: it fills
