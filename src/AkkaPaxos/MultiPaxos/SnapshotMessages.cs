@@ -185,13 +185,13 @@ internal sealed record SaveSnapshotNow(long SlotOut) : INodeMessage;
 /// <see cref="JournalChecked"/>, unless the journal is not writable or an earlier check is pending.
 /// </summary>
 /// <param name="FromSlot">The first slot.</param>
-/// <param name="BelowSlot">The slot after the last one. <see cref="Decided"/> has reported all of them.</param>
+/// <param name="BelowSlot">The slot after the last one. <see cref="Decided"/> reported all of them at least a tick ago.</param>
 /// <param name="Decisions">Decisions to journal first, as far as they are missing.</param>
 internal sealed record CheckJournal(long FromSlot, long BelowSlot, IReadOnlyList<Decision> Decisions) : INodeMessage;
 
 /// <summary>The reply to <see cref="CheckJournal"/>.</summary>
 /// <param name="BelowSlot">The journal has the chosen values below this slot.</param>
-/// <param name="HasGap">Whether it needs the decision of that slot. Otherwise the slot is not executed, or about to be recorded.</param>
+/// <param name="HasGap">Whether it needs the decision of that slot.</param>
 internal sealed record JournalChecked(long BelowSlot, bool HasGap) : INodeMessage, Akka.Event.IDeadLetterSuppression;
 
 /// <summary>Replica to the local snapshotter: the state files that held the last checkpoint were moved aside.</summary>

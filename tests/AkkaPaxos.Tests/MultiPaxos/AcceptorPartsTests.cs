@@ -163,4 +163,20 @@ public class AcceptorPartsTests
         Assert.Equal(new Heartbeat(Leader), hints.Observe(Write(Leader, 2, 40 << 10)));
         Assert.Null(hints.Observe(Write(Leader, 3, 40 << 10)));
     }
+
+    [Fact]
+    public void Another_disk_fills_a_gap_and_its_chosen_or_later_values_replace_older_ones()
+    {
+        var other = new DurableAcceptorState(new NodeId(2));
+        PValue[] own = [Write(Own, 1), Write(Own, 3), Write(Own, 4), Write(Rival, 5)];
+        PValue[] theirs = [Write(Leader, 2), Write(Leader, 4, bytes: 2), Write(Leader, 5, bytes: 2), Write(Leader, 7)];
+        var chosen = Write(Leader, 3, bytes: 2);
+        foreach (var pvalue in own) _durable.Apply(new AcceptorAccepted(pvalue), pvalue.Slot);
+        foreach (var pvalue in theirs) other.Apply(new AcceptorAccepted(pvalue), pvalue.Slot);
+        other.Apply(other.RecordOf([new Decision(3, Leader, chosen.Value)]), 8);
+        Assert.Equal([own[0]], _durable.ValuesFrom(1));
+
+        _durable.Merge(other);
+        Assert.Equal([own[0], theirs[0], chosen, theirs[1], own[3]], _durable.ValuesFrom(1));
+    }
 }

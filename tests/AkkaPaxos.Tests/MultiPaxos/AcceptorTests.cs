@@ -123,7 +123,7 @@ public class AcceptorTests() : RoleTestBase(GatedJournal.Hocon)
         Accept(acceptor, P(B(1), 3, "not chosen"));
         Accept(acceptor, log[0]);
         acceptor.Tell(new Decided([new DecidedRun(1, 4, B(2))]));
-        Assert.Equal(new JournalChecked(1, HasGap: false), Check(acceptor, 4)); // the report waits for the next pvalue
+        Assert.Equal(new JournalChecked(1, HasGap: true), Check(acceptor, 4)); // the next pvalue may never come
         Accept(acceptor, log[3]);
         Assert.Equal(new JournalChecked(2, HasGap: true), Check(acceptor, 4));
         Assert.Equal(new JournalChecked(5, HasGap: false), Check(acceptor, 5, log));

@@ -34,7 +34,7 @@ internal sealed partial class MemberCluster
         var isWhole = _groups.TrueForAll(group => group.Observer.CanDecide);
         switch (HasStandardRoles && isWhole ? chance.Next(8) : 0)
         {
-            case < 2: CheckStalledLeader(leader, stall); break;
+            case < 2: CheckStalledLeader(stall); break;
             case < 5: CheckFaultyMinority(leader, ref chance); break;
             case 5: CheckSharedCause(stall); break;
             default: CheckMasterWork(hasCallers: chance.Next(2) == 0); break;
@@ -43,16 +43,20 @@ internal sealed partial class MemberCluster
 
     // ---- L1: the healthy majority serves, whatever the others do ----
 
-    private void CheckStalledLeader(SimulatedNode stalled, string kind)
+    // Once the earlier stalls are forgotten, a tighter limit applies.
+    private void CheckStalledLeader(string kind)
     {
+        RunTo(Now + (Fitness.Memory * MaxStall));
+        if (!IsSound || Leader() is not { } name) return;
+        var (stalled, limit) = (Node(name), (6 * _protocol.LeaderTimeout) + (3 * MaxStall));
         if (HealthyMajority([stalled]) is not { } healthy) return;
         Stall(kind, First.Name, stalled, Forever);
         Faults.Count(kind);
-        var deadline = Now + TimeToServe;
+        var deadline = Now + limit;
         bool HasMoved() => Leader() is { } leader && leader != stalled.Name;
         while (!HasMoved() && Write(healthy, 1, deadline)) RunTo(Now + ResendAfter);
         Check("L1", Write(healthy, 1, deadline) && HasMoved(),
-            $"{TimeToServe.TotalSeconds} s after a {kind} at leader {stalled.Name}, no other node leads and serves");
+            $"{limit.TotalSeconds} s after a {kind} at leader {stalled.Name}, no other node leads and serves");
     }
 
     private void CheckFaultyMinority(SimulatedNode leader, ref SeededChance chance)

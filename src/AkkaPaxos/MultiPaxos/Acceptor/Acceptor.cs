@@ -211,14 +211,13 @@ public class Acceptor : JournaledRole
         if (_isChecking || _isStopping || !Journal.MayWrite) return;
         _isChecking = true;
         if (_durable.RecordOf(check.Decisions) is { } record) Write(record, e => _durable.Apply(e, LastSequenceNr));
-        var recordedBelow = Math.Min(check.BelowSlot, _durable.Executions.FirstWaiting ?? long.MaxValue);
         DeferAsync(check, _ =>
         {
             _isChecking = false;
             ReportMemory();
             var from = Math.Max(check.FromSlot, _durable.TruncatedBelow);
             var below = from + _durable.ChosenFrom(from).LongCount();
-            replica.Tell(new JournalChecked(below, HasGap: below < recordedBelow), Self);
+            replica.Tell(new JournalChecked(below, HasGap: below < check.BelowSlot), Self);
         });
     }
 

@@ -19,9 +19,6 @@ internal sealed class ExecutionRecords
     public ImmutableSortedDictionary<long, ExecutionDigest> Digests =>
         _sortedDigests ??= _written.ToImmutableSortedDictionary(entry => entry.Key, entry => entry.Value.Digest);
 
-    /// <summary>The first slot that waits for the next write; null if there is none.</summary>
-    public long? FirstWaiting => _runs.FirstSlot;
-
     /// <summary>Keeps a report until the next write. A digest covers all earlier slots, so the latest one is enough.</summary>
     public void Add(Decided report)
     {

@@ -24,7 +24,7 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
 
     /// <summary>How long the journal or the replica has not responded. Neither raises an error when it hangs.</summary>
-    public TimeSpan Delay => JournalDelay > ReplicaDelay ? JournalDelay : ReplicaDelay;
+    public TimeSpan Delay => new(Math.Max(JournalDelay.Ticks, ReplicaDelay.Ticks));
 
     /// <summary>Why it cannot serve, for the log.</summary>
     public string Problem => IsBehind ? "the local replica is far behind"

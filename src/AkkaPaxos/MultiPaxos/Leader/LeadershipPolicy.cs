@@ -232,8 +232,7 @@ internal sealed class LeadershipPolicy(
     {
         foreach (var step in CheckReplica()) yield return step;
         if (IsActive && _hasProgressed) _election.Succeeds();
-        var hasCallers = _hasProgressed || slots.Highest >= slots.Executed;
-        _hasProgressed = false;
+        (var hasCallers, _hasProgressed) = (_hasProgressed || slots.Highest >= slots.Executed, false);
         _fitness.Sample();
 
         // A master must renew its lease, and a node that is about to take over counts heartbeats.
@@ -263,7 +262,7 @@ internal sealed class LeadershipPolicy(
 
     private IEnumerable<LeaderStep> CheckStall(bool hasCallers)
     {
-        _hasReportedStall &= !_fitness.HasServedWithin(_fitness.Limit / 2);
+        _hasReportedStall = _hasReportedStall && !_fitness.HasServedWithin(_fitness.Limit / 2);
         if (Transfer.OnActiveTick(_ballot, Ticks, hasCallers) is not { } request || Transfer.PickNext(Leaders) is not { } next) return [];
         if (!_hasReportedStall && !context.Health.IsHalted)
             log().Warning("leader of node {0}: {1}; transferring leadership to node {2} if it serves better", context.Self,

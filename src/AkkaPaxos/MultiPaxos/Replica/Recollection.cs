@@ -26,6 +26,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     private readonly DecidedRuns _untold = new();
     private long _executedBelow;
     private long _reportedBelow;
+    private long _dueBelow; // what had been reported a tick ago, and so should be in the journal
     private long _journaledBelow; // the snapshot and the journal have every lower slot
     private long _askedFrom;
     private long _silentTicks;
@@ -36,6 +37,9 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
 
     /// <summary>Whether more decisions may come from the acceptor, so that other nodes need not be asked yet.</summary>
     public bool IsUnderWay { get; private set; } = true;
+
+    /// <summary>Whether the journal may lack executed slots. Ticks must keep their pace until it has them, also in an idle group.</summary>
+    public bool IsJournalBehind => FirstUnjournaled < _dueBelow && context.Health.AcceptorKeepsDigests;
 
     private IActorRef Acceptor => context.Peers.Acceptor(context.Self);
 
@@ -71,13 +75,13 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     /// <summary>A resend interval has passed.</summary>
     public void Tick(long slotOut)
     {
-        var reportedBefore = _reportedBelow;
+        _dueBelow = _reportedBelow;
         if (!Report() && _isUnwritten)
         {
             Acceptor.Tell(new RecordExecuted(), ActorRefs.NoSender);
             _isUnwritten = false;
         }
-        if (FirstUnjournaled < reportedBefore && context.Health.AcceptorKeepsDigests && !Acceptor.IsNobody()) CheckJournal([]);
+        if (IsJournalBehind && !Acceptor.IsNobody()) CheckJournal([]);
         if (!IsUnderWay && !log.AwaitsDigests) return;
         IsUnderWay &= ++_silentTicks * context.Settings.ResendInterval < Patience;
         if (_silentTicks > 1 || !IsUnderWay) Ask(slotOut); // the acceptor may have been started again
@@ -95,10 +99,10 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
 
     private long FirstUnjournaled => Math.Max(_journaledBelow, log.SnapshotSlot);
 
-    private List<Decision> MissingPage => [.. (log.From(FirstUnjournaled)?.Entries ?? []).TakeWhile(d => d.Slot < _reportedBelow)];
+    private List<Decision> MissingPage => [.. (log.From(FirstUnjournaled)?.Entries ?? []).TakeWhile(d => d.Slot < _dueBelow)];
 
     private void CheckJournal(IReadOnlyList<Decision> missing) =>
-        Acceptor.Tell(new CheckJournal(FirstUnjournaled, _reportedBelow, missing), replica);
+        Acceptor.Tell(new CheckJournal(FirstUnjournaled, _dueBelow, missing), replica);
 
     /// <summary>Has the acceptor journal everything that was executed, and then answer <paramref name="waiting"/>.</summary>
     public void Flush(IActorRef waiting)

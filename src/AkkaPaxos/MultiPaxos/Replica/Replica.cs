@@ -305,7 +305,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void ScheduleTick()
     {
         var interval = _context.Settings.ResendInterval;
-        if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self))
+        if (_recovery.IsJournalBehind) Timers.TickAfter(interval);
+        else if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self))
             Timers.TickAfter(new TimeSpan(Math.Clamp(_recovery.ScrubInterval.Ticks, TickSource.IdleSlowdown * interval.Ticks,
                 _context.Ticks.IdleInterval(interval).Ticks)));
         else _context.Ticks.ScheduleNext(Timers, Self, interval);

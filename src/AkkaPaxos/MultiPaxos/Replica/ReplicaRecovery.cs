@@ -138,6 +138,9 @@ internal sealed class ReplicaRecovery(
     /// <summary>Records an executed slot and the ballot of its decision, for the replay after the next restart.</summary>
     public void RecordExecuted(long slot, Ballot ballot) => _replay.Executed(slot, ballot);
 
+    /// <inheritdoc cref="Recollection.IsJournalBehind"/>
+    public bool IsJournalBehind => _replay.IsJournalBehind;
+
     /// <inheritdoc cref="Recollection.OfferDigest"/>
     public void OfferDigest() => _replay.OfferDigest();
 

@@ -40,6 +40,7 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
 
     public SourceGroup Read(string group)
     {
+        if (_disks is [var only]) return only.Read(group);
         var replicas = _disks.Where(disk => disk.Groups.Contains(group)).Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
         if (replicas.DistinctBy(replica => Placement.PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
             throw BackupException.Usage($"{one.Location} and {other.Location} have group {group} from different clusters; leave one out");
@@ -47,7 +48,6 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         foreach (var replica in replicas) logs.Merge(replica.Data.Acceptor);
         var (location, best) = replicas.MaxBy(replica =>
             (replica.Data.SnapshotSlot + logs.ValuesFrom(replica.Data.SnapshotSlot).Count(), ProgressOf(replica.Data)));
-        if (_disks.Count == 1) return best;
         var nodes = replicas.DistinctBy(replica => replica.Data.Owner).Count(); // copies of one disk are one replica
         _choices.Add($"group {group} is taken from {location} (surviving replicas: {nodes}); writes that had reached none are lost");
         best.Acceptor.Merge(logs);
