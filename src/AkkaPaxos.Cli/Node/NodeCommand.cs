@@ -115,7 +115,7 @@ internal static class NodeCommand
         storage.Lock();
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
-        if (node.Links.IsDirect) ShrinkRemotingBuffers();
+        if (node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
         for (var isRestart = false; ; isRestart = true)
         {
             if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
@@ -162,14 +162,10 @@ internal static class NodeCommand
     /// from the environment, before the first connection. It must not be used with a database client, which may block such a thread while
     /// it waits for data that only that thread would see.
     /// </summary>
-    private static void CompleteSocketReadsInline() => SetIfUnset("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
-
-    // With direct links, Akka.Remote carries little. DotNetty would reserve 16 MiB for each of its threads; this makes that 512 KiB.
-    private static void ShrinkRemotingBuffers() => SetIfUnset("io.netty.allocator.maxOrder", "6");
-
-    private static void SetIfUnset(string variable, string value)
+    private static void CompleteSocketReadsInline()
     {
-        if (Environment.GetEnvironmentVariable(variable) is null) Environment.SetEnvironmentVariable(variable, value);
+        const string Variable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+        if (Environment.GetEnvironmentVariable(Variable) is null) Environment.SetEnvironmentVariable(Variable, "1");
     }
 
     private enum Next

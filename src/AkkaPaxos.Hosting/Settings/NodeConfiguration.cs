@@ -103,6 +103,7 @@ internal static class NodeConfiguration
                 akka.actor.provider = {{(node.JoinCluster || node.HasPlacement ? "cluster" : "remote")}}
                 akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(host)}}, port = {{port}} }
                 """);
+            if (ownsActorSystem && node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
             if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);
