@@ -35,7 +35,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     protected override void PreStart()
     {
         foreach (var group in FixedGroups) SupervisorOf(group);
-        if (_groups.Count > 1) Timers.TickAfter(PollInterval);
+        Timers.TickAfter(PollInterval);
     }
 
     private IEnumerable<GroupRuntime> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
@@ -68,10 +68,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
         {
             case Tick:
                 Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(PollInterval));
-                foreach (var (member, groups) in _presence.EndRound())
-                    _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as "
-                        + "this node", member, string.Join(", ", groups));
-                foreach (var group in FixedGroups) Poll(group);
+                if (FixedGroups.Skip(1).Any()) CheckPresence();
                 WakeAfterClockJump();
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
@@ -106,6 +103,14 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
             Action<DiskId> deleteFiles = disk => node.DeleteState(release.Group, disk);
             Context.ActorOf(Props.Create(typeof(GroupEraser), release.Group, settings.NodeId, settings.Roles, deleteFiles, agent));
         }
+    }
+
+    private void CheckPresence()
+    {
+        foreach (var (member, groups) in _presence.EndRound())
+            _log.Warning("node {0} is running, but does not participate in group {1}: give it the same akkapaxos.groups as this node",
+                member, string.Join(", ", groups));
+        foreach (var group in FixedGroups) Poll(group);
     }
 
     // The answer of a quiescent group does not change.

@@ -19,6 +19,9 @@ internal static class BlockedTurns
 
     static BlockedTurns() => new Thread(Watch) { IsBackground = true, Name = "AkkaPaxos blocked turns" }.UnsafeStart();
 
+    /// <summary>The number of threads that are currently requested on top of the application's minimum.</summary>
+    public static int Added => Volatile.Read(ref _added);
+
     private static void Watch()
     {
         while (Wake.WaitOne())

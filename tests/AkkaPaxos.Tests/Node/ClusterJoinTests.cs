@@ -82,6 +82,21 @@ public sealed class ClusterJoinTests : IAsyncLifetime
         Assert.False(nodes[2].Failed.IsCompleted);
     }
 
+    [Fact]
+    public async Task A_node_that_the_others_cannot_do_without_stays_in_its_cluster()
+    {
+        var (one, two) = (System(1, 1, 2), System(2, 1, 2));
+        var node = Paxos.Get(one);
+        await Paxos.Get(two).Submit("a"u8.ToArray()).WaitAsync(InTime);
+
+        var supervisor = await one.ActorSelection($"/user/{NodeSupervisor.Name}").ResolveOne(InTime);
+        supervisor.Tell(new StartAgain("a separate Akka cluster"));
+        await supervisor.Ask<ActorIdentity>(new Identify(null), InTime);
+        foreach (var leader in (int[])[2, 1]) await node.MoveLeader(new NodeId(leader)).WaitAsync(InTime);
+        await node.Submit("b"u8.ToArray()).WaitAsync(InTime);
+        Assert.False(node.Failed.IsCompleted);
+    }
+
     // The views of nodes 1, 2 and so on; each digit is a node in that view. Node 1 decides.
     [Theory]
     [InlineData("1 23 23", "23")]

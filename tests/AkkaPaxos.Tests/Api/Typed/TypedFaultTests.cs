@@ -112,6 +112,32 @@ public sealed class TypedFaultTests : ReleaseTestBase
         Assert.Equal([1], fired);
     }
 
+    [Fact, Trait("Circle", "outer")]
+    public async Task Quiescent_group_wakes_after_a_clock_jump_and_resets_its_time_only_if_most_clocks_were_corrected()
+    {
+        int[] nodes = [1, 2, 3];
+        foreach (var node in nodes)
+            await Start(node, () => new Open { OnRun = _ => { } },
+                $"akka.scheduler.implementation = \"{typeof(ShiftedScheduler).AssemblyQualifiedName}\"");
+        void Shift(int days, params int[] which) => Array.ForEach(which,
+            node => ((ShiftedScheduler)SystemOf(node).Scheduler).Clock = () => DateTimeOffset.UtcNow.AddDays(days));
+        Task Quiesce() => Eventually.Holds(() => nodes.All(node => this[node].Runtime.Ticks.IsQuiescent));
+        await Run(1);
+        await Quiesce();
+
+        var woken = Task.WhenAll(nodes.Select(node => this[node].Runtime.Ticks.Woken));
+        Shift(365, nodes);
+        await woken.WaitAsync(TimeSpan.FromSeconds(60));
+        await Quiesce();
+        await Run(1);
+        Shift(0, 1);
+        Assert.Equal(TimeSpan.Zero, await this[1].ResetLogTimeAsync(Soon));
+
+        await Quiesce();
+        Shift(0, 2, 3);
+        Assert.InRange((await this[1].ResetLogTimeAsync(Soon)).TotalDays, 364, 366);
+    }
+
     [Fact]
     public void Duplicate_of_a_time_reset_does_nothing()
     {
