@@ -35,7 +35,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     protected override void PreStart()
     {
         foreach (var group in FixedGroups) SupervisorOf(group);
-        Timers.TickAfter(PollInterval);
+        if (_groups.Count > 1 || FixedGroups.Any(group => group.Settings.Protocol.MayIdle)) Timers.TickAfter(PollInterval);
     }
 
     private IEnumerable<GroupRuntime> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);

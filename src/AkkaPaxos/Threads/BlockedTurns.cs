@@ -16,11 +16,9 @@ internal static class BlockedTurns
     private static int _isAsleep = 1;
     private static int _ownMinimum; // what this class last set
     private static int _added;
+    private static PoolSample _previous;
 
     static BlockedTurns() => new Thread(Watch) { IsBackground = true, Name = "AkkaPaxos blocked turns" }.UnsafeStart();
-
-    /// <summary>The number of threads that are currently requested on top of the application's minimum.</summary>
-    public static int Added => Volatile.Read(ref _added);
 
     private static void Watch()
     {
@@ -48,8 +46,21 @@ internal static class BlockedTurns
             foreach (var counter in Counters)
                 if (counter.Sample() is { } isSameTurn) (running, blocked) = (running + 1, blocked + (isSameTurn ? 1 : 0));
         }
-        SetAdded(ThreadsPerBlockedTurn * blocked);
+        var pool = new PoolSample(ThreadPool.CompletedWorkItemCount, ThreadPool.PendingWorkItemCount, GC.GetTotalPauseDuration());
+        SetAdded(ThreadsToAdd(_added, blocked, _previous, pool));
+        _previous = pool;
         return running > 0;
+    }
+
+    /// <summary>The number of threads to request on top of the application's minimum. It rises only if the pool is stalled.</summary>
+    /// <remarks>
+    /// Ordinary turns look blocked too if the processors are overloaded, or after a collection. More threads would make them slower still,
+    /// and each thread's buffers take memory (B1).
+    /// </remarks>
+    internal static int ThreadsToAdd(int added, int blocked, PoolSample before, PoolSample now)
+    {
+        var isStalled = now.Completed == before.Completed && now.Pending > 0 && now.GcPause - before.GcPause < Interval / 2;
+        return Math.Min(ThreadsPerBlockedTurn * blocked, isStalled ? int.MaxValue : added);
     }
 
     private static void SetAdded(int added)
@@ -61,6 +72,9 @@ internal static class BlockedTurns
         _ownMinimum = ThreadPool.SetMinThreads(hostsMinimum + added, completionThreads) ? hostsMinimum + added : 0;
         _added = added;
     }
+
+    /// <summary>The pool's work items, and the total time for which collections have paused the process.</summary>
+    internal readonly record struct PoolSample(long Completed, long Pending, TimeSpan GcPause);
 
     /// <summary>Counts the long turns of the thread that creates it.</summary>
     internal sealed class Counter

@@ -4,27 +4,25 @@ namespace AkkaPaxos.Tests;
 
 public sealed class BlockedTurnsTests
 {
-    // Far more than the tests that run meanwhile can block.
-    private const int Turns = 50;
+    [Theory]
+    [InlineData(5, 0, 9, 0, 10)] // slow turns occupy every thread
+    [InlineData(5, 1, 9, 0, 4)] // the pool is only busy
+    [InlineData(5, 0, 0, 0, 4)] // nothing waits for a thread
+    [InlineData(5, 0, 9, 200, 4)] // a collection has paused all threads
+    [InlineData(1, 1, 9, 0, 2)]
+    [InlineData(0, 0, 9, 0, 0)]
+    public void Threads_are_added_only_to_a_stalled_pool_and_only_while_turns_are_blocked(
+        int blocked, int completed, int pending, int gcPauseMs, int expected) => Assert.Equal(expected,
+        BlockedTurns.ThreadsToAdd(added: 4, blocked, default, new(completed, pending, TimeSpan.FromMilliseconds(gcPauseMs))));
 
     [Fact]
-    public async Task Threads_are_added_only_while_turns_are_blocked()
+    public void A_turn_is_blocked_from_its_second_sample_until_it_ends()
     {
-        using var release = new SemaphoreSlim(0);
-        var thread = new Thread(() =>
-        {
-            var counters = Enumerable.Range(0, Turns).Select(_ => new BlockedTurns.Counter()).ToList();
-            counters.ForEach(counter => counter.BeginTurn());
-            release.Wait();
-            counters.ForEach(counter => counter.EndTurn());
-            release.Wait(); // the counters of a thread that has ended are ignored anyway
-        }) { IsBackground = true };
-        thread.Start();
-
-        await Eventually.Holds(() => BlockedTurns.Added >= 2 * Turns);
-        release.Release();
-        await Eventually.Holds(() => BlockedTurns.Added < Turns);
-        release.Release();
-        thread.Join();
+        BlockedTurns.Counter counter = new();
+        counter.BeginTurn();
+        counter.Sample();
+        Assert.True(counter.Sample());
+        counter.EndTurn();
+        Assert.Null(counter.Sample());
     }
 }

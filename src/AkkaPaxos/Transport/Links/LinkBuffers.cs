@@ -11,7 +11,10 @@ internal static class LinkBuffers
 {
     private const int MaxSharedBytes = 64 << 10;
 
-    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(maxArrayLength: 4 << 20, maxArraysPerBucket: 4);
+    // It holds up to eight times its largest array, which makes at most 1/32 of the heap.
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(
+        maxArrayLength: (int)Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 512, 2 * MaxSharedBytes, 4 << 20),
+        maxArraysPerBucket: 4);
 
     public static byte[] Rent(int bytes) => PoolFor(bytes).Rent(bytes);
 
