@@ -19,6 +19,8 @@ internal sealed class DiskFile : ILogFile
     // writes zeros ahead for its successors. For large appends, writing every block twice would cost more than it saves.
     private const int SmallAppend = 16 << 10;
     private const int ZeroedAhead = 256 << 10;
+    // With its alignment this fits a pooled array of 1 MiB, so that the pool does not keep a second copy of the largest frame (B1).
+    private const int MaxDirectWrite = (1 << 20) - Block;
 
     private readonly SafeFileHandle _handle;
     private readonly string _path;
@@ -87,11 +89,17 @@ internal sealed class DiskFile : ILogFile
 
     private void AppendBlocks(SafeFileHandle direct, ReadOnlySpan<byte> bytes, long at, long paddedEnd)
     {
-        using var buffer = new AlignedBuffer((int)(paddedEnd - at));
-        bytes.CopyTo(buffer.Blocks);
-        buffer.Blocks[bytes.Length..].Clear();
+        using var buffer = new AlignedBuffer((int)Math.Min(paddedEnd - at, MaxDirectWrite));
         ZerosFrom = Math.Max(ZerosFrom, paddedEnd);
-        RandomAccess.Write(direct, buffer.Blocks, at);
+        for (; at < paddedEnd; at += buffer.Blocks.Length)
+        {
+            var blocks = buffer.Blocks[..(int)Math.Min(paddedEnd - at, buffer.Blocks.Length)];
+            var taken = Math.Min(bytes.Length, blocks.Length);
+            bytes[..taken].CopyTo(blocks);
+            blocks[taken..].Clear();
+            RandomAccess.Write(direct, blocks, at);
+            bytes = bytes[taken..];
+        }
     }
 
     /// <inheritdoc/>

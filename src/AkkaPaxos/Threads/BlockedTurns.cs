@@ -9,6 +9,8 @@ internal static class BlockedTurns
 {
     // More than one, because the new threads may pick up slow turns too.
     private const int ThreadsPerBlockedTurn = 2;
+    // An overloaded process stalls briefly now and then, so beyond this many blocked turns a stall must last for several samples.
+    private const int FewTurns = 8, LongStall = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(30);
 
     private static readonly List<Counter> Counters = [];
@@ -16,7 +18,7 @@ internal static class BlockedTurns
     private static int _isAsleep = 1;
     private static int _ownMinimum; // what this class last set
     private static int _added;
-    private static PoolSample _previous;
+    private static PoolSample _pool;
 
     static BlockedTurns() => new Thread(Watch) { IsBackground = true, Name = "AkkaPaxos blocked turns" }.UnsafeStart();
 
@@ -46,9 +48,8 @@ internal static class BlockedTurns
             foreach (var counter in Counters)
                 if (counter.Sample() is { } isSameTurn) (running, blocked) = (running + 1, blocked + (isSameTurn ? 1 : 0));
         }
-        var pool = new PoolSample(ThreadPool.CompletedWorkItemCount, ThreadPool.PendingWorkItemCount, GC.GetTotalPauseDuration());
-        SetAdded(ThreadsToAdd(_added, blocked, _previous, pool));
-        _previous = pool;
+        _pool = _pool.Next(ThreadPool.CompletedWorkItemCount, ThreadPool.PendingWorkItemCount, GC.GetTotalPauseDuration());
+        SetAdded(ThreadsToAdd(_added, blocked, _pool));
         return running > 0;
     }
 
@@ -57,11 +58,8 @@ internal static class BlockedTurns
     /// Ordinary turns look blocked too if the processors are overloaded, or after a collection. More threads would make them slower still,
     /// and each thread's buffers take memory (B1).
     /// </remarks>
-    internal static int ThreadsToAdd(int added, int blocked, PoolSample before, PoolSample now)
-    {
-        var isStalled = now.Completed == before.Completed && now.Pending > 0 && now.GcPause - before.GcPause < Interval / 2;
-        return Math.Min(ThreadsPerBlockedTurn * blocked, isStalled ? int.MaxValue : added);
-    }
+    internal static int ThreadsToAdd(int added, int blocked, PoolSample pool) =>
+        Math.Min(ThreadsPerBlockedTurn * blocked, pool.Stalls >= (blocked > FewTurns ? LongStall : 1) ? int.MaxValue : added);
 
     private static void SetAdded(int added)
     {
@@ -73,8 +71,15 @@ internal static class BlockedTurns
         _added = added;
     }
 
-    /// <summary>The pool's work items, and the total time for which collections have paused the process.</summary>
-    internal readonly record struct PoolSample(long Completed, long Pending, TimeSpan GcPause);
+    /// <summary>The progress of the thread pool.</summary>
+    /// <param name="Completed">The work items that it has completed.</param>
+    /// <param name="GcPause">The total time for which collections have paused the process.</param>
+    /// <param name="Stalls">The number of samples in a row before which work was pending, but none was completed.</param>
+    internal readonly record struct PoolSample(long Completed, TimeSpan GcPause, int Stalls)
+    {
+        public PoolSample Next(long completed, long pending, TimeSpan gcPause) =>
+            new(completed, gcPause, completed == Completed && pending > 0 && gcPause - GcPause < Interval / 2 ? Stalls + 1 : 0);
+    }
 
     /// <summary>Counts the long turns of the thread that creates it.</summary>
     internal sealed class Counter
