@@ -43,6 +43,18 @@ public sealed class DiskFileTests : IDisposable
         Assert.Equal(expected, File.ReadAllBytes(folder.PathOf("segment")));
     }
 
+    [Theory, InlineData((1 << 20) - 4096), InlineData((1 << 20) - 4095), InlineData((3 << 20) + 17)]
+    public void A_large_append_is_written_whole_and_followed_by_zeros(int length)
+    {
+        var expected = new byte[4 << 20];
+        new Random(length).NextBytes(expected.AsSpan(4096, length));
+        using var folder = new DiskFolder(_directory.FullName, sync: true);
+
+        using (var file = folder.Create("segment", expected.Length)) file.Append(expected.AsSpan(4096, length), 4096);
+
+        Assert.Equal(expected, File.ReadAllBytes(folder.PathOf("segment")));
+    }
+
     [Fact]
     public void Bytes_after_a_gap_are_not_taken_for_zeros()
     {
