@@ -40,6 +40,8 @@ internal sealed partial class MemberCluster
         foreach (var (number, stored) in node.Disk.Journal(RoleContext.PersistenceId(group.Name, id, "acceptor")).Events)
             journal.Replay(stored.Object.Load(life.System), number);
         var from = group.Observer.SnapshotSlotOf(node.Name);
+        if (node.Disk.FilesOf(group.Name) is { IsDamaged: false, Latest: { } checkpoint })
+            from = Math.Max(from, StateMachine.Proto.State.Parser.ParseFrom(checkpoint.Replica.Span).SlotOut);
         return from + journal.ValuesFrom(from).TakeWhile(pvalue => pvalue.Value.Equals(group.Observer.ChosenIn(pvalue.Slot))).Count();
     }
 }

@@ -73,6 +73,9 @@ internal sealed class DecisionLog
     /// <summary>Every slot below this one is in a snapshot on disk.</summary>
     public long SnapshotSlot { get; private set; } = 1;
 
+    /// <summary>Every slot below this one is in a snapshot or in the state machine's files, which a crash can leave ahead of it.</summary>
+    public long StoredBelow => Math.Max(SnapshotSlot, _lowest);
+
     /// <summary>Bytes of the values that were executed since the state was last captured.</summary>
     public long Uncaptured { get; private set; }
 

@@ -97,7 +97,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
         if (journal.HasGap && MissingPage is [_, ..] page) CheckJournal(page);
     }
 
-    private long FirstUnjournaled => Math.Max(_journaledBelow, log.SnapshotSlot);
+    private long FirstUnjournaled => Math.Max(_journaledBelow, log.StoredBelow);
 
     private List<Decision> MissingPage => [.. (log.From(FirstUnjournaled)?.Entries ?? []).TakeWhile(d => d.Slot < _dueBelow)];
 
