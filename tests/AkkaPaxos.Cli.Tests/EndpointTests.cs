@@ -58,6 +58,7 @@ public sealed class EndpointTests : IAsyncLifetime
         await using var first = await Serve(minority);
         var endpoints = $"{first.Address["http://".Length..]},{Endpoint}";
         Assert.Equal(0, (await Run("get", "k", "--endpoints", endpoints)).Code);
+        Assert.StartsWith("akkapaxos: the request failed: ", (await Run("get", "k", "--endpoints", first.Address)).Error);
         var write = await Run("put", "k", "v", "--endpoints", endpoints);
         Assert.Equal(1, write.Code);
         Assert.Contains("the write may still be applied", Assert.Single(write.ErrorLines));

@@ -166,6 +166,9 @@ internal sealed class Endpoints : IDisposable
     {
         public RefusalCode Code { get; init; }
 
+        /// <summary>Whether <see cref="Failure"/> is an error that the gateway returned.</summary>
+        public bool IsGatewayError { get; init; }
+
         public override string ToString() => $"{Endpoint}: {Failure}";
     }
 
@@ -183,7 +186,11 @@ internal sealed class Endpoints : IDisposable
         for (var next = 0; ;)
         {
             if (next < All.Count) asked.Add(Post(All[next++], path, body, KvJson.Parse<T>, isRead: true, patience.Token, cancel));
-            else if (asked.Count == 0) throw new CliException($"no endpoint answers: {string.Join("; ", failed)}");
+            else if (asked.Count == 0)
+            {
+                var problem = failed.Exists(failure => failure.IsGatewayError) ? "the request failed" : "no endpoint answers";
+                throw new CliException($"{problem}: {string.Join("; ", failed)}");
+            }
             var pause = Task.Delay(next < All.Count ? Patience : Timeout.InfiniteTimeSpan, CancellationToken.None);
             if (await Task.WhenAny([pause, .. asked]) is not Task<Attempt<T>> over) continue;
             asked.Remove(over);
@@ -276,7 +283,10 @@ internal sealed class Endpoints : IDisposable
             return ErrorIn(text) is { } error
                 ? new Attempt<T>(endpoint, null, error,
                     GoOn: isRead && response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
-                { Code = Refusal.ParseCode(response.Headers.TryGetValues(Refusal.CodeHeader, out var names) ? names.First() : null) }
+                {
+                    Code = Refusal.ParseCode(response.Headers.TryGetValues(Refusal.CodeHeader, out var names) ? names.First() : null),
+                    IsGatewayError = true,
+                }
                 : new Attempt<T>(endpoint, null, Why(response), GoOn: !IsDenied(response), WasSent: !IsDenied(response));
         }
         catch (Exception e) when (e is FormatException or JsonException)
