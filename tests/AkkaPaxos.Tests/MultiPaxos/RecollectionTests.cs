@@ -45,6 +45,32 @@ public sealed class RecollectionTests : ReplicaTestBase
     }
 
     [Fact]
+    public void An_idle_replica_checks_the_journal_at_every_tick_until_it_has_the_executed_slots()
+    {
+        Settings = Settings with { MayIdle = true };
+        foreach (var id in Membership.Latest.Ids) Membership.Version.SetSupported(id, ProtocolVersion.Stamps);
+        var context = Node();
+        context.Health.AcceptorKeepsDigests = true;
+        var replica = StartWaiting(1, context);
+        HandOver(replica, null);
+        replica.Tell(new Recalled(1, []));
+        replica.Tell(Opens);
+        Lead(replica, 1);
+        Ticks(replica, (int)(2 * TickSource.IdleAfter / Settings.ResendInterval));
+        Assert.False(context.Ticks.Woken.IsCompleted);
+        Received<CheckJournal>(replica, Acceptor);
+
+        Ticks(replica, 3);
+        Assert.Equal(3, Received<CheckJournal>(replica, Acceptor).Count);
+
+        replica.Tell(new JournalChecked(2, HasGap: false));
+        Sync(replica);
+        Ticks(replica, 2 * TickSource.IdleSlowdown);
+        ExpectNone<CheckJournal>(replica, Acceptor);
+        Assert.False(context.Ticks.Woken.IsCompleted);
+    }
+
+    [Fact]
     public void Replayed_state_is_neither_read_nor_saved_before_it_is_verified()
     {
         var first = StartReplica();
