@@ -35,10 +35,12 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     protected override void PreStart()
     {
         foreach (var group in FixedGroups) SupervisorOf(group);
-        if (_groups.Count > 1 || FixedGroups.Any(group => group.Settings.Protocol.MayIdle)) Timers.TickAfter(PollInterval);
+        if (HasSeveralFixedGroups || FixedGroups.Any(group => group.Settings.Protocol.MayIdle)) Timers.TickAfter(PollInterval);
     }
 
     private IEnumerable<GroupRuntime> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
+
+    private bool HasSeveralFixedGroups => FixedGroups.Skip(1).Any();
 
     // A placed group keeps its supervisor when it moves away, because its paths cannot be reused: see RoleRouter.
     private IActorRef SupervisorOf(GroupRuntime group) => _groups.GetValueOrDefault(group.Settings.Group)
@@ -68,7 +70,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
         {
             case Tick:
                 Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(PollInterval));
-                if (FixedGroups.Skip(1).Any()) CheckPresence();
+                if (HasSeveralFixedGroups) CheckPresence();
                 WakeAfterClockJump();
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
