@@ -44,9 +44,9 @@ public class LeadershipPolicyTests
         return asked;
     }
 
-    private LeadershipPolicy Watching(RoleContext context)
+    private LeadershipPolicy Watching(RoleContext context, bool isVariant = false)
     {
-        var slots = new LeaderSlots(context.Window, Settings.WindowBytes);
+        var slots = new LeaderSlots(context.Window, Settings.WindowBytes) { MayBeIncomplete = isVariant };
         var policy = new LeadershipPolicy(context, slots, () => NoLogger.Instance, () => false, _clock);
         policy.Start();
         return policy;
@@ -138,6 +138,15 @@ public class LeadershipPolicyTests
         Assert.Equal([2, 3, 2], Asked(policy, 5 * Settings.LeaderTimeout));
         journal.Answered(_clock.Now);
         Assert.Empty(Asked(policy, 2 * Second));
+    }
+
+    [Fact]
+    public void Stalled_leader_of_a_variant_asks_although_it_sees_no_callers()
+    {
+        var policy = Adopt(Watching(_context, isVariant: true));
+        Assert.Empty(Asked(policy, 2 * Second, hasCallers: false));
+        _context.Health.BusySince = _clock.MonotonicClock;
+        Assert.NotEmpty(Asked(policy, 2 * Second, hasCallers: false));
     }
 
     [Theory, InlineData(0.3, 1), InlineData(10, 10)]

@@ -41,7 +41,10 @@ public class Leader : JournaledRole, IWithTimers
         _context = context;
         // A derived leader may choose its children's classes, and expects a call of NewCommander for each slot.
         if (context.ReusesChildren && GetType() == typeof(Leader)) (_idleCommanders, _idleConfirmers) = (new(), new());
-        _slots = new LeaderSlots(context.Window, context.Settings.WindowBytes);
+        _slots = new LeaderSlots(context.Window, context.Settings.WindowBytes)
+        {
+            MayBeIncomplete = GetType().IsDefined(typeof(ProtocolVariantAttribute), inherit: true),
+        };
         _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Ticks.TryJoinIdle(Self), _clock);
         _probes = new QuorumProbe(context, _clock, () => HearsFirst ? _slots.Answerable : _slots.Highest, SpawnConfirmer,
             confirmer => _idleConfirmers?.Add(confirmer));

@@ -30,6 +30,12 @@ internal sealed class LeaderSlots(long window, long windowBytes)
     /// <summary>The highest slot in which anything can have been decided, as far as the active leader knows.</summary>
     public long Highest { get; private set; }
 
+    /// <summary>Whether the leader belongs to a protocol variant, which may propose slots without recording them here.</summary>
+    public bool MayBeIncomplete { get; init; }
+
+    /// <summary>Whether a slot may be in use that the local replica has not executed.</summary>
+    public bool MayHavePending => MayBeIncomplete || Highest >= Executed;
+
     /// <summary>
     /// The highest slot from which a client can have received a response, as far as the active leader knows. Every slot up to it was found
     /// by the scout or has been chosen since.

@@ -232,7 +232,7 @@ internal sealed class LeadershipPolicy(
     {
         foreach (var step in CheckReplica()) yield return step;
         if (IsActive && _hasProgressed) _election.Succeeds();
-        (var hasCallers, _hasProgressed) = (_hasProgressed || slots.Highest >= slots.Executed, false);
+        (var hasCallers, _hasProgressed) = (_hasProgressed || slots.MayHavePending, false);
         _fitness.Sample();
 
         // A master must renew its lease, and a node that is about to take over counts heartbeats.
