@@ -58,6 +58,28 @@ internal sealed class Postgres : IDisposable
         }
     }
 
+    /// <summary>The CPU time of the server's processes, including those that have ended. It needs Linux.</summary>
+    public TimeSpan ReadCpuTime()
+    {
+        var server = File.ReadLines(Path.Combine(_data, "postmaster.pid")).First();
+        // In proc_pid_stat(5), these are the parent's id and four times in hundredths of a second, counted after the program's name.
+        return TimeSpan.FromMilliseconds(10 * Directory.EnumerateDirectories("/proc").Sum(process =>
+            TryReadStat(process) is { } stat && (stat[1] == server || Path.GetFileName(process) == server)
+                ? stat[11..15].Sum(long.Parse) : 0));
+
+        static string[]? TryReadStat(string process)
+        {
+            try
+            {
+                return char.IsDigit(Path.GetFileName(process)[0]) ? File.ReadAllText($"{process}/stat").Split(") ")[^1].Split(' ') : null;
+            }
+            catch (IOException)
+            {
+                return null; // it has just ended
+            }
+        }
+    }
+
     public void Dispose()
     {
         if (File.Exists(Path.Combine(_data, "postmaster.pid"))) Run(Path.Combine(_programs, "pg_ctl"), User, "-m", "immediate", "stop");

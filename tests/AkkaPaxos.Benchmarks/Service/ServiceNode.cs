@@ -81,18 +81,9 @@ internal sealed class ServiceNode : IDisposable
             throw new InvalidOperationException($"node {Number} exited with code {_process.ExitCode}: see {LogFile}");
     }
 
-    public async Task<bool> IsReadyAsync(CancellationToken cancel)
-    {
-        try
-        {
-            using var response = await _http.GetAsync("/paxos/readyz", cancel);
-            return response.IsSuccessStatusCode;
-        }
-        catch (HttpRequestException)
-        {
-            return false; // it does not listen yet
-        }
-    }
+    public Task<bool> IsReadyAsync(CancellationToken cancel) => SucceedsAsync(_http.GetAsync("/paxos/readyz", cancel));
+
+    public Task<bool> TryPostAsync(string path, CancellationToken cancel) => SucceedsAsync(_http.PostAsync(path, null, cancel));
 
     public async Task<LoadResult> LoadAsync(LoadPlan plan, CancellationToken cancel) =>
         await ReadAsync<LoadResult>(await SendAsync(HttpMethod.Post, "/load", JsonContent.Create(plan), cancel), cancel);
@@ -124,6 +115,19 @@ internal sealed class ServiceNode : IDisposable
         }
         throw new InvalidOperationException($"{path} failed at node {Number}: {reason}; {LogFile} ends with:\n"
             + string.Join('\n', File.ReadLines(LogFile).TakeLast(10)));
+    }
+
+    private static async Task<bool> SucceedsAsync(Task<HttpResponseMessage> request)
+    {
+        try
+        {
+            using var response = await request;
+            return response.IsSuccessStatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return false; // it does not listen
+        }
     }
 
     private static async Task<T> ReadAsync<T>(HttpResponseMessage response, CancellationToken cancel)

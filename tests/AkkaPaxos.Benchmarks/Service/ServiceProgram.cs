@@ -1,3 +1,6 @@
+using System.Xml.Linq;
+using Npgsql;
+
 namespace AkkaPaxos.Benchmarks.Service;
 
 /// <summary>Builds the service in <c>App</c> as a user would: from the packages, with the project file of the service template.</summary>
@@ -7,20 +10,24 @@ internal static class ServiceProgram
 
     /// <summary>Returns the service's assembly.</summary>
     /// <param name="repository">The root of the checkout.</param>
+    /// <param name="isPlain">Whether to leave out the template's runtime settings, as <c>dotnet new web</c> does.</param>
     /// <exception cref="InvalidOperationException">The build failed.</exception>
-    public static async Task<string> BuildAsync(string repository, CancellationToken cancel)
+    public static async Task<string> BuildAsync(string repository, CancellationToken cancel, bool isPlain = false)
     {
         Console.Error.WriteLine("building the packages, and a service from them");
         var feed = await Build.Run(repository, Path.Combine(repository, "scripts/pack"), [], "packing failed", cancel);
         var version = Path.GetFileNameWithoutExtension(Directory.GetFiles(feed, $"{Package}.*.nupkg").Single())[(Package.Length + 1)..];
         var root = Path.Combine(repository, ".build/service");
-        var project = Comparison.EmptyFolder(Path.Combine(root, "project"));
+        var project = Comparison.EmptyFolder(Path.Combine(root, isPlain ? "plain" : "project"));
         // An uncommitted change keeps the version number, so NuGet must not find our packages in a cache.
         var cache = Directory.CreateDirectory(Path.Combine(root, "packages")).FullName;
         foreach (var stale in Directory.GetDirectories(cache, "akkapaxos*")) Directory.Delete(stale, recursive: true);
 
-        var template = File.ReadAllText(Path.Combine(repository, "src/AkkaPaxos.Templates/templates/service/NewService.csproj"));
-        Write("Service.csproj", template.Replace("AKKAPAXOS_VERSION", version, StringComparison.Ordinal));
+        var template = XElement.Load(Path.Combine(repository, "src/AkkaPaxos.Templates/templates/service/NewService.csproj"));
+        if (isPlain) template.Elements().Where(group => group.Attribute("Label")?.Value == "Runtime").Remove();
+        template.Add(new XElement("ItemGroup", new XElement("PackageReference", new XAttribute("Include", "Npgsql"),
+            new XAttribute("Version", typeof(NpgsqlDataSource).Assembly.GetName().Version!.ToString(3)))));
+        Write("Service.csproj", $"{template}".Replace("AKKAPAXOS_VERSION", version, StringComparison.Ordinal));
         Write("Program.cs", $"await {typeof(ServiceProgram).Namespace}.ServiceHost.RunAsync(args);");
         // These hide the checkout's own, which have runtime settings.
         foreach (var name in (string[])["Directory.Build.props", "Directory.Build.targets"]) Write(name, "<Project />");

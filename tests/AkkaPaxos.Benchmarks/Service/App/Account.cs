@@ -2,6 +2,8 @@ namespace AkkaPaxos.Benchmarks.Service;
 
 internal sealed record Save(string Document) : ICommand;
 
+internal sealed record Deposit(long Amount) : ICommand<long>;
+
 internal sealed record SetRows(long From, int Count, string Value) : ICommand;
 
 internal sealed record Transfer(string To) : ICommand;
@@ -69,6 +71,7 @@ internal abstract class Account<TSelf> : ReplicatedEntity where TSelf : Account<
         });
         // Sleeping limits the group's capacity without taking the CPU from the other nodes of the machine.
         Command<Compute>((compute, _) => Thread.Sleep(compute.Milliseconds));
+        Command<Deposit, long>((deposit, _) => balance.Value += deposit.Amount);
         Command<Delete>((_, context) => context.DeleteEntity());
         Command<Credit>((_, _) => balance.Value++);
         Query<GetCommands, long>(_ => commands.Value);

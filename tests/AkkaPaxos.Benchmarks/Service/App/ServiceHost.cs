@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 
 namespace AkkaPaxos.Benchmarks.Service;
 
@@ -14,13 +15,30 @@ namespace AkkaPaxos.Benchmarks.Service;
 /// <remarks>The files of this directory are also compiled on their own against the packages, so they use only the public API.</remarks>
 internal static class ServiceHost
 {
-    /// <summary>Besides the usual arguments, it takes <c>--OnDisk=true</c> and <c>--Groups=N</c>.</summary>
+    private const string Deposits = "/accounts/{id}/deposits";
+
+    /// <summary>Besides the usual arguments, it takes <c>--OnDisk=true</c>, <c>--Groups=N</c> and <c>--Postgres=CONNECTION</c>.</summary>
     public static Task RunAsync(string[] args)
     {
         var builder = WebApplication.CreateBuilder(args);
         builder.Logging.AddSimpleConsole(console => (console.SingleLine, console.TimestampFormat) = (true, "HH:mm:ss.fff "));
         builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+        if (builder.Configuration["Postgres"] is { } connection) return RunOnPostgresAsync(builder.Build(), connection);
         return builder.Configuration.GetValue<bool>("OnDisk") ? RunAsync<OnDisk>(builder) : RunAsync<InMemory>(builder);
+    }
+
+    // What most teams would write instead.
+    private static Task RunOnPostgresAsync(WebApplication app, string connection)
+    {
+        var database = NpgsqlDataSource.Create(connection);
+        app.MapPost(Deposits, async (string id, long amount, CancellationToken aborted) =>
+        {
+            await using var update = database.CreateCommand("UPDATE accounts SET balance = balance + $1 WHERE id = $2 RETURNING balance");
+            update.Parameters.Add(new NpgsqlParameter<long> { TypedValue = amount });
+            update.Parameters.Add(new NpgsqlParameter<string> { TypedValue = id });
+            return (long)(await update.ExecuteScalarAsync(aborted))!;
+        });
+        return app.RunAsync();
     }
 
     private static Task RunAsync<T>(WebApplicationBuilder builder) where T : Account<T>
@@ -33,6 +51,8 @@ internal static class ServiceHost
 
         app.Use(ReportExceptionAsync);
         app.MapPaxos();
+        app.MapPost(Deposits, (IReplicatedEntities<T> all, string id, long amount, CancellationToken aborted) =>
+            all[id].SubmitAsync(new Deposit(amount), aborted));
         app.MapPost("/load", (IReplicatedEntities<T> all, LoadPlan plan) => new LoadRun<T>(all, plan).RunAsync());
         app.MapPost("/watch", async (IReplicatedEntities<T> all, int accounts) =>
         {
