@@ -50,7 +50,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
         if (StoreMemory.Shortage(settings) is { } shortage) _node.Warn(shortage);
     }
 
-    // A look is a read, which keeps the group awake. So while the store does not change, looks are only as frequent as idleInterval asks.
+    // A look is a read, which costs a round trip. So while the store does not change, looks are only as frequent as idleInterval asks.
     private async Task Repeat(Func<CancellationToken, Task> look, Func<TimeSpan> interval, Func<TimeSpan> idleInterval)
     {
         using var timer = new PeriodicTimer(interval(), _time);

@@ -49,6 +49,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
             SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)
         {
             Seeds = [.. Cluster.Seeds.Select(seed => seed.Address)],
+            QuiescentSlot = this[ClusterMap.PlacementGroup].QuiescentSlot,
             Releases = new Dictionary<string, Release>
             {
                 [shape.Entities.Name] = HasChangedContract ? new(1, [2]) : Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]),

@@ -16,6 +16,9 @@ internal enum ProtocolVersion
 
     /// <summary>The second revision of those rules.</summary>
     SecondTypedRevision = 5,
+
+    /// <summary>A node answers a heartbeat that names it as a suspect.</summary>
+    PeerChecks = 6,
 }
 
 /// <summary>
@@ -27,7 +30,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.SecondTypedRevision;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.PeerChecks;
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
@@ -38,6 +41,9 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether the group may go idle. An older node would take the rare heartbeats for a failure, and start an election.</summary>
     public bool HasIdleMode => IsAtLeast(ProtocolVersion.Stamps);
+
+    /// <summary>Whether the group may serve calls while it is idle. An older node would seem lost whenever a call is late.</summary>
+    public bool HasPeerChecks => IsAtLeast(ProtocolVersion.PeerChecks);
 
     /// <summary>Whether a typed state machine may switch to the revised rules.</summary>
     public bool HasTypedRevision => IsAtLeast(ProtocolVersion.TypedRevision);

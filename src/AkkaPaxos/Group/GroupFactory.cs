@@ -36,6 +36,7 @@ internal class GroupFactory(GroupRuntime group)
             StateFolder = state.Folder.Path,
             Health = state.Health,
             LivePeers = group.Node.LivePeers,
+            CheckPeer = Settings.Roles.Any(name => Settings.Registry.OtherClass(name) is not null) ? null : group.Node.CheckPeer,
             Versions = state.Versions,
             Skips = state.Skips,
             IsNodeStopping = () => group.IsStopping,
@@ -60,7 +61,9 @@ internal class GroupFactory(GroupRuntime group)
     protected virtual Props Role(string name, RoleContext context)
     {
         var role = Settings.Registry.Props(name, context);
-        return role.Type.IsAssignableTo(typeof(JournaledRole)) ? role.WithDispatcher(ProtocolSettings.Dispatcher)
+        // The standard fetcher and snapshotter leave slow work to other actors, so a report of progress need not wake a thread for each.
+        return role.Type.IsAssignableTo(typeof(JournaledRole)) || role.Type == typeof(Fetcher) || role.Type == typeof(Snapshotter)
+            ? role.WithDispatcher(ProtocolSettings.Dispatcher)
             : role.Type.IsAssignableTo(typeof(Replica)) ? role.WithDispatcher(ProtocolSettings.ReplicaDispatcher)
             : role;
     }

@@ -44,6 +44,9 @@ internal sealed class GroupRuntime
 
     public TickSource Ticks { get; } = new();
 
+    /// <summary>The condition of the replica on the current disk.</summary>
+    public ReplicaHealth Health { get; set; } = new();
+
     public Subscriptions Subscriptions { get; } = new();
 
     /// <summary>The current actor of a local role; <see cref="ActorRefs.Nobody"/> if it does not run.</summary>
@@ -56,6 +59,9 @@ internal sealed class GroupRuntime
 
     /// <summary>Whether the group runs on this node. Otherwise the placement has put it elsewhere, and calls are routed.</summary>
     public bool IsHeld => _isHeld;
+
+    /// <inheritdoc cref="AgentContext.QuiescentSlot"/>
+    public long? QuiescentSlot() => IsHeld && Ticks.IsQuiescent ? Ticks.SlotOut : null;
 
     /// <inheritdoc cref="Paxos.Failed"/>
     public Task<NodeFailedException> Failed => _failed.Task;

@@ -54,7 +54,7 @@ internal sealed class GroupState
     // These belong to one disk.
     public StoresSetup Stores { get; private set; }
     public DiskGate Gate { get; private set; }
-    public ReplicaHealth Health { get; private set; }
+    public ReplicaHealth Health => _group.Health;
     public MemberVersions Versions { get; private set; }
     public SkipAgreement Skips { get; private set; }
 
@@ -87,10 +87,10 @@ internal sealed class GroupState
     public string? WhyDiskMayGo => !_group.Node.ServingPeers.InAllGroups ? null
         : Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null);
 
-    [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Health), nameof(Versions), nameof(Skips))]
+    [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Versions), nameof(Skips))]
     public void UseDisk(StoresSetup stores)
     {
-        (Stores, Health, Versions, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), new(), 0, 0);
+        (Stores, _group.Health, Versions, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), new(), 0, 0);
         _group.Peers.Fence.Clear();
         if (Replica is null) Skips.SetExecuted(1, []);
         Gate = new DiskGate(_group.Settings, _group.Settings.Placed is null && stores.HasPredecessor && !_host.IsNewerThanDisk);

@@ -8,10 +8,11 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>What the groups of one process share. A real node and a simulated one each supply the disk and the links.</summary>
-internal abstract class NodeRuntime
+internal abstract class NodeRuntime : IMonitoredGroups
 {
     private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Dictionary<string, GroupRuntime> _byName = [];
+    private volatile IActorRef _monitor = ActorRefs.Nobody;
 
     protected NodeRuntime(ExtendedActorSystem system, NodeSettings settings, Waiter waiter, ILoggingAdapter logger)
     {
@@ -100,9 +101,12 @@ internal abstract class NodeRuntime
     /// <summary>The props of a group's <see cref="GroupSupervisor"/>.</summary>
     public abstract Props SupervisorOf(GroupRuntime group);
 
-    protected void StartMonitor(int incarnation) => System.ActorOf(Props.Create(typeof(PeerMonitor),
-        new NodeHeartbeat(Settings.NodeId, incarnation), (Func<IEnumerable<IActorRef>>)OtherMonitors, LivePeers)
+    protected void StartMonitor(int incarnation) => _monitor = System.ActorOf(Props.Create(typeof(PeerMonitor),
+        new NodeHeartbeat(Settings.NodeId, incarnation), this, Settings.Groups.MaxBy(group => group.Protocol.LeaderTimeout)!.Protocol)
         .WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);
+
+    /// <inheritdoc cref="RoleContext.CheckPeer"/>
+    public void CheckPeer(NodeId node) => _monitor.Tell(new CheckPeer(node), ActorRefs.NoSender);
 
     /// <summary>The node at an Akka address is probably down.</summary>
     public virtual void ReportLost(string address)
@@ -122,13 +126,26 @@ internal abstract class NodeRuntime
             if (group.Settings.Membership.Latest.Find(member) is not null) group.Ticks.Wake();
     }
 
-    private IEnumerable<IActorRef> OtherMonitors()
+    void IMonitoredGroups.ReportSilent(NodeId node)
+    {
+        foreach (var group in Groups) group["leader"].Tell(new PeerLost(node), ActorRefs.NoSender);
+    }
+
+    void IMonitoredGroups.WakeBlocked(TimeSpan delay)
+    {
+        foreach (var group in AllGroups)
+            if (group is { IsHeld: true, Ticks.IsIdle: true } && group.Health.Delay(System.Scheduler) >= delay) group.Ticks.Wake();
+    }
+
+    IEnumerable<(NodeId Node, IActorRef Monitor)> IMonitoredGroups.Peers => OtherMonitors();
+
+    private IEnumerable<(NodeId, IActorRef)> OtherMonitors()
     {
         var remaining = Settings.Members.Select(member => member.Id).Where(id => id != Settings.NodeId).ToHashSet();
         foreach (var group in AllGroups.Where(group => group.IsHeld))
         {
             foreach (var member in group.Settings.Membership.Members)
-                if (remaining.Remove(member.Id)) yield return group.Peers.Find(member.Id, PeerMonitor.Name);
+                if (remaining.Remove(member.Id)) yield return (member.Id, group.Peers.Find(member.Id, PeerMonitor.Name));
             if (remaining.Count == 0) yield break;
         }
     }

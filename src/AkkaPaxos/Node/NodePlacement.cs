@@ -41,6 +41,7 @@ internal sealed class NodePlacement : IPlacementHost
             group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)
         {
             Seeds = seeds,
+            QuiescentSlot = group.QuiescentSlot,
             Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
             UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(NodeIdentity.DefaultParent, self.Id, self.Sets) : null,
         }), PlacementAgent.Name);

@@ -50,7 +50,8 @@ internal sealed class NodeCodecs : ICodecs
             ToViewOrHeartbeat),
         // An earlier release would close the link at an unknown manifest. It decodes this, and drops it for lack of a receiver.
         Codec.OfEither<NodeHeartbeat, Proto.ClusterView>("ClusterView/1",
-            m => new() { From = m.From.Value, Incarnation = m.Incarnation, IsHeartbeat = true }, ToViewOrHeartbeat),
+            m => new() { From = m.From.Value, Incarnation = m.Incarnation, IsHeartbeat = true, Suspect = m.Suspect.Value },
+            ToViewOrHeartbeat),
     ];
 
     private static readonly Codec[] Journal =
@@ -78,7 +79,8 @@ internal sealed class NodeCodecs : ICodecs
     ];
 
     private static object ToViewOrHeartbeat(Proto.ClusterView p) => p.IsHeartbeat
-        ? new NodeHeartbeat(new(p.From), p.Incarnation) : new ClusterView(new(p.From), p.Incarnation, p.Sees.ToArray(), new(p.Favours));
+        ? new NodeHeartbeat(new(p.From), p.Incarnation, new(p.Suspect))
+        : new ClusterView(new(p.From), p.Incarnation, p.Sees.ToArray(), new(p.Favours));
 
     private static Proto.Release ToProto(Release release) =>
         new() { Version = release.Version, Contracts = { release.Contracts }, Stage = (Proto.Release.Types.Stage)release.Stage };

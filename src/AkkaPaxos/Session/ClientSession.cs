@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Threads;
 
 namespace AkkaPaxos.Node;
 
@@ -55,11 +56,11 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    // A session without calls has no ticks, as a node has one in each of its groups.
+    // A session without calls has no ticks, as a node has one in each of its groups. The ticks of the others share a wake-up.
     private void TickLater()
     {
         _isTicking = _waiting.Count + _commands.Count + _reads.Pending.Count > 0 || _token != 0;
-        if (_isTicking) Timers.TickAfter(settings.RetryAfter / TicksToRetry);
+        if (_isTicking) Timers.TickAfter(_clock.UntilMultipleOf(settings.RetryAfter / TicksToRetry));
     }
 
     protected override void PreRestart(Exception reason, object message)

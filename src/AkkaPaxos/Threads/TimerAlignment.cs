@@ -11,4 +11,11 @@ internal static class TimerAlignment
         var delay = interval - new TimeSpan(clock.MonotonicClock.Ticks % interval.Ticks);
         return delay < interval / 2 ? delay + interval : delay;
     }
+
+    /// <summary>The same, but it skips the multiples that come before a minimum delay.</summary>
+    public static TimeSpan UntilMultipleOf(this ITimeProvider clock, TimeSpan interval, TimeSpan after)
+    {
+        var delay = clock.UntilMultipleOf(interval);
+        return delay >= after ? delay : delay + (Math.Ceiling((after - delay) / interval) * interval);
+    }
 }

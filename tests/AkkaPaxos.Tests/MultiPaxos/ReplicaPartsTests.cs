@@ -46,9 +46,10 @@ public class ReplicaPartsTests
     public void Group_becomes_idle_only_with_a_leader_and_without_work_or_recovery()
     {
         var (log, requests) = (NewLog(), new Requests(_context.Settings, _context.Memory.Commands));
-        var monitor = new ReplicaMonitor(_context, log, _leadership, requests, new Proposals(_context, null!, _leadership),
-            new VersionUpgrade(_context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
         var clock = new Clock();
+        var activity = new ReplicaActivity(_context, ActorRefs.Nobody, clock, log, _leadership, requests,
+            new Proposals(_context, null!, _leadership),
+            new VersionUpgrade(_context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
         _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
         Assert.False(IsIdleAfter(Tick.Instance, 100));
         _leadership.Update(new LeaderChanged(B(1, 2), IsActive: true));
@@ -60,7 +61,7 @@ public class ReplicaPartsTests
         bool IsIdleAfter(object message, int seconds, bool isRecovering = false)
         {
             clock.MonotonicClock = TimeSpan.FromSeconds(seconds);
-            monitor.UpdateIdleMode(message, clock, isRecovering);
+            activity.Update(message, ActorRefs.Nobody, isRecovering ? ReplicaTasks.Recovery : ReplicaTasks.None);
             return _context.Ticks.TryJoinIdle(ActorRefs.Nobody);
         }
     }

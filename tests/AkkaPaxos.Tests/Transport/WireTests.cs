@@ -129,7 +129,7 @@ public class WireTests : RoleTestBase
         new Refused(new NodeId(2), "node id 1 belongs to another"),
         new ClusterView(new NodeId(2), -7, [-7, int.MaxValue], NodeId.None),
         new ClusterView(new NodeId(2), 7, [], new NodeId(1)),
-        new NodeHeartbeat(new NodeId(2), 7),
+        new NodeHeartbeat(new NodeId(2), 7, Suspect: new NodeId(3)),
         new Synod.Request("X"),
         new Synod.Request(""),
         new Synod.Response(new NodeId(2), "X"),

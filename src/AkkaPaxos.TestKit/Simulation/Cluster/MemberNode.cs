@@ -45,6 +45,7 @@ internal sealed class MemberNode(MemberCluster cluster, Incarnation life, List<P
             ElectsAtStart = World.ElectsEarly && (context.ElectsAtStart || Life.Number == 1),
             ReusesChildren = World.ElectsEarly && settings.Roles.Values.All(type => type.Assembly == typeof(Leader).Assembly),
             LivePeers = HasMonitor ? LivePeers : null,
+            CheckPeer = HasMonitor ? context.CheckPeer : null,
             Versions = settings.Versions,
         };
     }

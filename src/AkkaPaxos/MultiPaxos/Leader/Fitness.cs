@@ -23,17 +23,17 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
 
-    /// <summary>How long the journal or the replica has not responded. Neither raises an error when it hangs.</summary>
-    public TimeSpan Delay => new(Math.Max(JournalDelay.Ticks, ReplicaDelay.Ticks));
+    /// <inheritdoc cref="ReplicaHealth.Delay"/>
+    public TimeSpan Delay => context.Health.Delay(clock);
 
     /// <summary>Why it cannot serve, for the log.</summary>
     public string Problem => IsBehind ? "the local replica is far behind"
         : JournalDelay >= ReplicaDelay ? $"the local journal has not answered for {JournalDelay.TotalSeconds:0.0} s"
         : $"the local replica has been blocked for {ReplicaDelay.TotalSeconds:0.0} s";
 
-    private TimeSpan ReplicaDelay => clock.MonotonicClock - context.Health.BusySince ?? TimeSpan.Zero;
+    private TimeSpan ReplicaDelay => context.Health.ReplicaDelay(clock);
 
-    private TimeSpan JournalDelay => context.Health.AcceptorJournal?.Waits(clock.Now) ?? TimeSpan.Zero;
+    private TimeSpan JournalDelay => context.Health.JournalDelay(clock);
 
     /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
     public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);

@@ -52,6 +52,10 @@ internal sealed class Reads
         _linearizable = new LinearizableReads(replica.System.Scheduler);
     }
 
+    /// <summary>The reads that need the replica's ticks.</summary>
+    public ReplicaTasks Tasks =>
+        (_linearizable.Bytes > 0 ? ReplicaTasks.LinearizableReads : 0) | (_held.Bytes > 0 ? ReplicaTasks.LongPolls : 0);
+
     /// <summary>Handles a message to the replica; returns false if it is not about reads.</summary>
     public bool Handle(object message)
     {

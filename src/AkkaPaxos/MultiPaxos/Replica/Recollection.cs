@@ -41,6 +41,9 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     /// <summary>Whether the journal may lack executed slots. Ticks must keep their pace until it has them, also in an idle group.</summary>
     public bool IsJournalBehind => FirstUnjournaled < _dueBelow && context.Health.AcceptorKeepsDigests;
 
+    /// <summary>Whether the next ticks have executed slots to report, or to have written.</summary>
+    public bool HasUnwritten => _dueBelow < _executedBelow || _isUnwritten;
+
     private IActorRef Acceptor => context.Peers.Acceptor(context.Self);
 
     /// <summary>The replica has executed a slot that was decided under this ballot.</summary>

@@ -32,6 +32,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly ReplicaRouting _routing;
     private readonly ReplicaRecovery _recovery;
     private readonly ReplicaMonitor _monitor;
+    private readonly ReplicaActivity _activity;
     private bool _isFlushQueued;
     private long _tick = 1; // one per resend interval
 
@@ -52,7 +53,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _skips = new SkipRecords(context, _log, _requests, Context.GetLogger());
         _routing = new ReplicaRouting(Context, context, link, _log, _leadership, _requests, _proposals, _clients, _reconfigurations);
         _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations, _upgrade);
-        _monitor = new ReplicaMonitor(context, _log, _leadership, _requests, _proposals, _upgrade);
+        _monitor = new ReplicaMonitor(_log, _leadership, _requests, _proposals, _upgrade);
+        _activity = new ReplicaActivity(context, Self, _clock, _log, _leadership, _requests, _proposals, _upgrade);
     }
 
     /// <inheritdoc/>
@@ -267,8 +269,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void Handle(object message)
     {
         _log.State.ThrowIfFilesFailed();
-        if (message is Tick) ScheduleTick();
-        else if (message is QueryRequest && _context.Ticks.IsQuiescent) _context.Ticks.Wake(); // so that the node notices if it never ends
+        if (message is Tick)
+        {
+            _activity.ResetPace();
+            ScheduleTick();
+        }
         if (!_recovery.IsLoaded)
         {
             if (message is Flush or LongAnswer) Stash.Stash(); // there is at most one of each, and it is never resent
@@ -283,7 +288,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (message is not Flush) SubmitOwnRecords();
             _recovery.ReleaseHeld(Stash);
         }
-        if (_context.Settings.MayIdle) _monitor.UpdateIdleMode(message, _clock, _recovery.IsInProgress);
+        if (_context.Settings.MayIdle && _activity.Update(message, Sender, _routing.Tasks | _recovery.Tasks)) ScheduleTick();
     }
 
     /// <inheritdoc/>
@@ -305,7 +310,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void ScheduleTick()
     {
         var interval = _context.Settings.ResendInterval;
-        if (_recovery.IsJournalBehind) Timers.TickAfter(interval);
+        if (_activity.TickDelay is { } delay) Timers.TickAfter(delay);
+        else if (_recovery.IsJournalBehind) Timers.TickAfter(interval);
         else if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self))
             Timers.TickAfter(new TimeSpan(Math.Clamp(_recovery.ScrubInterval.Ticks, TickSource.IdleSlowdown * interval.Ticks,
                 _context.Ticks.IdleInterval(interval).Ticks)));
@@ -324,7 +330,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private protected virtual Reconfigurations NewReconfigurations(RoleContext context, DecisionLog log) => new(context, log);
 
-    private sealed class Flush
+    internal sealed class Flush
     {
         public static readonly Flush Instance = new();
     }

@@ -1,11 +1,8 @@
-using Akka.Actor;
-
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>Reports a replica's condition to its own node: its status, its variables, and whether the group is idle.</summary>
+/// <summary>Reports a replica's condition to its own node: its status and its variables.</summary>
 /// <remarks>It only reads the replica's variables.</remarks>
-internal sealed class ReplicaMonitor(
-    RoleContext context, DecisionLog log, Leadership leadership, Requests requests, Proposals proposals, VersionUpgrade upgrade)
+internal sealed class ReplicaMonitor(DecisionLog log, Leadership leadership, Requests requests, Proposals proposals, VersionUpgrade upgrade)
 {
     /// <summary>The reply to <see cref="GetReplicaStatus"/>.</summary>
     public ReplicaStatus Status(long slotIn, bool isReplaying) => new(
@@ -30,19 +27,4 @@ internal sealed class ReplicaMonitor(
 
     /// <summary>The reply to <see cref="GetVariables"/>.</summary>
     public ReplicaVariables Variables() => new([.. requests.Waiting], [.. proposals.Values], log.Values);
-
-    /// <summary>Enters or leaves idle mode (<see cref="TickSource"/>) after the replica has handled a message.</summary>
-    public void UpdateIdleMode(object message, ITimeProvider clock, bool isRecovering)
-    {
-        context.Ticks.SlotOut = log.SlotOut;
-        var isRoutine = message is Tick or GetReplicaStatus or LeaderChanged or ReadLog or JournalChecked { HasGap: false }
-            || (message as Progress)?.SlotOut == log.SlotOut;
-        if (!isRoutine || isRecovering || HasWork || !context.Membership.Version.HasIdleMode) context.Ticks.Wake();
-        else if (message is Tick) context.Ticks.EnterIdleIfQuiet(clock.MonotonicClock);
-    }
-
-    // Each of these states has a timeout that is counted in ticks.
-    private bool HasWork =>
-        !leadership.IsLed || leadership.IsRelayed || requests.HasPending || proposals.Count > 0 || log.Highest >= log.SlotOut
-        || upgrade.IsAwaited || log.State.FinalBelow < log.SlotOut;
 }

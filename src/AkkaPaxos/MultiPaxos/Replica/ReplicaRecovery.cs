@@ -36,6 +36,10 @@ internal sealed class ReplicaRecovery(
     /// <summary>Whether the replica is loading, replaying, or starting behind a peer's snapshot.</summary>
     public bool IsInProgress => !IsLoaded || IsReplaying || context.Health.IsBehindSnapshot;
 
+    /// <summary>What is in flight.</summary>
+    public ReplicaTasks Tasks => (IsInProgress ? ReplicaTasks.Recovery : 0) | (_replay.HasUnwritten ? ReplicaTasks.JournalWrite : 0)
+        | (_replay.IsJournalBehind ? ReplicaTasks.JournalCheck : 0);
+
     /// <summary>Whether the node is saving its final snapshot, so that no further slot may be executed.</summary>
     public bool IsStopping { get; private set; }
 

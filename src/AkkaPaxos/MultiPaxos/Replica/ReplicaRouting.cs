@@ -41,6 +41,9 @@ internal sealed class ReplicaRouting
     /// <summary>Whether <see cref="ConfirmReads"/> has something to send.</summary>
     public bool HasReadsToConfirm => _reads.CanAsk;
 
+    /// <summary>The reads that are in flight.</summary>
+    public ReplicaTasks Tasks => _reads.Tasks;
+
     /// <summary>Handles a message to the replica; returns null if it is not about routing.</summary>
     public ReplicaStep? Handle(object message)
     {

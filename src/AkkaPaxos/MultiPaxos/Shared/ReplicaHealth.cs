@@ -1,3 +1,4 @@
+using Akka.Actor;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
@@ -69,6 +70,13 @@ internal sealed class ReplicaHealth
 
     /// <summary>The number of pages of a snapshot or of the log that the fetcher has received.</summary>
     public long FetchedPages { get; set; }
+
+    /// <summary>How long the journal or the replica has not responded. Neither raises an error when it hangs.</summary>
+    public TimeSpan Delay(ITimeProvider clock) => new(Math.Max(JournalDelay(clock).Ticks, ReplicaDelay(clock).Ticks));
+
+    public TimeSpan ReplicaDelay(ITimeProvider clock) => clock.MonotonicClock - BusySince ?? TimeSpan.Zero;
+
+    public TimeSpan JournalDelay(ITimeProvider clock) => AcceptorJournal?.Waits(clock.Now) ?? TimeSpan.Zero;
 
     /// <summary>Offers the replica's latest digest to the acceptor's next write, which costs less than a message per slot.</summary>
     public void OfferDigest(RecordedDigest? digest) => Volatile.Write(ref _digest, digest);

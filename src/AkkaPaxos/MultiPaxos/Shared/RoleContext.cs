@@ -62,6 +62,12 @@ public sealed record RoleContext(
     /// <summary>The nodes whose heartbeats arrive; null if this node has no monitor.</summary>
     internal LivePeers? LivePeers { get; init; }
 
+    /// <summary>
+    /// Has the node check that another one still answers, and send <see cref="PeerLost"/> if not. Null if any work must wake the group:
+    /// the node has no monitor, or custom roles may rely on regular ticks.
+    /// </summary>
+    internal Action<NodeId>? CheckPeer { get; init; }
+
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 

@@ -11,7 +11,8 @@ namespace AkkaPaxos.MultiPaxos;
 /// keeps its ticks regular. Besides this class only the <see cref="Election"/> knows about idle mode, because heartbeats announce it.
 /// <para>
 /// An idle group is quiescent if its node monitors the other members for it (<see cref="MayQuiesce"/>). Then its handshake and its
-/// supervisor slow down too, and all ticks are so rare that they only make up for a wake-up that was missed.
+/// supervisor slow down too, and all ticks are so rare that they only make up for a wake-up that was missed. A light load does not wake a
+/// quiescent group (<see cref="ReplicaActivity"/>).
 /// </para>
 /// </remarks>
 internal sealed class TickSource
@@ -29,6 +30,7 @@ internal sealed class TickSource
     private volatile List<IActorRef>? _idleRoles; // null unless the group is idle
     private volatile bool _hasWorked = true; // since the last EnterIdleIfQuiet; if so, the group is not idle
     private volatile bool _mayQuiesce;
+    private volatile bool _isInUse;
     private TimeSpan _workedAt;
     private TaskCompletionSource? _woken;
     private long _slotOut;
@@ -51,7 +53,13 @@ internal sealed class TickSource
     /// <summary>Whether the group is idle and <see cref="MayQuiesce"/>.</summary>
     public bool IsQuiescent => _mayQuiesce && _idleRoles is not null;
 
-    /// <summary>Completes when the group stops being idle; it is complete if the group is not idle. For work outside of actors.</summary>
+    /// <summary>Whether the group is idle, so that its leader may send no heartbeats.</summary>
+    public bool IsIdle => _idleRoles is not null;
+
+    /// <summary>Whether a quiescent group has just served a call.</summary>
+    public bool IsInUse { get => _isInUse; set => _isInUse = value; }
+
+    /// <summary>Completes when the group wakes or executes a slot; it is complete if it is awake. For work outside of actors.</summary>
     public Task Woken
     {
         get
@@ -65,7 +73,16 @@ internal sealed class TickSource
     public long SlotOut
     {
         get => Volatile.Read(ref _slotOut);
-        set => Volatile.Write(ref _slotOut, value);
+        set
+        {
+            Interlocked.Exchange(ref _slotOut, value); // a fence: a caller who gets a pending Woken afterwards reads this value
+            if (Volatile.Read(ref _woken) is null) return;
+            lock (_lock)
+            {
+                _woken?.SetResult();
+                _woken = null;
+            }
+        }
     }
 
     /// <summary>The longest time between two ticks of a role that asks for <paramref name="interval"/>, unless it is quiescent.</summary>

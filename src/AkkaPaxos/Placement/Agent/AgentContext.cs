@@ -24,6 +24,9 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
     /// <summary>Its release of each set's state machine.</summary>
     public required IReadOnlyDictionary<string, Release> Releases { get; init; }
 
+    /// <summary>Returns the slot_out of the local replica of the placement group; null unless there is one and it is quiescent.</summary>
+    public required Func<long?> QuiescentSlot { get; init; }
+
     /// <summary>A data directory next to its own that may be its earlier one; null if there is none.</summary>
     public string? UnusedDirectory { get; init; }
 }

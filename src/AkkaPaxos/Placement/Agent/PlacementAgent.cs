@@ -3,6 +3,7 @@ using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.Threads;
 using Google.Protobuf;
 
 namespace AkkaPaxos.Placement;
@@ -22,11 +23,12 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxReadInterval = TimeSpan.FromSeconds(10); // a node may have missed its removal from the group
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(10);
 
     private sealed record Reported(Proto.Report Report) : INodeMessage;
 
-    private sealed record Read(ReadOnlyMemory<byte>? Result) : INodeMessage;
+    private sealed record Read(ReadOnlyMemory<byte>? Result, long? QuiescentSlot) : INodeMessage;
 
     private sealed record Submitted(ReadOnlyMemory<byte>? Result, Proto.Changes Changes) : INodeMessage;
 
@@ -45,7 +47,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private ClusterMap? _map;
     private ClusterMap? _saved;
     private long? _confirmedVersion; // of this process's first linearizable read
-    private TimeSpan? _readAt;
+    private TimeSpan? _currentAt;
+    private (long? QuiescentSlot, TimeSpan At) _lastRead;
     private TimeSpan? _movedAt; // since when the map has had this node at another address
     private (int Answers, bool OwnsId, string? SupersededBy) _followed;
     private string? _problem;
@@ -59,7 +62,11 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    private bool IsCurrent => Now - _readAt < StaleAfter;
+    private bool IsCurrent => Now - _currentAt < StaleAfter;
+
+    // A quiescent replica learns every decision, and its group wakes if it loses a member. So polling would only repeat the last answer.
+    private bool IsUnchanged =>
+        _lastRead.QuiescentSlot is { } slot && slot == context.QuiescentSlot() && Now - _lastRead.At < MaxReadInterval;
 
     private bool IsMaster => IsCurrent && _map?.Groups[ClusterMap.PlacementGroup].Leader == _self.Id;
 
@@ -123,12 +130,13 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private void OnTick()
     {
         var isBusy = _map is null || !IsCurrent || _map.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging);
-        Timers.TickAfter(isBusy ? BusyInterval : IdleInterval);
+        Timers.TickAfter(isBusy ? BusyInterval : Context.System.Scheduler.UntilMultipleOf(IdleInterval));
         Probe();
         var problem = _map is null ? TryBootstrap() : IsCurrent ? WhyRegistrationWaits()
             : "the placement group does not answer, so groups keep serving but do not move; its nodes are "
                 + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _locations.Nodes[node].Address));
-        StartRead();
+        if (IsUnchanged) _currentAt = Now;
+        else StartRead();
         if (_whyNotSaved is not null) Follow();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
         if (!_isSubmitting) Submit(_master?.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now) ?? []);
@@ -256,9 +264,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         // If every node has lost its saved map, those that store the placement group still find it.
         if (_isReading || (_map is null && !StoresPlacementGroup)) return;
         _isReading = true;
-        var self = Self;
+        var (self, slot) = (Self, context.QuiescentSlot());
         context.Session.Send(new Proto.Read { Since = _map?.Version ?? -1 }.ToByteArray(), CallKind.Read,
-            result => self.Tell(new Read(result), ActorRefs.NoSender));
+            result => self.Tell(new Read(result, slot), ActorRefs.NoSender));
     }
 
     private void OnRead(Read read)
@@ -266,7 +274,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         _isReading = false;
         if (read.Result is not { } result || Proto.Map.Parser.ParseFrom(result.Span) is not { Cluster: not 0 } changes) return;
         if (_map is not null && changes.Cluster != _map.Cluster) return;
-        _readAt = Now;
+        (_currentAt, _lastRead) = (Now, (read.QuiescentSlot, Now));
         var isFirst = _confirmedVersion is null;
         _confirmedVersion ??= changes.Version;
         // A map that an earlier release has saved or passed on lacks the newer fields.
