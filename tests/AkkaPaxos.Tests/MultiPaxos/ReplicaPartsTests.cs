@@ -66,6 +66,31 @@ public class ReplicaPartsTests
         }
     }
 
+    [Theory]
+    [InlineData(true, true, true)]
+    [InlineData(false, true, false)]
+    [InlineData(true, false, false)]
+    public void A_request_wakes_a_quiescent_group_that_has_an_older_member_or_custom_roles(bool isUpgraded, bool isStandard, bool staysIdle)
+    {
+        var (context, log, clock) = (_context with { CheckPeer = isStandard ? _ => { } : null }, NewLog(), new Clock());
+        var requests = new Requests(context.Settings, context.Memory.Commands);
+        var activity = new ReplicaActivity(context, ActorRefs.Nobody, clock, log, _leadership, requests,
+            new Proposals(context, null!, _leadership),
+            new VersionUpgrade(context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
+        context.Membership.Version.FixAtLeast(isUpgraded ? ProtocolVersion.PeerChecks : ProtocolVersion.TypedRevision);
+        _leadership.Update(new LeaderChanged(B(1, 2), IsActive: true));
+        foreach (var seconds in (int[])[0, 100])
+        {
+            clock.MonotonicClock = TimeSpan.FromSeconds(seconds);
+            activity.Update(Tick.Instance, ActorRefs.Nobody, ReplicaTasks.None);
+        }
+        context.Ticks.MayQuiesce = true;
+        Assert.True(context.Ticks.IsQuiescent);
+
+        activity.Update(new Request([]), ActorRefs.Nobody, ReplicaTasks.None);
+        Assert.Equal(staysIdle, context.Ticks.IsQuiescent);
+    }
+
     private sealed class Clock : ITimeProvider
     {
         public DateTimeOffset Now => DateTimeOffset.UnixEpoch + MonotonicClock;
