@@ -123,12 +123,14 @@ internal sealed partial class MemberCluster
     private void CheckMasterWork(bool hasCallers)
     {
         RunTo(Now + ResendAfter); // so that no slot is in flight
-        var master = Ballot.Bottom;
+        var (master, slot) = (Ballot.Bottom, LowestOpen(First));
         var moves = CountMoves(hasCallers, ballot =>
         {
             if (ballot != master) Stall(BlockedReplica, First.Name, Node($"n{(master = ballot).Leader}"), MasterWork);
             return Step;
         });
+        // A client that has no operation pending may still be retrying its request for a session.
+        for (; Observer.ChosenIn(slot) is { } value; slot++) hasCallers |= value.Commands.Count > 0;
         // The third leader tolerates it. A node with a higher priority may start the circle once more.
         var allowed = !hasCallers ? 0 : Settings.LeaderPriorities is null && Settings.GroupSize is null ? 2 : 4;
         Check("L2", moves <= allowed,
