@@ -15,7 +15,7 @@ namespace AkkaPaxos.Tests;
 public class DependencyTests
 {
     private static readonly string[] Protocol = ["MultiPaxos", "MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Hocon"];
-    private static readonly string[] Network = ["Transport/Links", "Transport/Tls", "Threads"];
+    private static readonly string[] Network = ["Transport/Links", "Transport/Tls", "Threads", "Timing"];
     private static readonly string[] BelowGroup =
     [
         "Placement/Storage", "Peers", "Disks", "Settings", "Placement", "Loading", "Session", "Journal", "Storage", .. Network, .. Protocol,
@@ -29,19 +29,20 @@ public class DependencyTests
     {
         ["Hocon"] = [],
         ["Threads"] = [],
+        ["Timing"] = [],
         ["Storage"] = [],
         ["Journal"] = ["Storage", "Hocon", "Threads"],
         ["Consensus"] = [],
         ["StateMachine"] = ["Consensus", "Storage"],
         ["Transport/Tls"] = ["Hocon"],
         ["Transport/Wire"] = ["Consensus", "Storage"],
-        ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Hocon"],
+        ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Timing", "Hocon"],
         ["MultiPaxos/Shared"] = ["Transport/Wire", "StateMachine", "Consensus", "Hocon"],
         ["Synod"] = ["MultiPaxos/Shared", "Transport/Wire", "Consensus", "Hocon"],
-        ["MultiPaxos"] = ["MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus"],
-        ["Session"] = ["MultiPaxos/Shared", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Hocon"],
+        ["MultiPaxos"] = ["MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Timing"],
+        ["Session"] = ["MultiPaxos/Shared", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Timing", "Hocon"],
         ["Loading"] = [.. Protocol],
-        ["Placement"] = ["Session", .. Protocol],
+        ["Placement"] = ["Session", "Timing", .. Protocol],
         ["Settings"] = ["Placement", "Loading", .. Network, .. Protocol],
         ["Disks"] = ["Settings", "Placement", "Journal", "Storage", .. Protocol],
         ["Peers"] = ["Disks", "Settings", "Placement", "Session", .. Network, .. Protocol],

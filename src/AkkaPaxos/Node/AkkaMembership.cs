@@ -5,7 +5,7 @@ using Akka.Event;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Node;
 

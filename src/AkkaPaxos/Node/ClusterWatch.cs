@@ -4,7 +4,7 @@ using Akka.Remote;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Node;

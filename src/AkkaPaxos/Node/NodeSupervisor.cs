@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Node;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Node;
 

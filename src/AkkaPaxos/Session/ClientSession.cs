@@ -3,7 +3,7 @@ using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Node;
 

@@ -330,7 +330,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private protected virtual Reconfigurations NewReconfigurations(RoleContext context, DecisionLog log) => new(context, log);
 
-    internal sealed class Flush
+    internal sealed class Flush : INodeMessage
     {
         public static readonly Flush Instance = new();
     }

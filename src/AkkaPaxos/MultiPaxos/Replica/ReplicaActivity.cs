@@ -1,6 +1,6 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.MultiPaxos;
 

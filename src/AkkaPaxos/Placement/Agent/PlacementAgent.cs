@@ -3,7 +3,7 @@ using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 using Google.Protobuf;
 
 namespace AkkaPaxos.Placement;

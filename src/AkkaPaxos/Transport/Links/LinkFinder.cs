@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.MultiPaxos;
-using AkkaPaxos.Threads;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Links;
 

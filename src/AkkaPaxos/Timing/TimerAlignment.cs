@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace AkkaPaxos.Threads;
+namespace AkkaPaxos.Timing;
 
 /// <summary>Lets the periodic timers of a node fire together, so that an idle process wakes less often.</summary>
 internal static class TimerAlignment
