@@ -133,7 +133,7 @@ public sealed record NodeReport(
         SupportedVersion = status.SupportedVersion,
         FailedSlot = status.FailedSlot,
         Outbox = status.Outbox,
-        Memory = MemoryReport.Of(status.Memory),
+        Memory = MemoryReport.Of(status.MemoryBudget?.Parts ?? []),
         IsPlaced = settings.Placed is not null,
     };
 

@@ -84,8 +84,9 @@ internal sealed class GroupState
         RolesAndDisk.Where(r => r.AfterEnd == AfterEnd.NeedsEmptyDisk).Select(r => $"{r.Name}: {r.Problem}").FirstOrDefault();
 
     /// <summary>Null unless the disk is useless to this node and every group can do without it.</summary>
-    public string? WhyDiskMayGo => !_group.Node.ServingPeers.InAllGroups ? null
-        : Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null);
+    public string? WhyDiskMayGo =>
+        (Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null)) is { } why
+        && _group.Node.ServingPeers.InAllGroups ? why : null;
 
     [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Versions), nameof(Skips))]
     public void UseDisk(StoresSetup stores)

@@ -66,7 +66,7 @@ internal static class GroupStatus
             members.Version)
         {
             Queues = [("commands", replica?.Queued ?? 0), ("proposals", replica?.Proposals ?? 0), ("journal", roles?.StoreCalls ?? 0)],
-            Memory = group.Node.Memory.Parts,
+            MemoryBudget = group.Node.Memory,
             Dropped = roles?.Dropped ?? [],
             Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica), group.Node.Memory.Warning,
                 NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow)),

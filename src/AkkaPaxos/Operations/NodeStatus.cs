@@ -39,8 +39,8 @@ public sealed record NodeStatus(
     /// <summary>What waits in this node, by its queue.</summary>
     internal IReadOnlyList<(string Queue, long Length)> Queues { get; init; } = [];
 
-    /// <inheritdoc cref="MemoryBudget.Parts"/>
-    internal IReadOnlyList<(string Part, long Used, long Limit)> Memory { get; init; } = [];
+    /// <summary>The node's budget. Reading its parts visits every group, so the status of each group must not do that.</summary>
+    internal MemoryBudget? MemoryBudget { get; init; }
 
     /// <summary>The votes that this node has dropped, by the reason.</summary>
     internal IReadOnlyList<(DroppedVote Why, long Count)> Dropped { get; init; } = [];

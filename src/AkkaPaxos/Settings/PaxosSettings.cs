@@ -29,6 +29,7 @@ public sealed class PaxosSettings
     private readonly Config _config;
     private readonly Type _stateMachine;
     private readonly StateMachineSetup? _factory;
+    private readonly bool _spreadsLeaders;
     private Configuration _configuredMembers;
 
     /// <summary>Reads the settings.</summary>
@@ -70,18 +71,15 @@ public sealed class PaxosSettings
             ?? throw Wrong("node-id",
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
         Protocol = new ProtocolSettings(section.Config);
-        // Each group prefers another node, so that their leaders spread by themselves.
         var isPlaced = group is not null && GroupSections.IsPlaced(config, group);
-        if (group is not null && !isPlaced && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1
-            && Membership.Members[place % Membership.Members.Count].Id == NodeId)
-            Protocol = Protocol with { LeaderPriority = 2 };
+        _spreadsLeaders = group is not null && !isPlaced && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1;
+        SpreadLeader(place);
         Roles = section.Texts("roles");
         if (Roles.Count != Roles.Distinct().Count()) throw Wrong("roles", $" = [{string.Join(", ", Roles)}]: a role is listed twice");
         Roles = RetiredKeys.RolesInTodays(Roles);
         UserAssemblies.Load(config);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
-        var hasCustomRoles = Roles.Any(role => Registry.OtherClass(role) is not null);
-        Protocol = Protocol with { MayIdle = !hasCustomRoles || (groups ?? Declared(config).Count) > 1 };
+        Protocol = Protocol with { MayIdle = !HasCustomRoles || (groups ?? Declared(config).Count) > 1 };
         foreach (var (role, type) in Registry.Classes)
             if (FaultyRolesAttribute.Covers(type))
                 throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "
@@ -130,6 +128,23 @@ public sealed class PaxosSettings
         Warning = string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
 
+    // Each group prefers another node, so that their leaders spread by themselves.
+    private void SpreadLeader(int place)
+    {
+        if (_spreadsLeaders)
+            Protocol = Protocol with { LeaderPriority = Membership.Members[place % Membership.Members.Count].Id == NodeId ? 2 : 1 };
+    }
+
+    // The numbered groups of one name share their section, and reading it for each would slow the node's start.
+    private PaxosSettings CopyForPart(int part, int place)
+    {
+        var copy = (PaxosSettings)MemberwiseClone();
+        (copy.Group, copy.Membership) = ($"{PartOf}-{part}", new Membership(_configuredMembers));
+        copy.Placed = Placed is null ? null : new PlacedGroup(copy.Group, Placed.Set);
+        copy.SpreadLeader(place);
+        return copy;
+    }
+
     private PlacedGroup ReadPlacement(Section section, string name, int part)
     {
         if (part == 0 && name != ClusterMap.PlacementGroup)
@@ -174,8 +189,9 @@ public sealed class PaxosSettings
         var whole = config.WithFallback(DefaultConfig());
         if (PlacementDefaults.IsWanted(whole)) whole = PlacementDefaults.WithPlacementGroup(whole);
         var declared = Declared(whole);
-        PaxosSettings[] all =
-            [.. declared.Select((group, place) => new PaxosSettings(whole, group.Name, group.Part, place, declared.Count, factory))];
+        var all = new PaxosSettings[declared.Count];
+        foreach (var (place, (name, part)) in declared.Index())
+            all[place] = part > 1 ? all[place - 1].CopyForPart(part, place) : new(whole, name, part, place, declared.Count, factory);
         if (all[0].Protocol.StopAt.FirstOrDefault(point => all.All(group => group.Group != point.Group)) is { } stray)
             throw new SettingException("akkapaxos.stop-at",
                 $"akkapaxos.stop-at: there is no group {stray.Group}; copy the value from the node's log");
@@ -221,8 +237,11 @@ public sealed class PaxosSettings
 
     /// <summary>The names of all groups of the node, including this one.</summary>
     /// <remarks>It loads no state machine, so it also works in a tool that lacks the classes of the other groups.</remarks>
-    internal IReadOnlyList<string> GroupsOfNode() =>
-        [.. Declared(_config).Select(g => NameOf(Section.Of(_config, "akkapaxos"), g.Name, g.Part)).Union([Group])];
+    internal IReadOnlyList<string> GroupsOfNode()
+    {
+        var section = Section.Of(_config, "akkapaxos");
+        return [.. Declared(_config).Select(group => NameOf(section, group.Name, group.Part)).Union([Group])];
+    }
 
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
@@ -234,7 +253,7 @@ public sealed class PaxosSettings
     internal Type StateMachineType => _stateMachine;
 
     /// <summary>The name of the state machine's class, which the members of a group compare.</summary>
-    internal string StateMachineName => WireNameAttribute.Of(_stateMachine);
+    internal string StateMachineName => field ??= WireNameAttribute.Of(_stateMachine);
 
     /// <summary>The group's members. This is a new instance after the node has replaced a lost disk.</summary>
     public Membership Membership { get; private set; }
@@ -277,6 +296,8 @@ public sealed class PaxosSettings
 
     /// <summary>The class of each role.</summary>
     public RoleRegistry Registry { get; private set; }
+
+    internal bool HasCustomRoles => Roles.Any(role => Registry.OtherClass(role) is not null);
 
     /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
     public bool Recovers { get; }

@@ -14,6 +14,7 @@ public sealed class JsonStateSerializer : IStateSerializer
 {
     private readonly JsonSerializerOptions _template;
     private readonly ConcurrentDictionary<CodecRules, JsonFormat> _formats = new();
+    private readonly ConcurrentDictionary<(Type Type, int Version), IReadOnlyList<string>> _shapes = new(); // every group asks for them
 
     /// <summary>Creates a serializer. It caches metadata, so keep it in a static field.</summary>
     /// <param name="options">Your converters and other options; null for the defaults.</param>
@@ -33,7 +34,8 @@ public sealed class JsonStateSerializer : IStateSerializer
     public T Deserialize<T>(ReadOnlySpan<byte> bytes, int version) => FormatAt(version).Read<T>(bytes);
 
     /// <inheritdoc/>
-    public IEnumerable<string> Describe(Type type, int version) => ShapeAt(version).Of(type);
+    public IEnumerable<string> Describe(Type type, int version) =>
+        _shapes.GetOrAdd((type, version), static (key, self) => self.ShapeAt(key.Version).Of(key.Type).AsReadOnly(), this);
 
     internal JsonShape ShapeAt(int version) => new(FormatAt(version).Reading, version);
 
