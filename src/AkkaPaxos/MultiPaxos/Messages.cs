@@ -154,8 +154,8 @@ public sealed record Accept(PValue PValue) : IPaxosMessage;
 public sealed record Accepted(NodeId From, Ballot Promised, long Slot, DiskId Disk = default) : IPaxosMessage, IDeadLetterSuppression;
 
 /// <summary>
-/// Acceptor to the local replica: this pvalue is durably accepted, so a decision need only name its slot and ballot. Despite the name, the
-/// pvalue may never be chosen.
+/// Acceptor to the local replica: this pvalue is accepted, so a decision need only name its slot and ballot. Despite the name, the pvalue
+/// may never be chosen. If the group has custom roles, it is sent only once the pvalue is in the journal.
 /// </summary>
 public sealed record Learned(PValue PValue) : INodeMessage;
 

@@ -4,7 +4,10 @@ namespace AkkaPaxos.Threads;
 /// Raises the thread pool's minimum while replicas occupy its threads with slow commands or queries. The pool also serves the sockets and
 /// ticks of all groups, and by itself adds threads too slowly to prevent elections.
 /// </summary>
-/// <remarks>It watches from its own thread, because a starved pool runs no timers. That thread sleeps while no long turn runs.</remarks>
+/// <remarks>
+/// It watches from its own thread, because a starved pool runs no timers. That thread sleeps until two long turns overlap: a single one
+/// leaves the pool a thread, unless there is only one processor.
+/// </remarks>
 internal static class BlockedTurns
 {
     // More than one, because the new threads may pick up slow turns too.
@@ -12,10 +15,12 @@ internal static class BlockedTurns
     // An overloaded process stalls briefly now and then, so beyond this many blocked turns a stall must last for several samples.
     private const int FewTurns = 8, LongStall = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(30);
+    private static readonly int TurnsThatMayStall = Math.Min(2, Environment.ProcessorCount);
 
     private static readonly List<Counter> Counters = [];
     private static readonly AutoResetEvent Wake = new(false);
     private static int _isAsleep = 1;
+    private static int _running;
     private static int _ownMinimum; // what this class last set
     private static int _added;
     private static PoolSample _pool;
@@ -96,11 +101,15 @@ internal static class BlockedTurns
 
         public void BeginTurn()
         {
-            Interlocked.Increment(ref _edges);
-            Rouse();
+            Volatile.Write(ref _edges, _edges + 1);
+            if (Interlocked.Increment(ref _running) >= TurnsThatMayStall) Rouse();
         }
 
-        public void EndTurn() => Volatile.Write(ref _edges, _edges + 1);
+        public void EndTurn()
+        {
+            Volatile.Write(ref _edges, _edges + 1);
+            Interlocked.Decrement(ref _running);
+        }
 
         /// <summary>Whether the thread is in the same turn as at the last sample; null if it is in none.</summary>
         public bool? Sample()

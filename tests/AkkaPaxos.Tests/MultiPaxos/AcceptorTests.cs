@@ -163,6 +163,23 @@ public class AcceptorTests() : RoleTestBase(GatedJournal.Hocon)
     }
 
     [Fact]
+    public void On_a_standard_node_the_replica_gets_the_value_before_the_journal_has_it_but_the_vote_waits()
+    {
+        var acceptor = Sys.ActorOf(Props.Create(typeof(Acceptor), Node() with { SharesValuesEarly = true }));
+        Prepare(acceptor, B(2));
+        Gate.Close();
+        acceptor.Tell(new Accept(P(B(1), 1, "preempted")), TestActor);
+        ExpectMsg(new Accepted(new NodeId(1), B(2), 1), InTime);
+        acceptor.Tell(new Accept(P(B(2), 1, "x")), TestActor);
+        Peers.ReplicaProbe(1).ExpectMsg(new Learned(P(B(2), 1, "x")), InTime);
+        ExpectNoMsg(AMoment);
+
+        Gate.Open();
+        ExpectMsg(new Accepted(new NodeId(1), B(2), 1), InTime);
+        Peers.ReplicaProbe(1).ExpectNoMsg(TimeSpan.Zero);
+    }
+
+    [Fact]
     public void It_adopts_a_higher_ballot_when_it_accepts_under_it()
     {
         var acceptor = Acceptor();

@@ -124,12 +124,14 @@ public class Acceptor : JournaledRole
         {
             _ballot = pvalue.Ballot;
             _pending.Add(pvalue);
+            if (_context.SharesValuesEarly) ShareValue(pvalue);
             PersistThen(_durable.Executions.TakeWith(pvalue, _context.Health.TakeDigest()), Traced(pvalue, e =>
             {
                 _pending.Remove(e.PValue);
                 _durable.Apply(e, LastSequenceNr);
                 ReportMemory();
-                SendAccepted(e.PValue, commander);
+                if (_context.SharesValuesEarly) SendBallot(e.PValue, commander);
+                else SendAccepted(e.PValue, commander);
             }));
         }
     }
@@ -148,14 +150,16 @@ public class Acceptor : JournaledRole
         return true;
     }
 
-    // The local replica gets the value first, so that the decision need only name the slot and the ballot. Despite its name, the message
-    // means that the pvalue is accepted; it may never be chosen.
     private void SendAccepted(PValue pvalue, IActorRef commander)
     {
-        if (_durable.Accepted.Find(pvalue.Slot) is { } known && known.Ballot == pvalue.Ballot)
-            Link.Tell(_context.Self, "replica", _context.Peers.Replica(_context.Self), new Learned(known), pvalue.Slot);
+        if (_durable.Accepted.Find(pvalue.Slot) is { } known && known.Ballot == pvalue.Ballot) ShareValue(known);
         SendBallot(pvalue, commander);
     }
+
+    // The local replica gets the value before the vote is sent, so that the decision need only name the slot and the ballot. Despite the
+    // message's name, the pvalue may never be chosen. It is no vote, so it need not wait for the journal.
+    private void ShareValue(PValue pvalue) =>
+        Link.Tell(_context.Self, "replica", _context.Peers.Replica(_context.Self), new Learned(pvalue), pvalue.Slot);
 
     // p2b. A higher ballot than the pvalue's preempts the commander.
     private void SendBallot(PValue pvalue, IActorRef commander) => Link.Tell(pvalue.Ballot.Leader, "commander", commander,

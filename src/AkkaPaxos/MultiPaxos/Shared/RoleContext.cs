@@ -68,6 +68,12 @@ public sealed record RoleContext(
     /// </summary>
     internal Action<NodeId>? CheckPeer { get; init; }
 
+    /// <summary>
+    /// Whether the acceptor sends <see cref="Learned"/> before it journals the pvalue, so that the replica runs on the thread that received
+    /// the value. Off with custom roles and in scenarios, which may rely on the order.
+    /// </summary>
+    internal bool SharesValuesEarly { get; init; }
+
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 
