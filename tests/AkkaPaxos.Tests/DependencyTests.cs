@@ -28,8 +28,8 @@ public class DependencyTests
     private static readonly OrderedDictionary<string, string[]> Arrows = new()
     {
         ["Hocon"] = [],
-        ["Threads"] = [],
         ["Timing"] = [],
+        ["Threads"] = ["Timing"],
         ["Storage"] = [],
         ["Journal"] = ["Storage", "Hocon", "Threads"],
         ["Consensus"] = [],

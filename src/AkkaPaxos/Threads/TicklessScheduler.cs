@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Threads;
 
@@ -187,16 +188,13 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
     }
 
     internal static TimeSpan FirstDue(TimeSpan now, TimeSpan delay) =>
-        delay < LongDelay ? After(now, delay) : RoundUp(After(now, delay), LongDelayResolution);
+        delay < LongDelay ? After(now, delay) : TimerAlignment.RoundUp(After(now, delay), LongDelayResolution);
 
     private static TimeSpan NextDue(TimeSpan due, TimeSpan interval, TimeSpan now)
     {
         var next = After(After(due, interval) > now ? due : now, interval);
-        return interval.Ticks % TimeSpan.TicksPerSecond == 0 ? RoundUp(next, TimeSpan.FromSeconds(1)) : next;
+        return interval.Ticks % TimeSpan.TicksPerSecond == 0 ? TimerAlignment.RoundUp(next, TimeSpan.FromSeconds(1)) : next;
     }
-
-    private static TimeSpan RoundUp(TimeSpan time, TimeSpan unit) =>
-        After(time, new TimeSpan((unit.Ticks - (time.Ticks % unit.Ticks)) % unit.Ticks));
 
     private static TimeSpan After(TimeSpan time, TimeSpan delay) => delay > TimeSpan.MaxValue - time ? TimeSpan.MaxValue : time + delay;
 }

@@ -18,4 +18,8 @@ internal static class TimerAlignment
         var delay = clock.UntilMultipleOf(interval);
         return delay >= after ? delay : delay + (Math.Ceiling((after - delay) / interval) * interval);
     }
+
+    /// <summary>The first multiple of a unit that is not before a time; at most <see cref="TimeSpan.MaxValue"/>.</summary>
+    public static TimeSpan RoundUp(TimeSpan time, TimeSpan unit) =>
+        new(time.Ticks + Math.Min((unit.Ticks - (time.Ticks % unit.Ticks)) % unit.Ticks, long.MaxValue - time.Ticks));
 }

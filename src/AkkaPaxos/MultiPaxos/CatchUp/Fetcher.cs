@@ -127,7 +127,7 @@ public class Fetcher : UntypedActor, IWithTimers
         _lag.Heard(other);
         _source?.OnReport(other.From);
         // A peer that is awake gets reports as from an idle group. The answer to this replica's own report comes too soon to cause another.
-        if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.IdleSlowdown * _context.Settings.ProgressInterval / 2)
+        if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.ReportInterval(_context.Settings))
         {
             TickLater();
             Look();

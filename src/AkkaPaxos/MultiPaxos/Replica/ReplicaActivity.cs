@@ -31,7 +31,6 @@ internal sealed class ReplicaActivity(RoleContext context, IActorRef replica, IT
 {
     // Per tick. At such a rate heartbeats add little, and snapshots must not wait for the next report.
     private const long HeavySlots = 32, HeavyBytes = 256 << 10;
-    private const int ProgressIntervalsPerReport = TickSource.IdleSlowdown / 2;
 
     private readonly Dictionary<NodeId, long> _peerSlotsOut = [];
     private bool _canCheckPeers; // as of the last tick
@@ -60,6 +59,8 @@ internal sealed class ReplicaActivity(RoleContext context, IActorRef replica, IT
 
     private bool ServesWhileIdle => _canCheckPeers && context.Ticks.MayQuiesce;
 
+    private bool IsServingIdle => ServesWhileIdle && context.Ticks.IsIdle;
+
     // Each of these states has a timeout that is counted in the ticks of other roles.
     private bool HasProblem => !leadership.IsLed || leadership.IsRelayed || upgrade.IsAwaited || log.State.FinalBelow < log.SlotOut
         || !context.Membership.Version.HasIdleMode;
@@ -80,7 +81,7 @@ internal sealed class ReplicaActivity(RoleContext context, IActorRef replica, IT
             context.Ticks.Wake();
         else if (message is Tick) context.Ticks.EnterIdleIfQuiet(now);
         if (message is Tick) OnTick(now);
-        return UpdatePace(tasks);
+        return UpdatePace(tasks, now);
     }
 
     /// <summary>The tick has arrived, so the next one has the group's pace unless <see cref="Update"/> asks for another.</summary>
@@ -120,29 +121,38 @@ internal sealed class ReplicaActivity(RoleContext context, IActorRef replica, IT
     {
         _atLastTick = (log.SlotOut, log.Uncaptured);
         if (HasWaited(context.Settings.LeaderTimeout, now)) _awaitedSlot = 0; // the group is awake, and its fetcher takes over
-        if (!ServesWhileIdle || !context.Ticks.IsQuiescent) return;
+        if (!IsServingIdle) return;
         if (!leadership.IsHere && HasWaited(context.Settings.HeartbeatInterval, now)) context.CheckPeer!(leadership.Leader);
         if (now < _reportAt || !MustReport) return;
-        _reportAt = now + (ProgressIntervalsPerReport * context.Settings.ProgressInterval);
+        ScheduleReport(now, isRepeat: true);
         context.Peers.Fetcher(context.Self).Tell(Tick.Instance, ActorRefs.NoSender);
     }
 
     // The fetcher also reports by itself, when a peer does.
     private void OnReported(TimeSpan now)
     {
-        if (_reportedSlotOut != log.SlotOut && ServesWhileIdle && context.Ticks.IsQuiescent)
+        if (_reportedSlotOut != log.SlotOut && IsServingIdle)
             context.Peers.Snapshotter(context.Self).Tell(Tick.Instance, ActorRefs.NoSender);
-        (_reportedSlotOut, _reportAt) = (log.SlotOut, now + (ProgressIntervalsPerReport * context.Settings.ProgressInterval));
+        _reportedSlotOut = log.SlotOut;
+        ScheduleReport(now, isRepeat: true);
     }
 
-    private bool UpdatePace(ReplicaTasks tasks)
+    // The reports of all groups are due together, so that they share a write per peer, and a wake-up there.
+    private void ScheduleReport(TimeSpan now, bool isRepeat)
     {
-        if (_pace == Pace.Normal || !ServesWhileIdle || !context.Ticks.IsQuiescent) return false;
+        var interval = TickSource.ReportInterval(context.Settings);
+        _reportAt = TimerAlignment.RoundUp(isRepeat ? now + (interval * 0.75) : now, interval / 2);
+    }
+
+    private bool UpdatePace(ReplicaTasks tasks, TimeSpan now)
+    {
+        if (_pace == Pace.Normal || !IsServingIdle) return false;
         var pace = _writesWaitSince is not null || (tasks & ~ReplicaTasks.JournalCheck) != ReplicaTasks.None ? Pace.Normal
             : tasks != ReplicaTasks.None || MustReport ? Pace.Reporting
             : Pace.Idle;
         context.Ticks.IsInUse = pace != Pace.Idle;
         if (pace == _pace || !context.Ticks.TryJoinIdle(replica)) return false;
+        if (_pace == Pace.Idle && _reportAt < now) ScheduleReport(now, isRepeat: false);
         _pace = pace;
         return true;
     }

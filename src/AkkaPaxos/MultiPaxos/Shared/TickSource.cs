@@ -88,6 +88,9 @@ internal sealed class TickSource
     /// <summary>The longest time between two ticks of a role that asks for <paramref name="interval"/>, unless it is quiescent.</summary>
     public static TimeSpan MaxInterval(ProtocolSettings settings, TimeSpan interval) => (settings.MayIdle ? IdleSlowdown : 1) * interval;
 
+    /// <summary>The time between the progress reports of a quiescent group that serves calls, or has a peer that is awake.</summary>
+    public static TimeSpan ReportInterval(ProtocolSettings settings) => IdleSlowdown * settings.ProgressInterval / 2;
+
     /// <summary>Schedules a role's next <see cref="Tick"/>.</summary>
     /// <param name="timers">The role's timers.</param>
     /// <param name="role">The role.</param>

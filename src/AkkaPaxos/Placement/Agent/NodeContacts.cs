@@ -25,6 +25,9 @@ internal sealed record NodeLocations(ImmutableSortedDictionary<NodeId, NodeRecor
 /// <param name="seeds">The addresses of its seed nodes.</param>
 internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
 {
+    /// <summary>The interval of probes and plans while every node answers and nothing changes: three idle ticks of the agent.</summary>
+    public static readonly TimeSpan CalmInterval = TimeSpan.FromMilliseconds(2900);
+
     // Probes are counted instead of seconds, because a pause of this process says nothing about the others.
     private const int MaxUnanswered = 3;
 
@@ -49,6 +52,11 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
 
     /// <summary>The valid answers, by address. Some may be from routers, new nodes or other clusters.</summary>
     public IEnumerable<Located> Answers => _contacts.Values.Select(contact => contact.Answer).OfType<Located>();
+
+    /// <summary>Whether valid answers are refreshed only once per <see cref="CalmInterval"/>.</summary>
+    public bool IsCalm { get; set; }
+
+    private TimeSpan RefreshInterval => IsCalm ? CalmInterval : ProbeInterval;
 
     public void OnMembers(ClusterMembers members, TimeSpan now)
     {
@@ -113,7 +121,8 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
             var isValid = _reachableInAkka.Contains(address) && contact.Answer?.Cluster == map?.Cluster
                 && contact.Answer is { Presence: null or ({ SupersededBy: "" } and ({ OwnsId: true } or { IsRouter: true })) };
             var elapsed = now - contact.ProbedAt ?? TimeSpan.MaxValue;
-            if (contact.IsUrgent ? elapsed < MinProbeInterval : elapsed < ProbeInterval || (isValid && !probesAll)) continue;
+            var interval = contact.IsUrgent ? MinProbeInterval : isValid ? RefreshInterval : ProbeInterval;
+            if (elapsed < interval || (isValid && !probesAll && !contact.IsUrgent)) continue;
             if (contact.Unanswered++ >= MaxUnanswered && !isValid) contact.Answer = null;
             (contact.ProbedAt, contact.IsUrgent) = (now, false);
             due.Add((address, !peers.Contains(address) ? Relation.Stranger : seeds.Contains(address) ? Relation.Seed : Relation.Peer));
@@ -149,9 +158,9 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
     // One node at a time, so that an idle cluster's traffic grows only with its size.
     private void RefreshOldest(TimeSpan now)
     {
-        if (now - _refreshedAt < ProbeInterval) return;
+        if (now - _refreshedAt < RefreshInterval) return;
         _refreshedAt = now;
-        if (_contacts.Values.MinBy(contact => contact.ProbedAt) is { } oldest && now - oldest.ProbedAt >= ProbeInterval)
+        if (_contacts.Values.MinBy(contact => contact.ProbedAt) is { } oldest && now - oldest.ProbedAt >= RefreshInterval)
             oldest.IsUrgent = true;
     }
 }

@@ -48,12 +48,14 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private ClusterMap? _saved;
     private long? _confirmedVersion; // of this process's first linearizable read
     private TimeSpan? _currentAt;
+    private TimeSpan? _plannedAt; // null if the map or the locations have changed since
     private (long? QuiescentSlot, TimeSpan At) _lastRead;
     private TimeSpan? _movedAt; // since when the map has had this node at another address
     private (int Answers, bool OwnsId, string? SupersededBy) _followed;
     private string? _problem;
     private string? _refusal;
     private string? _whyNotSaved;
+    private bool _isChanging;
     private bool _isReading;
     private bool _isSubmitting;
     private bool _isRegistered;
@@ -129,7 +131,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private void OnTick()
     {
-        var isBusy = _map is null || !IsCurrent || _map.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging);
+        var isBusy = _map is null || !IsCurrent || _isChanging;
+        _contacts.IsCalm = !isBusy && _locations.Unreachable.IsEmpty && _master?.HasWork != true;
         Timers.TickAfter(isBusy ? BusyInterval : Context.System.Scheduler.UntilMultipleOf(IdleInterval));
         Probe();
         var problem = _map is null ? TryBootstrap() : IsCurrent ? WhyRegistrationWaits()
@@ -139,11 +142,19 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         else StartRead();
         if (_whyNotSaved is not null) Follow();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
-        if (!_isSubmitting) Submit(_master?.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now) ?? []);
+        if (!_isSubmitting) Submit(PlanIfDue());
         _problem = _whyNotSaved ?? problem;
         if (_problemLog.Update([.. new[] { _problem, _refusal }.OfType<string>(), .. ForeignNodes()], Now))
             _log.Info("the placement is current again");
         Publish();
+    }
+
+    // A plan visits every group, so an idle cluster makes few. A change of the map or of the reachable nodes causes one at the next tick.
+    private IReadOnlyList<Proto.Change> PlanIfDue()
+    {
+        if (_master is null || (_contacts.IsCalm && Now - _plannedAt < NodeContacts.CalmInterval)) return [];
+        _plannedAt = Now;
+        return _master.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now);
     }
 
     private bool IsChanging(GroupRecord group) => group.Stage != GroupStage.Established || group.IsMoving
@@ -317,6 +328,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         Save();
         _followed = (_contacts.Answers.Count(), OwnsId, SupersededBy);
         _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
+        (_isChanging, _plannedAt) = (_map?.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging) == true, null);
         var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.SupersededBy);
         _refusal = screening.Refusal;
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.

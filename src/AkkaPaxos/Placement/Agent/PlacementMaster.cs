@@ -18,6 +18,9 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
     /// <summary>Why reachable nodes get no groups, one line each.</summary>
     public IReadOnlyList<string> Alerts { get; private set; } = [];
 
+    /// <summary>Whether the last plan changed something, or found a fault that a later one may act on.</summary>
+    public bool HasWork { get; private set; } = true;
+
     public IReadOnlyList<Proto.Change> Plan(ClusterMap map, NodeLocations locations, TimeSpan now)
     {
         // The master's own links may be the faulty ones.
@@ -31,6 +34,8 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         _problems.Update([.. new Capacity(map, HealthOf).Problems(), .. Alerts], now);
         List<Proto.Change> changes = [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)];
         foreach (var change in changes) Report(map, change);
+        HasWork = changes.Count > 0 || Alerts.Count > 0
+            || reports.Exists(report => report.Unreachable.Count > 0 || report.Replicas.Any(replica => replica.Fault.Length > 0));
         return changes;
     }
 
