@@ -88,6 +88,61 @@ public class LightLoadTests
         AssertLeaderIsUnchanged();
     }
 
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(2, false)]
+    public void Many_small_commands_wake_the_group(int pauseMs, bool staysQuiescent)
+    {
+        for (var call = 0; call < 80; call++)
+        {
+            Write("n1");
+            _cluster.RunFor(pauseMs * Millisecond);
+        }
+        _cluster.RunFor(200 * Millisecond);
+        Assert.Equal(staysQuiescent, Group("n1").Ticks.IsQuiescent);
+    }
+
+    [Fact]
+    public void A_group_that_stays_awake_sends_few_hellos_and_still_notices_a_silent_member()
+    {
+        RunAwake(seconds: 4);
+        var hellos = Sent<Hello>();
+        RunAwake(seconds: 8);
+        Assert.InRange(Sent<Hello>() - hellos, 6, 6 * 4); // a quarter of the normal pace
+        Assert.Equal(3, SeenBy("n1").Nodes.Count);
+
+        _cluster.Partition("n3");
+        RunAwake(seconds: 3);
+        Assert.Equal(2, SeenBy("n1").Nodes.Count);
+        _cluster.Heal();
+        RunAwake(seconds: 1);
+        Assert.All(new[] { "n1", "n2", "n3" }, node => Assert.Equal(3, SeenBy(node).Nodes.Count));
+    }
+
+    [Fact]
+    public void A_group_that_stays_awake_reports_its_problem_at_the_next_tick()
+    {
+        RunAwake(seconds: 5);
+        for (var step = 0; step < 60; step++)
+        {
+            _cluster.Ask("n2", Introduction.Name, new OwnProblem("the disk is full", IsDiskSound: true)); // the supervisor would clear it
+            _cluster.RunFor(10 * Millisecond);
+        }
+        Assert.Equal("the disk is full", SeenBy("n3").Problems[new NodeId(2)]);
+    }
+
+    private void RunAwake(int seconds)
+    {
+        for (var step = 0; step < 2 * seconds; step++)
+        {
+            using (_cluster.World.Driver.Enter())
+                foreach (var node in new[] { "n1", "n2", "n3" }) Group(node).Ticks.Wake();
+            _cluster.RunFor(500 * Millisecond);
+        }
+    }
+
+    private Seen SeenBy(string node) => (Seen)_cluster.Ask(node, Introduction.Name, new GetSeen()).Single();
+
     // An acceptor takes every 64 KiB of values for a heartbeat, after which the followers would miss the next one.
     [Fact]
     public void Large_values_cause_no_election()

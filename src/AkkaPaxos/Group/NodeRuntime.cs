@@ -128,7 +128,7 @@ internal abstract class NodeRuntime : IMonitoredGroups
 
     void IMonitoredGroups.ReportSilent(NodeId node)
     {
-        foreach (var group in Groups) group["leader"].Tell(new PeerLost(node), ActorRefs.NoSender);
+        if (Groups.Select(group => group.Peers.AddressOf(node)).OfType<string>().FirstOrDefault() is { } address) ReportLost(address);
     }
 
     void IMonitoredGroups.WakeBlocked(TimeSpan delay)

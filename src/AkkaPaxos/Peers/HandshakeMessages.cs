@@ -42,7 +42,7 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
     /// <summary>Its clock and globalization mode; null if it reports none.</summary>
     internal MachineReport? Machine { get; init; }
 
-    /// <summary>Whether a quiescent group sent it in reply to another hello, so that it needs no reply itself.</summary>
+    /// <summary>Whether it was sent in reply to another hello, so that it needs no reply itself.</summary>
     internal bool IsReply { get; init; }
 }
 

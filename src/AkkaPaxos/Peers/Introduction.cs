@@ -17,7 +17,8 @@ namespace AkkaPaxos.Node;
 /// each node says of its disk, and <see cref="ReleaseCheck"/> what it says of its state machine.
 /// <para>
 /// It also decides whether the group may be quiescent (<see cref="TickSource"/>). Its ticks are rare then, so peers stay reachable until
-/// the <see cref="PeerMonitor"/> wakes it, and it answers the hellos of peers that are awake.
+/// the <see cref="PeerMonitor"/> wakes it, and it answers the hellos of peers that tick more often. A group that stays awake without a
+/// problem skips most ticks in the same way, or the hellos of hundreds of groups would keep an overloaded node overloaded.
 /// </para>
 /// </remarks>
 internal sealed class Introduction : UntypedActor, IWithTimers
@@ -35,6 +36,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private const int TicksBetweenLines = 120;
     // Nodes that are there have sent a hello by then, even if they had to reconnect.
     private const int TicksForOthers = 10;
+    private const int MaxSkippedTicks = 7; // in a row
 
     private sealed class Again;
 
@@ -60,9 +62,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private string? _logged;
     private long _loggedAt;
     private long _tick;
+    private long _settledTicks; // in a row, while the group was awake
+    private int _skippedTicks;
     private long _firstRefusal;
     private bool _isTurnedAway;
-    private bool _isQuiescent;
+    private bool _hasRareTicks;
     private TimeSpan _sentHelloAt;
     private OwnProblem _own = new(null, false);
 
@@ -104,7 +108,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
-        RepeatHelloLater();
+        // The groups of a placed set start together, and so many repeats would only slow them down.
+        if (_settings.Placed is not { Set.Count: > 0 }) RepeatHelloLater();
         Context.Parent.Tell(new GetDisk(), Self);
     }
 
@@ -114,23 +119,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Tick:
-                _tick++;
-                if (_isQuiescent) BackdateSilentPeers();
-                if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks.Wake();
-                _isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval,
-                    isBusy: Reachable().Any(n => _tick - _seenAt[n] > 1));
-                _screening.ForgetBefore(_tick - SeenForTicks);
-                _clientUrls.ForgetRemoved();
-                RecordClientUrls();
-                SendHello();
-                var reachable = Reachable().ToHashSet();
-                if (_settings.Placed is not null) _peerLog.Forget(_settings.Membership.IsRemoved);
-                _peerLog.Reached(reachable, Context.System.Scheduler.Now);
-                _releases?.Retain(reachable, _tick >= TicksForOthers);
-                Decide();
-                if (_tick >= TicksUntilLogged) LogVerdict();
+            case Tick when MaySkipTick:
+                _skippedTicks++;
+                Timers.TickAfter(Interval);
                 break;
+            case Tick: OnTick(); break;
             case Again:
                 if (IsDecided) break;
                 RepeatHelloLater();
@@ -150,7 +143,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             case Hello hello:
                 Answer(hello);
                 // Earlier releases do not mark their replies, but those usually come too soon to cause another.
-                if (_isQuiescent && !hello.IsReply && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2)
+                if (_hasRareTicks && !hello.IsReply && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2)
                     SendHello(isReply: true);
                 break;
             case Refused refused:
@@ -185,6 +178,29 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             default: Unhandled(message); break;
         }
         _groupTicks.MayQuiesce = IsSettled;
+    }
+
+    private bool MaySkipTick => _settledTicks >= SeenForTicks && _skippedTicks < MaxSkippedTicks && !_groupTicks.IsIdle && IsSettled;
+
+    private void OnTick()
+    {
+        (_tick, _skippedTicks) = (_tick + 1, 0);
+        if (_hasRareTicks) BackdateSilentPeers();
+        if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks.Wake();
+        var isPeerLate = Reachable().Any(node => _tick - _seenAt[node] > 1);
+        var isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval, isBusy: isPeerLate);
+        _settledTicks = !isQuiescent && !isPeerLate && IsSettled ? _settledTicks + 1 : 0;
+        _hasRareTicks = isQuiescent || _settledTicks >= SeenForTicks;
+        _screening.ForgetBefore(_tick - SeenForTicks);
+        _clientUrls.ForgetRemoved();
+        RecordClientUrls();
+        SendHello();
+        var reachable = Reachable().ToHashSet();
+        if (_settings.Placed is not null) _peerLog.Forget(_settings.Membership.IsRemoved);
+        _peerLog.Reached(reachable, Context.System.Scheduler.Now);
+        _releases?.Retain(reachable, _tick >= TicksForOthers);
+        Decide();
+        if (_tick >= TicksUntilLogged) LogVerdict();
     }
 
     // Whatever involves a problem or a change of the members keeps the normal pace. A member that is absent does not.
@@ -309,7 +325,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     private void Saw(NodeId node)
     {
-        if (_isQuiescent && !Reachable().Contains(node)) _groupTicks.Wake();
+        if (_hasRareTicks && !Reachable().Contains(node)) _groupTicks.Wake();
         _seenAt[node] = _tick;
         _refusedBy.Remove(node);
     }

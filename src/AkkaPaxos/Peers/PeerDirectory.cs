@@ -84,8 +84,8 @@ internal class PeerDirectory : IPeerDirectory
         return Direct?.Node(address).Actor(path) ?? ((ExtendedActorSystem)_system).Provider.ResolveActorRef(address + path);
     }
 
-    // A node that has been removed is found too, as it may still ask.
-    private string? AddressOf(NodeId node) =>
+    /// <summary>The Akka address of a member, or of a removed one, which may still send requests; null if it is unknown.</summary>
+    public string? AddressOf(NodeId node) =>
         _settings.Membership.History.FindLast(node) is { } member ? _settings.AddressOf(member) : null;
 
     /// <summary>Sends <see cref="PeerLost"/> to the local leader if a member has this Akka address. Any thread may call this.</summary>

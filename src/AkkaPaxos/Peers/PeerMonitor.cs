@@ -22,7 +22,7 @@ internal interface IMonitoredGroups
     /// <summary>The other members of all groups, each with its monitor.</summary>
     IEnumerable<(NodeId Node, IActorRef Monitor)> Peers { get; }
 
-    /// <summary>Sends <see cref="PeerLost"/> to the local leaders.</summary>
+    /// <summary>Treats a node like one whose connection was lost: the local leaders get <see cref="PeerLost"/>.</summary>
     void ReportSilent(NodeId node);
 
     /// <summary>Wakes the idle groups whose replica or journal has not responded for this long, and so cannot do that itself.</summary>
@@ -39,8 +39,7 @@ internal interface IMonitoredGroups
 /// <para>
 /// That takes more than a second, which is too long for a caller. So if a call is late, the monitor pings the leader's node at the pace of
 /// a leader's heartbeats. If the first ping gets no answer, the other nodes ping too, because an election needs a quorum that has lost the
-/// leader. A node that answers keeps its leaderships, however long its queues are. It is busy then, and pauses for garbage collection are
-/// likely, so the next checks wait longer, as a leader's timeout grows after a mistake in PMMC 3.
+/// leader. A node that answers keeps its leaderships, however long its queues are. It counts as busy then (<see cref="LivePeers"/>).
 /// </para>
 /// </remarks>
 /// <param name="own">This node's heartbeat.</param>
@@ -51,12 +50,11 @@ internal sealed class PeerMonitor(NodeHeartbeat own, IMonitoredGroups groups, Pr
     public const string Name = "paxos-monitor";
 
     private const int SilentAfterTicks = 3; // 1 to 1.5 s
-    private const int BusyForTicks = 10, TimeoutsIfBusy = 3;
+    private const int TimeoutsIfBusy = 3;
 
     private sealed record Unanswered(NodeId Node, int Pings);
 
     private readonly SortedDictionary<NodeId, long> _heardAt = [];
-    private readonly Dictionary<NodeId, long> _busyUntil = [];
     private long _tick;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -78,12 +76,11 @@ internal sealed class PeerMonitor(NodeHeartbeat own, IMonitoredGroups groups, Pr
     private void OnTick()
     {
         Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(Introduction.Interval));
-        _tick++;
+        _tick = groups.LivePeers.CountTick();
         Broadcast(own);
         foreach (var (node, _) in _heardAt.Where(heard => _tick - heard.Value >= SilentAfterTicks).ToList())
         {
             _heardAt.Remove(node);
-            _busyUntil.Remove(node);
             groups.LivePeers.Remove(node);
         }
         groups.WakeBlocked(Introduction.Interval / 2);
@@ -95,7 +92,7 @@ internal sealed class PeerMonitor(NodeHeartbeat own, IMonitoredGroups groups, Pr
         var isStranger = _heardAt.GetValueOrDefault(heartbeat.From) < _tick && groups.LivePeers.IsStranger(heartbeat.From);
         if (isStranger || heartbeat.Suspect == own.From) Sender.Tell(own, Self);
         else if (heartbeat.Suspect != NodeId.None) BeginCheck(heartbeat.Suspect, unanswered: 1);
-        if (Timers.IsTimerActive(heartbeat.From)) _busyUntil[heartbeat.From] = _tick + BusyForTicks;
+        if (Timers.IsTimerActive(heartbeat.From)) groups.LivePeers.MarkBusy(heartbeat.From);
         Timers.Cancel(heartbeat.From);
         _heardAt[heartbeat.From] = _tick;
         groups.LivePeers.Add(heartbeat.From, heartbeat.Incarnation);
@@ -110,7 +107,7 @@ internal sealed class PeerMonitor(NodeHeartbeat own, IMonitoredGroups groups, Pr
     private void OnUnanswered(Unanswered check)
     {
         if (check.Pings == 1) Broadcast(own with { Suspect = check.Node });
-        var timeouts = _tick < _busyUntil.GetValueOrDefault(check.Node) ? TimeoutsIfBusy : 1;
+        var timeouts = groups.LivePeers.IsBusy(check.Node) ? TimeoutsIfBusy : 1;
         if (check.Pings < Math.Max(2, (timeouts * settings.LeaderTimeoutTicks) - 1)) Ping(check.Node, check.Pings);
         else groups.ReportSilent(check.Node);
     }

@@ -18,18 +18,23 @@ internal sealed record Silence : INodeMessage
 /// hear that leader either.
 /// <para>
 /// The detector waits in steps, and each counts for as long as it was meant to take, however late it ends. While a machine stands still its
-/// nodes hear nobody, and that says nothing of the leader.
+/// nodes hear nobody, and that says nothing of the leader. It waits longer for a node that is busy (<see cref="LivePeers"/>).
 /// </para>
 /// </remarks>
 /// <param name="context">The node's.</param>
 internal sealed class FailureDetector(RoleContext context)
 {
+    private const int ExtraTimeoutsIfBusy = 4;
+
     private readonly TimeSpan _hearsFor = context.Settings.LeaderTimeout
         - (context.Settings.HeartbeatInterval < context.Settings.LeaderTimeout / 4
             ? context.Settings.HeartbeatInterval : context.Settings.LeaderTimeout / 4);
 
     // A step is longer than the time between two heartbeats: while a leader is heard none comes to its end.
     private readonly TimeSpan _step = 2 * context.Settings.HeartbeatInterval;
+
+    private NodeId _late; // the leader whose heartbeat has been due for a whole step
+    private bool _hasExtended; // since the last heartbeat
 
     // The leader counts as no longer heard; the rest of the patience is still to pass.
     private sealed record Doubt(TimeSpan Remaining) : INodeMessage;
@@ -54,7 +59,8 @@ internal sealed class FailureDetector(RoleContext context)
     /// <param name="leads">Whether that ballot is adopted.</param>
     public LeaderStep Hear(Ballot ballot, bool leads)
     {
-        (Heard, HearsLeader) = (ballot, leads);
+        if (_late == ballot.Leader) context.LivePeers?.CountLateHeartbeat(_late);
+        (Heard, HearsLeader, _late, _hasExtended) = (ballot, leads, NodeId.None, false);
         if (leads) Timeout.Shrink();
         return After(_hearsFor, new Doubt(Timeout.Next() - _hearsFor));
     }
@@ -81,10 +87,23 @@ internal sealed class FailureDetector(RoleContext context)
     /// <summary>One of its own timers has struck; null where the message is something else.</summary>
     public IReadOnlyList<LeaderStep>? Handle(object message) => message switch
     {
-        StillWaiting m => [After(m.Remaining, m.Message)],
+        StillWaiting m => [KeepWaiting(m)],
+        Doubt m when HearsLeader && !_hasExtended && context.LivePeers?.IsBusy(Heard.Leader) == true => [Extend(m)],
         Doubt m => IsHearing ? [Wait(m.Remaining)] : [],
         _ => null,
     };
+
+    private LeaderStep.StartTimer KeepWaiting(StillWaiting wait)
+    {
+        if (HearsLeader) _late = Heard.Leader;
+        return After(wait.Remaining, wait.Message);
+    }
+
+    private LeaderStep.StartTimer Extend(Doubt doubt)
+    {
+        _hasExtended = true;
+        return After(ExtraTimeoutsIfBusy * context.Settings.LeaderTimeout, doubt);
+    }
 
     private LeaderStep.StartTimer After(TimeSpan time, object message) => time <= _step
         ? new LeaderStep.StartTimer(Silence.Instance, message, time)
