@@ -17,6 +17,8 @@ internal sealed class EmbeddedContender : Contender
     private EmbeddedContender(string name, string durability, Func<string, int, IReadOnlyList<string[]>> commands) =>
         (_name, _durability, _commands) = (name, durability, commands);
 
+    private bool HasTemplateSettings { get; init; }
+
     /// <summary>Ours.</summary>
     public static EmbeddedContender AkkaPaxos(string name, IReadOnlyList<string> settings) => new(
         name, "durable: each node verifies at startup that its stores sync each write, and otherwise refuses to start",
@@ -51,7 +53,8 @@ internal sealed class EmbeddedContender : Contender
         {
             ports ??= string.Join(',', LocalPorts.Free(nodes));
             return [.. Enumerable.Range(0, nodes).Select(i => (string[])["host", "entities", ports, $"{i}", folder, kind, $"{groups}"])];
-        });
+        })
+        { HasTemplateSettings = true };
     }
 
     /// <summary>Writes each key once.</summary>
@@ -86,6 +89,8 @@ internal sealed class EmbeddedContender : Contender
                 RedirectStandardOutput = true,
                 Environment = { ["LOG"] = Log(i) },
             };
+            // The service template's runtime settings differ from this program's only in these.
+            if (HasTemplateSettings) (start.Environment["DOTNET_TieredPGO"], start.Environment["DOTNET_GCConserveMemory"]) = ("0", "0");
             Own(Started.Add(Process.Start(start)!));
         }
         await FindLeader(cancel);

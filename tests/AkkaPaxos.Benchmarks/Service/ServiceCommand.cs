@@ -25,7 +25,7 @@ internal static class ServiceCommand
             var folder = Path.GetFullPath(".run/bench/service");
             if (chosen.Contains(Cost))
                 await ServiceCost.RunAsync(
-                    program, await ServiceProgram.BuildAsync(Environment.CurrentDirectory, cancel, isPlain: true), folder, cancel);
+                    program, await ServiceProgram.BuildPlainAsync(Environment.CurrentDirectory, cancel), folder, cancel);
             if (chosen.Intersect(ServiceGrowth.Names).Any()) await ServiceGrowth.RunAsync(program, folder, chosen, cancel);
             if (chosen.Contains(Overload)) await ServiceOverload.RunAsync(program, folder, cancel);
             Comparison.EmptyFolder(folder);

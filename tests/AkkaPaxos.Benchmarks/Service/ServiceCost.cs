@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace AkkaPaxos.Benchmarks.Service;
 
 /// <summary>Compares the cost of an HTTP endpoint that submits one command with one that runs one UPDATE on PostgreSQL.</summary>
@@ -62,10 +64,11 @@ internal static class ServiceCost
             using var server = Postgres.TryStart(data, problem => throw new InvalidOperationException(problem), Schema)!;
             using var node = new ServiceNode(1, Comparison.EmptyFolder(folder));
             node.Start(program, [], [$"--Postgres={server.ConnectionString}"], null);
-            while (!await node.TryPostAsync(PathOf(0), cancel))
+            for (var waited = Stopwatch.StartNew(); !await node.TryPostAsync(PathOf(0), cancel); await Task.Delay(200, cancel))
             {
                 node.ThrowIfExited();
-                await Task.Delay(200, cancel);
+                if (waited.Elapsed > TimeSpan.FromMinutes(1))
+                    throw new TimeoutException($"the service on PostgreSQL did not answer within a minute: see {node.LogFile}");
             }
             return await MeasureAsync($"PostgreSQL {server.Version}", [node], server.ReadCpuTime, cancel);
         }

@@ -8,14 +8,23 @@ internal static class ServiceProgram
 {
     private const string Package = "AkkaPaxos.AspNetCore";
 
-    /// <summary>Returns the service's assembly.</summary>
+    /// <summary>Packs the checkout, and returns the service's assembly.</summary>
     /// <param name="repository">The root of the checkout.</param>
-    /// <param name="isPlain">Whether to leave out the template's runtime settings, as <c>dotnet new web</c> does.</param>
     /// <exception cref="InvalidOperationException">The build failed.</exception>
-    public static async Task<string> BuildAsync(string repository, CancellationToken cancel, bool isPlain = false)
+    public static async Task<string> BuildAsync(string repository, CancellationToken cancel)
     {
         Console.Error.WriteLine("building the packages, and a service from them");
-        var feed = await Build.Run(repository, Path.Combine(repository, "scripts/pack"), [], "packing failed", cancel);
+        await Build.Run(repository, Path.Combine(repository, "scripts/pack"), [], "packing failed", cancel);
+        return await PublishAsync(repository, isPlain: false, cancel);
+    }
+
+    /// <summary>The same without the template's runtime settings, as with <c>dotnet new web</c>. It uses the existing packages.</summary>
+    public static Task<string> BuildPlainAsync(string repository, CancellationToken cancel) =>
+        PublishAsync(repository, isPlain: true, cancel);
+
+    private static async Task<string> PublishAsync(string repository, bool isPlain, CancellationToken cancel)
+    {
+        var feed = Path.Combine(repository, ".build/packages");
         var version = Path.GetFileNameWithoutExtension(Directory.GetFiles(feed, $"{Package}.*.nupkg").Single())[(Package.Length + 1)..];
         var root = Path.Combine(repository, ".build/service");
         var project = Comparison.EmptyFolder(Path.Combine(root, isPlain ? "plain" : "project"));
