@@ -107,7 +107,7 @@ internal sealed record PlacementCase(int Seed)
             CorruptRecords = Mean(),
             ClockJumps = Mean(),
             Stalls = Mean(),
-            DamagedFiles = Mean(),
+            DamagedFiles = Mean() / 20, // most attempts find no checkpoint, or a node that some group needs
             Poison = Mean(),
         }.WithApplicationFaults(Seed, all: false);
 
