@@ -36,6 +36,8 @@ internal sealed partial class MemberCluster
         {
             case < 2: CheckStalledLeader(stall); break;
             case < 5: CheckFaultyMinority(leader, ref chance); break;
+            // Only a simulation has a lease that outlasts the timeout. It turns each transfer into an election, which any node may win.
+            case > 5 when _protocol.ReadLease >= _protocol.LeaderTimeout: CheckStalledLeader(stall); break;
             case 5: CheckSharedCause(stall); break;
             default: CheckMasterWork(hasCallers: chance.Next(2) == 0); break;
         }
