@@ -163,7 +163,7 @@ public sealed class ClientSessionTests : RoleTestBase
         _ = session.Query(Bytes("?"));
         Assert.True(asked.Wait(InTime));
         replica = _first.Ref;
-        Pass(RetryAfter / 3); // before the time for another try has come
+        Pass(RetryAfter / 2); // its first tick, but no timeout
         _first.ExpectMsg<QueryRequest>(InTime);
     }
 
@@ -298,7 +298,7 @@ public sealed class ClientSessionTests : RoleTestBase
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waits.WaitAsync(InTime));
         AllHandled(); // it has started, and so it has a timer
-        Pass(RetryAfter / 3); // it looks what still waits
+        Pass(RetryAfter / 2); // its first tick, which drops abandoned calls
         var second = session.Submit(new byte[100]);
         Open(_first, 7);
         Assert.Equal(100, Assert.Single(Next(_first).Commands).Operation.Length);
