@@ -108,7 +108,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
-        // The groups of a placed set start together, and so many repeats would only slow them down.
+        // All groups of a placed set start at once. Fast retries from each of them would delay startup.
         if (_settings.Placed is not { Set.Count: > 0 }) RepeatHelloLater();
         Context.Parent.Tell(new GetDisk(), Self);
     }

@@ -17,8 +17,8 @@ internal sealed record Silence : INodeMessage
 /// A silent leader counts as no longer heard shortly before anybody's patience ends. So when the first node polls the others, they do not
 /// hear that leader either.
 /// <para>
-/// The detector waits in steps, and each counts for as long as it was meant to take, however late it ends. While a machine stands still its
-/// nodes hear nobody, and that says nothing of the leader. It waits longer for a node that is busy (<see cref="LivePeers"/>).
+/// The detector waits in steps, and each counts for as long as it was meant to take, however late it ends. A paused machine receives no
+/// heartbeats, which is no evidence that the leader has failed. The timeout is longer for a busy node (<see cref="LivePeers"/>).
 /// </para>
 /// </remarks>
 /// <param name="context">The node's.</param>
