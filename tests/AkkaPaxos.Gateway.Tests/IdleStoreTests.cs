@@ -38,13 +38,23 @@ public sealed class IdleStoreTests : IDisposable
     private async Task Submit(Operation operation) => await Node.Submit(KvOperations.Encode(operation), _deadline.Token);
 
     [Fact]
-    public async Task A_lease_expires_and_history_is_compacted_before_the_group_is_idle_again()
+    public async Task A_lease_expires_and_history_is_compacted_in_an_idle_group()
     {
         await UntilQuiescent();
         await Submit(new() { LeaseGrant = new() { ID = 7, TTL = 3 } });
         await Submit(new() { Put = new() { Key = Google.Protobuf.ByteString.CopyFromUtf8("a"), Lease = 7 } });
+        // So light a load does not wake the group, and neither does reading its slot.
+        var slotOut = Node.Runtime.Ticks.SlotOut;
+        while (Node.Runtime.Ticks.SlotOut < slotOut + 2) await Task.Delay(50, _deadline.Token);
+        var size = await Size();
+        for (; size.CompactRevision < 3; size = await Size()) await Task.Delay(500, _deadline.Token);
+        Assert.Equal((3, 3), size); // the put, and the deletion with its lease
         await UntilQuiescent();
-        var size = KvOperations.Decode(await Node.Query(KvOperations.Encode(new Operation { Size = new() }), false, _deadline.Token)).Size;
-        Assert.Equal((3, 3), (size.Header.Revision, size.CompactRevision)); // the put, and the deletion with its lease
+
+        async Task<(long Revision, long CompactRevision)> Size()
+        {
+            var answer = KvOperations.Decode(await Node.Query(KvOperations.Encode(new Operation { Size = new() }), false, _deadline.Token));
+            return (answer.Size.Header.Revision, answer.Size.CompactRevision);
+        }
     }
 }

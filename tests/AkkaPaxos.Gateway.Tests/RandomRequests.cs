@@ -15,6 +15,7 @@ internal sealed class RandomRequests(int seed)
     private const int LongTtl = 10_000; // seconds: more than a test takes
 
     private readonly Random _random = new(seed);
+    private long _compacted;
 
     /// <summary>The store's revision, as far as the test knows.</summary>
     public long Revision { get; set; } = 1;
@@ -37,12 +38,15 @@ internal sealed class RandomRequests(int seed)
         < 55 => Range(),
         < 67 => Delete(),
         < 97 => Txn(depth: 0),
-        _ => MayCompact ? new CompactionRequest
-        {
-            Revision = Is(80) ? Math.Max(0, Revision - _random.Next(30)) : SomeRevision(),
-            Physical = Is(50)
-        } : Range(),
+        _ => MayCompact ? Compaction() : Range(),
     };
+
+    private CompactionRequest Compaction()
+    {
+        var revision = Is(80) ? Math.Max(0, Revision - _random.Next(30)) : SomeRevision();
+        if (revision <= Revision) _compacted = Math.Max(_compacted, revision);
+        return new() { Revision = revision, Physical = Is(50) };
+    }
 
     /// <summary>A watch.</summary>
     public WatchCreateRequest Watch()
@@ -55,6 +59,8 @@ internal sealed class RandomRequests(int seed)
             StartRevision = Is(50) ? 0 : Math.Max(0, Revision - 50 + _random.Next(60)),
             WatchId = Is(20) ? _random.Next(5) : 0,
         };
+        // etcd 3.4.23 omits a deletion at the revision that it has compacted to.
+        if (_compacted > 0 && watch.StartRevision == _compacted) watch.StartRevision++;
         if (Is(20)) watch.Filters.Add((WatchCreateRequest.Types.FilterType)_random.Next(2));
         return watch;
     }
