@@ -56,6 +56,7 @@
         - { name: Serialization, href: serialization.md }
         - { name: Version rules, href: version-rules.md }
         - { name: Rules of messages and effects, href: message-rules.md }
+        - { name: Parked work, href: parked-work.md }
         - { name: Analyzer, href: analyzer.md }
         - { name: TestKit reference, href: testkit.md }
         - { name: Host reference, href: host-reference.md }

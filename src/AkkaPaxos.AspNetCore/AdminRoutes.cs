@@ -65,6 +65,10 @@ internal sealed class AdminRoutes(IServiceProvider services)
         api.MapGet("/backup", Guarded(AdminRole.Operator, (context, _) => _backup.Serve(context, Node)));
         api.MapGet("/outbox", Guarded(AdminRole.Operator, (context, _) => Outbox.Status(context)));
         api.MapGet("/outbox/effects", Guarded(AdminRole.Operator, (context, _) => Outbox.Effects(context)));
+        api.MapGet("/outbox/running", Guarded(AdminRole.Operator, (context, _) => Outbox.Running(context)));
+        api.MapGet("/outbox/parked", Guarded(AdminRole.Operator, (context, _) => Outbox.Parked(context)));
+        Change("/outbox/pause", context => Outbox.Pause(context));
+        Change("/outbox/resume", context => Outbox.Resume(context));
         Change("/outbox/retry", context => Outbox.Retry(context));
         Change("/outbox/discard", context => Outbox.Discard(context));
         Change("/skip", context => Pages.Skip(context));

@@ -37,7 +37,7 @@ public sealed class OutboxCommandTests
     }
 
     [Fact]
-    public async Task An_operator_sees_failures_and_retries_and_discards_effects()
+    public async Task An_operator_sees_failures_and_manages_effects_and_parked_work()
     {
         var builder = WebApplication.CreateSlimBuilder(
             ["AkkaPaxos:Durability=Memory", "AkkaPaxos:CallTimeout=60s", "urls=http://127.0.0.1:0"]);
@@ -69,6 +69,26 @@ public sealed class OutboxCommandTests
         Assert.Contains("give the id of one effect", (await Cli("outbox discard all")).Error);
         Assert.Equal(2, (await Cli("outbox effects --limit 0")).Code);
         Assert.Contains("effects: 1 pending, 1 failing", (await Cli("outbox status")).Output);
+
+        Assert.Contains("2 parked", (await Cli("outbox status")).Output);
+        Assert.Matches("message Decline of entity .ann. in .* to Guest .eve., .*: System.InvalidOperationException: busy",
+            (await Cli("outbox parked --type Decline")).Output);
+        Assert.StartsWith("nothing is parked", (await Cli("outbox parked --type Other")).Output);
+        Assert.Equal(0, (await Cli("outbox running")).Code);
+        Assert.Contains("no class has", (await Cli("outbox pause Typo")).Error);
+        Assert.StartsWith("Decline is paused", (await Cli("outbox pause Decline")).Output);
+        Assert.StartsWith("2 parked items are retried", (await Cli("outbox retry --type Decline")).Output);
+        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("2 parked; paused: Decline"));
+        Assert.StartsWith("Decline is resumed, and 2 parked items are retried", (await Cli("outbox resume Decline")).Output);
+        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("0 pending, 4 failed"));
+        var parked = JsonNode.Parse((await Cli("outbox parked --json")).Output)!["items"]![0]!;
+        Assert.Equal(("Message", "{}"), ((string?)parked["kind"], (string?)parked["content"]));
+        Assert.StartsWith("1 parked item is discarded", (await Cli($"outbox discard {parked["id"]}")).Output);
+        Assert.Equal(2, (await Cli("outbox discard")).Code);
+        Assert.StartsWith("1 parked item is discarded", (await Cli("outbox discard --type Decline")).Output);
+
+        await Assert.ThrowsAsync<ArgumentException>(() => guests["a\ud83d"].SubmitAsync(new Invite("eve")));
+        await Assert.ThrowsAsync<ArgumentException>(() => guests["a"].SubmitAsync(new Invite("eve"), new() { IdempotencyKey = "\ude00" }));
         await app.StopAsync();
 
         Task<CommandLine.Outcome> Cli(string command) =>

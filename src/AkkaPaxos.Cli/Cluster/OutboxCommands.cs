@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Monitoring;
 
@@ -8,18 +9,29 @@ namespace AkkaPaxos.Cli;
 /// <summary><c>akkapaxos outbox</c>: <see cref="PaxosOutbox"/>, through endpoints.</summary>
 internal static class OutboxCommands
 {
-    public static Command Create(Terminal terminal) => new("outbox", "Shows pending messages, and manages failing effects.")
+    private const int MaxShownContent = 200;
+
+    public static Command Create(Terminal terminal) => new("outbox", "Shows and manages pending, failing and parked work.")
     {
         Status(terminal),
         Effects(terminal),
-        Change(terminal, "The effect's id, or all.", "due now", new("retry", """
-            Retries a failing effect, or all of them, now.
-            It does not wait for the attempt.
+        Running(terminal),
+        Parked(terminal),
+        Change(terminal, "An id from effects or parked, or all for all failing effects.", "due now", "retried", new("retry", """
+            Retries a failing effect or parked work now.
+            It does not wait for the outcome. What fails again is parked again.
             """)),
-        Change(terminal, "The effect's id.", "discarded", new("discard", """
-            Permanently deletes a failing effect.
-            Its entity gets no answer, and its next effect runs.
+        Change(terminal, "An id from effects or parked.", "discarded", "discarded", new("discard", """
+            Permanently deletes a failing effect or parked work.
+            Its entity gets no answer, reply or onFailure command.
             """)),
+        SetPaused(terminal, (type, _) => $"{type} is paused", new("pause", """
+            Pauses a type of command or effect in all groups.
+            Its effects stay pending, and its messages and timers are parked when they are due.
+            Callers' commands still run.
+            """)),
+        SetPaused(terminal, (type, count) => $"{type} is resumed, and {Count(count, "parked item")} retried",
+            new("resume", "Ends a pause, and retries what it has parked.")),
     };
 
     /// <summary>The totals of some groups, in one line.</summary>
@@ -29,14 +41,17 @@ internal static class OutboxCommands
         return $"messages: {backlogs.Sum(backlog => backlog.Messages)} pending"
             + (backlogs.Count > 0 ? $" for up to {Seconds(backlogs.Max(backlog => backlog.OldestAge))}" : "")
             + $", {groups.Sum(group => group.FailedMessages)} failed; effects: {groups.Sum(group => group.PendingEffects)} pending, "
-            + $"{groups.Sum(group => group.FailingEffects)} failing, {groups.Sum(group => group.FailedAnswers)} with a failed answer";
+            + $"{groups.Sum(group => group.FailingEffects)} failing, {groups.Sum(group => group.FailedAnswers)} with a failed answer"
+            + (groups.Sum(group => group.Parked.Sum(type => type.Count)) is > 0 and var parked ? $"; {parked} parked" : "")
+            + (groups.SelectMany(group => group.Parked).Where(type => type.IsPaused).Select(type => type.Name).Distinct().ToList()
+                is [_, ..] paused ? $"; paused: {string.Join(", ", paused)}" : "");
     }
 
     private static Command Status(Terminal terminal)
     {
         var json = JsonOption();
         var command = new Command("status", """
-            Shows the backlog of each sender and receiver, and the failures.
+            Shows the backlogs, the failures and the parked work.
             One endpoint reports all groups. Exits with 1 if a group does not answer.
             """) { json };
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
@@ -54,9 +69,12 @@ internal static class OutboxCommands
     {
         PrintTable(["sender", "receiver", "messages", "bytes", "oldest"], [.. groups.SelectMany(g => g.Backlogs,
             (g, backlog) => new[] { g.Group, backlog.Receiver, $"{backlog.Messages}", $"{backlog.Bytes}", Seconds(backlog.OldestAge) })]);
-        PrintTable(["group", "failed messages", "pending effects", "failing effects", "failed answers"], [.. groups
-            .Where(g => g.FailedMessages + g.PendingEffects + g.FailedAnswers > 0)
-            .Select(g => new[] { g.Group, $"{g.FailedMessages}", $"{g.PendingEffects}", $"{g.FailingEffects}", $"{g.FailedAnswers}" })]);
+        PrintTable(["group", "failed messages", "compensated", "pending effects", "failing effects", "failed answers", "expired"],
+            [.. groups.Select(g => (g.Group, Numbers: new[]
+                { g.FailedMessages, g.CompensatedMessages, g.PendingEffects, g.FailingEffects, g.FailedAnswers, g.Expired }))
+            .Where(row => row.Numbers.Sum() > 0).Select(row => (string[])[row.Group, .. row.Numbers.Select(number => $"{number}")])]);
+        PrintTable(["type", "parked", "paused groups"], [.. groups.SelectMany(g => g.Parked).GroupBy(type => type.Name).Select(type => new[]
+            { type.Key, $"{type.Sum(part => part.Count)}", $"{type.Count(part => part.IsPaused)}" })]);
         terminal.Text.WriteLine(Summary(groups));
 
         void PrintTable(string[] columns, List<string[]> rows)
@@ -65,47 +83,91 @@ internal static class OutboxCommands
         }
     }
 
-    private static Command Effects(Terminal terminal)
+    private static Command Effects(Terminal terminal) => Listing(terminal, CliJson.Default.EffectsReport, "no effect is failing",
+        report => (report.Effects.Select(effect => $"{effect.Id} {Subject(effect.Name, effect.EntityId, effect.Group)}, emitted "
+            + $"{effect.EmittedAt:u}, attempt {effect.Failures + 1} due {effect.RetryAt:u}: {effect.Error}"),
+                report.HasMore, report.Problem),
+        new("effects", "Lists the failing effects, with their ids and errors."));
+
+    private static Command Running(Terminal terminal) => Listing(terminal, CliJson.Default.RunningReport, "no effect is running",
+        report => (report.Effects.Select(effect => $"{effect.Id} {Subject(effect.Name, effect.EntityId, effect.Group)}, attempt "
+            + $"{effect.Attempt}, for {Seconds(effect.Age)}"), report.HasMore, report.Problem),
+        new("running", "Lists the effects that are running, with the age of each attempt."));
+
+    private static Command Parked(Terminal terminal) => Listing(terminal, CliJson.Default.ParkedReport, "nothing is parked",
+        report => (report.Items.Select(Describe), report.HasMore, report.Problem),
+        new("parked", "Lists the parked work, with its ids, content and errors."), TypeOption("List only the work of this type."));
+
+    private static string Describe(ParkedItem item) =>
+        $"{item.Id} {JsonNamingPolicy.CamelCase.ConvertName($"{item.Kind}")} {Subject(item.Name, item.EntityId, item.Group)}"
+        + (item.Receiver is null ? "" : $" to {item.Receiver}{(item.ReceiverId is null ? "" : $" \"{item.ReceiverId}\"")}")
+        + $", parked {item.ParkedAt:u}: {item.Content[..Math.Min(item.Content.Length, MaxShownContent)]}"
+        + $"{(item.Content.Length > MaxShownContent ? "..." : "")}: {item.Error ?? "paused"}";
+
+    private static string Subject(string name, string entity, string group) =>
+        $"{name}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")} in group {group}";
+
+    private static Command Listing<T>(Terminal terminal, JsonTypeInfo<T> format, string none,
+        Func<T, (IEnumerable<string> Lines, bool HasMore, string? Problem)> read, Command command, Option<string>? type = null)
+            where T : class
     {
         var json = JsonOption();
-        var limit = CliOption.Of("--limit", "N", $"List at most N effects, up to {OutboxPages.MaxLimit}.", OutboxPages.DefaultLimit);
-        var command = new Command("effects", """
-            Lists the failing effects, with their ids and errors.
-            Exits with 1 if a group does not answer.
-            """) { limit, json };
+        var limit = CliOption.Of("--limit", "N", $"List at most N items, up to {OutboxPages.MaxLimit}.", OutboxPages.DefaultLimit);
+        command.Description += "\nExits with 1 if a group does not answer.";
+        foreach (var option in new Option?[] { type, limit, json }.OfType<Option>()) command.Add(option);
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
             if (parsed.GetValue(limit) is < 1 or > OutboxPages.MaxLimit)
                 throw new CliException($"--limit must be from 1 to {OutboxPages.MaxLimit}", 2);
-            var report = await Get<EffectsReport>(endpoints, $"/outbox/effects?limit={parsed.GetValue(limit)}", cancel);
-            if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, CliJson.Default.EffectsReport));
-            else if (report is { Effects: [], Problem: null }) terminal.Text.WriteLine("no effect is failing");
-            else foreach (var effect in report.Effects) terminal.Text.WriteLine(Describe(effect));
-            if (report.HasMore) terminal.Error.WriteLine("warning: more effects are failing; raise --limit to list them");
-            if (report.Problem is { } problem) throw new CliException(problem);
+            var filter = type is not null && parsed.GetValue(type) is { } name ? $"&type={Uri.EscapeDataString(name)}" : "";
+            var report = await Get<T>(endpoints, $"/outbox/{command.Name}?limit={parsed.GetValue(limit)}{filter}", cancel);
+            var (lines, hasMore, problem) = read(report);
+            if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, format));
+            else if (problem is null && !lines.Any()) terminal.Text.WriteLine(none);
+            // Ids, contents and errors may come from the application's users, and must not control the terminal.
+            else foreach (var line in lines) terminal.Text.WriteLine(string.Concat(line.Select(c => char.IsControl(c) ? ' ' : c)));
+            if (hasMore) terminal.Error.WriteLine("warning: there are more; raise --limit to list them");
+            if (problem is not null) throw new CliException(problem);
         });
     }
 
-    // Ids and errors may come from the application's users, and must not control the terminal.
-    private static string Describe(FailingEffect effect)
+    private static Command Change(Terminal terminal, string idDescription, string effectOutcome, string parkedOutcome, Command command)
     {
-        var line = $"{effect.Id} {effect.Name}{(effect.EntityId.Length > 0 ? $" of entity \"{effect.EntityId}\"" : "")} in group "
-            + $"{effect.Group}, emitted {effect.EmittedAt:u}, attempt {effect.Failures + 1} due {effect.RetryAt:u}: {effect.Error}";
-        return string.Concat(line.Select(c => char.IsControl(c) ? ' ' : c));
+        var id = new Argument<string>("id") { Description = idDescription, HelpName = "ID", Arity = ArgumentArity.ZeroOrOne };
+        var type = TypeOption("In place of an id: all parked work of this type.");
+        command.Add(id);
+        command.Add(type);
+        return Posting(terminal, command, parsed => (parsed.GetValue(id), parsed.GetValue(type)) switch
+            {
+                ({ } one, null) => $"id={Uri.EscapeDataString(one)}",
+                (null, { } name) => $"type={Uri.EscapeDataString(name)}",
+                _ => throw new CliException("give either an id or --type", 2),
+            },
+            (_, changed) => changed.AreParked ? $"{Count(changed.Count, "parked item")} {parkedOutcome}"
+                : $"{Count(changed.Count, "effect")} {effectOutcome}");
     }
 
-    private static Command Change(Terminal terminal, string idDescription, string outcome, Command command)
+    private static Command SetPaused(Terminal terminal, Func<string, int, string> describe, Command command)
     {
-        var id = new Argument<string>("id") { Description = idDescription, HelpName = "ID" };
-        command.Add(id);
-        return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
+        var type = new Argument<string>("type") { Description = "The wire name of a command or effect.", HelpName = "TYPE" };
+        command.Add(type);
+        return Posting(terminal, command, parsed => $"type={Uri.EscapeDataString(parsed.GetRequiredValue(type))}",
+            (parsed, changed) => describe(parsed.GetRequiredValue(type), changed.Count));
+    }
+
+    private static Command Posting(
+        Terminal terminal, Command command, Func<ParseResult, string> query, Func<ParseResult, OutboxChanged, string> describe) =>
+        new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            var route = $"/outbox/{command.Name}?id={Uri.EscapeDataString(parsed.GetRequiredValue(id))}";
-            var changed = await endpoints.ForSlowRequest(endpoints.All).WriteJson<EffectsChanged>(route, cancel);
-            terminal.Text.WriteLine($"{changed.Count} {(changed.Count == 1 ? "effect is" : "effects are")} {outcome}");
+            var changed = await endpoints.ForSlowRequest(endpoints.All)
+                .WriteJson<OutboxChanged>($"/outbox/{command.Name}?{query(parsed)}", cancel);
+            terminal.Text.WriteLine(describe(parsed, changed));
             if (changed.Problem is { } problem) throw new CliException(problem);
         });
-    }
+
+    private static string Count(int count, string noun) => count == 1 ? $"1 {noun} is" : $"{count} {noun}s are";
+
+    private static Option<string> TypeOption(string description) => new("--type") { Description = description, HelpName = "NAME" };
 
     // The node waits for its call timeout before it reports an unavailable group.
     private static async Task<T> Get<T>(Endpoints endpoints, string route, CancellationToken cancel) where T : class

@@ -30,7 +30,8 @@ internal static class PlacementCommands
                 """) { name, count }),
             Posting(terminal, parsed => $"drop?name={NameIn(parsed)}", new("drop", """
                 Permanently deletes the data of an entity type.
-                First deploy a release without that type on every node.
+                That includes its pending timers, messages and effects. First let those drain,
+                and then deploy a release without that type on every node.
                 """) { name }),
         };
     }

@@ -42,6 +42,10 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
         ["/outbox"] = (HttpMethods.Get, _outbox.Status),
         ["/outbox/effects"] = (HttpMethods.Get, _outbox.Effects),
+        ["/outbox/running"] = (HttpMethods.Get, _outbox.Running),
+        ["/outbox/parked"] = (HttpMethods.Get, _outbox.Parked),
+        ["/outbox/pause"] = (HttpMethods.Post, _outbox.Pause),
+        ["/outbox/resume"] = (HttpMethods.Post, _outbox.Resume),
         ["/outbox/retry"] = (HttpMethods.Post, _outbox.Retry),
         ["/outbox/discard"] = (HttpMethods.Post, _outbox.Discard),
     };

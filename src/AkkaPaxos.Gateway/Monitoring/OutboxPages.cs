@@ -3,13 +3,14 @@ using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway.Monitoring;
 
-/// <summary>The routes of <see cref="PaxosOutbox"/>. All need an operator, because they wake groups, and errors may quote data.</summary>
+/// <summary>The routes of <see cref="PaxosOutbox"/>. All need an operator, because they wake groups, and show the service's data.</summary>
 internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
 {
     public const int DefaultLimit = 100;
     public const int MaxLimit = 10_000;
 
-    private const int ConcurrentRetries = 128;
+    private const int ConcurrentChanges = 128;
+    private const int MaxListedContent = 16 << 20;
 
     /// <summary><c>GET /outbox</c>.</summary>
     public async Task Status(HttpContext context)
@@ -21,36 +22,59 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     /// <summary><c>GET /outbox/effects[?limit=N]</c>.</summary>
     public async Task Effects(HttpContext context)
     {
-        var outbox = await Open(context);
-        if (!int.TryParse((string?)context.Request.Query["limit"] ?? $"{DefaultLimit}", out var limit) || limit is < 1 or > MaxLimit)
-            throw Refusal.Invalid($"akkapaxos: limit must be a number from 1 to {MaxLimit}");
-        List<FailingEffect> effects = [];
-        var problem = await ProblemOf(async () =>
-        {
-            await foreach (var effect in outbox.ListFailingEffectsAsync(context.RequestAborted))
-            {
-                effects.Add(effect);
-                if (effects.Count > limit) break;
-            }
-        });
-        var report = new EffectsReport([.. effects.Take(limit)], effects.Count > limit, problem);
-        await answers.Answer(context, report, GatewayJson.Default.EffectsReport);
+        var (effects, hasMore, problem) = await List(context, (await Open(context)).ListFailingEffectsAsync(context.RequestAborted));
+        await answers.Answer(context, new EffectsReport(effects, hasMore, problem), GatewayJson.Default.EffectsReport);
     }
 
-    /// <summary><c>POST /outbox/retry?id=ID</c>, or <c>id=all</c>.</summary>
+    /// <summary><c>GET /outbox/running[?limit=N]</c>.</summary>
+    public async Task Running(HttpContext context)
+    {
+        var (effects, hasMore, problem) = await List(context, (await Open(context)).ListRunningEffectsAsync(context.RequestAborted));
+        await answers.Answer(context, new RunningReport(effects, hasMore, problem), GatewayJson.Default.RunningReport);
+    }
+
+    /// <summary><c>GET /outbox/parked[?type=NAME][&amp;limit=N]</c>.</summary>
+    public async Task Parked(HttpContext context)
+    {
+        var parked = (await Open(context)).ListParkedAsync(TypeIn(context), context.RequestAborted);
+        var (items, hasMore, problem) = await List(context, parked, item => item.Content.Length);
+        await answers.Answer(context, new ParkedReport(items, hasMore, problem), GatewayJson.Default.ParkedReport);
+    }
+
+    /// <summary><c>POST /outbox/retry?id=ID</c>, <c>id=all</c> for the failing effects, or <c>type=NAME</c> for parked work.</summary>
     public async Task Retry(HttpContext context)
     {
-        var outbox = await Open(context);
-        var changed = context.Request.Query["id"] == "all"
-            ? await RetryAll(outbox, context.RequestAborted) : await ChangeOne(context, outbox, outbox.RetryEffectAsync);
-        await answers.Answer(context, changed, GatewayJson.Default.EffectsChanged);
+        var (outbox, cancel) = (await Open(context), context.RequestAborted);
+        var changed = TypeIn(context) is { } type ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.RetryAsync, cancel)
+            : context.Request.Query["id"] == "all"
+                ? await ChangeAll(outbox.ListFailingEffectsAsync(cancel), outbox.RetryEffectAsync, cancel)
+            : await ChangeOne(context, outbox, outbox.RetryEffectAsync, outbox.RetryAsync);
+        await answers.Answer(context, changed, GatewayJson.Default.OutboxChanged);
     }
 
-    /// <summary><c>POST /outbox/discard?id=ID</c>.</summary>
+    /// <summary><c>POST /outbox/discard?id=ID</c>, or <c>type=NAME</c> for parked work.</summary>
     public async Task Discard(HttpContext context)
     {
-        var outbox = await Open(context);
-        await answers.Answer(context, await ChangeOne(context, outbox, outbox.DiscardEffectAsync), GatewayJson.Default.EffectsChanged);
+        var (outbox, cancel) = (await Open(context), context.RequestAborted);
+        var changed = TypeIn(context) is { } type ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.DiscardAsync, cancel)
+            : await ChangeOne(context, outbox, outbox.DiscardEffectAsync, outbox.DiscardAsync);
+        await answers.Answer(context, changed, GatewayJson.Default.OutboxChanged);
+    }
+
+    /// <summary><c>POST /outbox/pause?type=NAME</c>.</summary>
+    public async Task Pause(HttpContext context)
+    {
+        await SetPaused(context, (await Open(context)).PauseAsync);
+        await answers.Answer(context, new OutboxChanged(0, null), GatewayJson.Default.OutboxChanged);
+    }
+
+    /// <summary><c>POST /outbox/resume?type=NAME</c>. It also retries what the pause has parked.</summary>
+    public async Task Resume(HttpContext context)
+    {
+        var (outbox, cancel) = (await Open(context), context.RequestAborted);
+        await SetPaused(context, outbox.ResumeAsync);
+        var paused = outbox.ListParkedAsync(TypeIn(context), cancel).Where(item => item.Error is null);
+        await answers.Answer(context, await ChangeParked(paused, outbox.RetryAsync, cancel), GatewayJson.Default.OutboxChanged);
     }
 
     private async Task<PaxosOutbox> Open(HttpContext context)
@@ -61,42 +85,90 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
             ?? throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support messages and effects"));
     }
 
-    private static async Task<EffectsChanged> ChangeOne(HttpContext context, PaxosOutbox outbox,
-        Func<FailingEffect, CancellationToken, Task<bool>> change)
+    // An empty name must not select all types.
+    private static string? TypeIn(HttpContext context) => (string?)context.Request.Query["type"] switch
     {
-        if (!Guid.TryParse((string?)context.Request.Query["id"], out var id))
-            throw Refusal.Invalid("akkapaxos: give the id of one effect, as `akkapaxos outbox effects` lists it");
+        "" => throw Refusal.Invalid("akkapaxos: the type is empty; give the wire name of a command or effect"),
+        not null when context.Request.Query.ContainsKey("id") => throw Refusal.Invalid("akkapaxos: give either an id or a type"),
+        var type => type,
+    };
+
+    private static async Task SetPaused(HttpContext context, Func<string, CancellationToken, Task> set)
+    {
+        var type = TypeIn(context) ?? throw Refusal.Invalid("akkapaxos: give the type: the wire name of a command or effect");
         try
         {
-            await foreach (var effect in outbox.ListFailingEffectsAsync(context.RequestAborted))
-                if (effect.Id == id && await change(effect, context.RequestAborted)) return new(1, null);
+            await set(type, context.RequestAborted);
+        }
+        catch (ArgumentException e)
+        {
+            throw Refusal.Invalid($"akkapaxos: {e.Message}");
         }
         catch (PaxosException e)
         {
-            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}");
+            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: not all groups were changed, so repeat the command: {e.Message}");
         }
-        throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: no failing effect has the id {id}; see `akkapaxos outbox effects`");
     }
 
-    private static async Task<EffectsChanged> RetryAll(PaxosOutbox outbox, CancellationToken cancel)
+    private static async Task<(List<T> Items, bool HasMore, string? Problem)> List<T>(
+        HttpContext context, IAsyncEnumerable<T> all, Func<T, int>? sizeOf = null)
     {
-        var count = 0;
+        if (!int.TryParse((string?)context.Request.Query["limit"] ?? $"{DefaultLimit}", out var limit) || limit is < 1 or > MaxLimit)
+            throw Refusal.Invalid($"akkapaxos: limit must be a number from 1 to {MaxLimit}");
+        var (items, hasMore, size) = (new List<T>(), false, 0);
+        var problem = await ProblemOf(async () =>
+        {
+            await foreach (var item in all)
+            {
+                if (hasMore = items.Count == limit || size > MaxListedContent) break;
+                items.Add(item);
+                size += sizeOf?.Invoke(item) ?? 0;
+            }
+        });
+        return (items, hasMore, problem);
+    }
+
+    private static async Task<OutboxChanged> ChangeOne(HttpContext context, PaxosOutbox outbox,
+        Func<FailingEffect, CancellationToken, Task<bool>> changeEffect, Func<ParkedItem, CancellationToken, Task<bool>> changeParked)
+    {
+        if (!Guid.TryParse((string?)context.Request.Query["id"], out var id))
+            throw Refusal.Invalid("akkapaxos: give the id of one effect or parked item, from `akkapaxos outbox effects` or `parked`");
+        var cancel = context.RequestAborted;
+        var effects = await ChangeAll(outbox.ListFailingEffectsAsync(cancel).Where(effect => effect.Id == id).Take(1),
+            changeEffect, cancel);
+        if (effects.Count > 0) return effects;
+        var parked = await ChangeParked(outbox.ListParkedAsync(null, cancel).Where(item => item.Id == id).Take(1), changeParked, cancel);
+        if (parked.Count > 0) return parked;
+        throw (effects.Problem ?? parked.Problem) is { } problem ? Refusal.Of(StatusCode.Unavailable, $"akkapaxos: {problem}")
+            : Refusal.Of(StatusCode.FailedPrecondition,
+                $"akkapaxos: no failing effect has the id {id}, and no parked item; see `akkapaxos outbox effects` and `parked`");
+    }
+
+    private static async Task<OutboxChanged> ChangeParked(
+        IAsyncEnumerable<ParkedItem> items, Func<ParkedItem, CancellationToken, Task<bool>> change, CancellationToken cancel) =>
+        await ChangeAll(items, change, cancel) with { AreParked = true };
+
+    private static async Task<OutboxChanged> ChangeAll<T>(
+        IAsyncEnumerable<T> items, Func<T, CancellationToken, Task<bool>> change, CancellationToken cancel)
+    {
+        var (count, refusal) = (0, (string?)null);
         Queue<Task<bool>> running = new();
         var listing = await ProblemOf(async () =>
         {
-            await foreach (var effect in outbox.ListFailingEffectsAsync(cancel))
+            await foreach (var item in items)
             {
-                running.Enqueue(outbox.RetryEffectAsync(effect, cancel));
-                await Finish(leaving: ConcurrentRetries);
+                running.Enqueue(change(item, cancel));
+                await Finish(leaving: ConcurrentChanges);
+                if (refusal is not null) break;
             }
         });
-        var retrying = await ProblemOf(() => Finish(leaving: 0));
-        return new(count, listing ?? retrying);
+        await Finish(leaving: 0);
+        return new(count, refusal ?? listing);
 
         async Task Finish(int leaving)
         {
             while (running.Count > leaving)
-                if (await running.Dequeue()) count++;
+                if (await ProblemOf(async () => count += await running.Dequeue() ? 1 : 0) is { } problem) refusal ??= problem;
         }
     }
 

@@ -51,7 +51,7 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
     {
         var name = Parameter(context, "name");
         await Placement.DropEntitiesAsync(name, cancel);
-        return $"{name} is dropped, and the nodes are deleting its data";
+        return $"{name} is dropped, and the nodes are deleting its data, with its pending timers, messages and effects";
     });
 
     private static string Parameter(HttpContext context, string name) => context.Request.Query[name] is [{ Length: > 0 } value] ? value

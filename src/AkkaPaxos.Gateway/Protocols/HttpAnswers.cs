@@ -145,10 +145,17 @@ internal sealed record OutboxReport(IReadOnlyList<OutboxStatus> Groups);
 /// <param name="Problem">Why some groups are missing from the list; otherwise null.</param>
 internal sealed record EffectsReport(IReadOnlyList<FailingEffect> Effects, bool HasMore, string? Problem);
 
-/// <summary>The answer to a retry or discard.</summary>
-/// <param name="Count">The number of effects that were changed.</param>
-/// <param name="Problem">Why other effects may not have been; otherwise null.</param>
-internal sealed record EffectsChanged(int Count, string? Problem);
+/// <summary>The answer to <c>GET /outbox/running</c>; see <see cref="EffectsReport"/>.</summary>
+internal sealed record RunningReport(IReadOnlyList<RunningEffect> Effects, bool HasMore, string? Problem);
+
+/// <summary>The answer to <c>GET /outbox/parked</c>; see <see cref="EffectsReport"/>.</summary>
+internal sealed record ParkedReport(IReadOnlyList<ParkedItem> Items, bool HasMore, string? Problem);
+
+/// <summary>The answer to a retry, discard, pause or resume.</summary>
+/// <param name="Count">The number of items that were changed.</param>
+/// <param name="Problem">Why other items may not have been; otherwise null.</param>
+/// <param name="AreParked">Whether they were parked work, and not failing effects.</param>
+internal sealed record OutboxChanged(int Count, string? Problem, bool AreParked = false);
 
 /// <summary>How the gateway's own records are written as JSON.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
@@ -158,7 +165,9 @@ internal sealed record EffectsChanged(int Count, string? Problem);
 [JsonSerializable(typeof(PlacementChanged))]
 [JsonSerializable(typeof(OutboxReport))]
 [JsonSerializable(typeof(EffectsReport))]
-[JsonSerializable(typeof(EffectsChanged))]
+[JsonSerializable(typeof(RunningReport))]
+[JsonSerializable(typeof(ParkedReport))]
+[JsonSerializable(typeof(OutboxChanged))]
 [JsonSerializable(typeof(TraceReport))]
 [JsonSerializable(typeof(ElectionReport))]
 [JsonSerializable(typeof(ResourceReport))]

@@ -21,6 +21,8 @@ internal sealed class LocalReplica : IDisposable
 
     public StateStore Store => _machine.Machine.Store;
 
+    public ParkedWork Parked => _machine.Machine.Executor.Outbox.Parked;
+
     public OutboxWork Work => (OutboxWork)_machine.HeldQuery(Outbox.WorkQuery)!(true)!.Value.Span[0];
 
     /// <summary>The position of the last entry, with the group's version.</summary>

@@ -134,7 +134,10 @@ public sealed class PaxosPlacement
     public Task SetReplicasAsync(string name, int replicas, CancellationToken cancellationToken = default) =>
         OperateAsync(new() { Resize = new() { Set = name, Replicas = replicas } }, cancellationToken);
 
-    /// <summary>Permanently deletes the data of an entity type that no node has any more. The nodes do so in the background.</summary>
+    /// <summary>
+    /// Permanently deletes the data of an entity type that no node has any more, with its pending timers, messages and effects. The nodes
+    /// do so in the background.
+    /// </summary>
     /// <param name="name">The name of the entity type.</param>
     /// <param name="cancellationToken">Stops waiting. The data may still be deleted.</param>
     /// <inheritdoc cref="PauseMovesAsync" path="/exception"/>

@@ -1,6 +1,6 @@
 namespace AkkaPaxos;
 
-/// <summary>The messages and effects of one group.</summary>
+/// <summary>The messages, effects and parked work of one group.</summary>
 /// <param name="Group">The group that sent or emitted them.</param>
 /// <param name="Backlogs">The messages that are not acknowledged yet, for each receiver that has any.</param>
 /// <param name="FailedMessages">How many messages have ever failed without an onFailure command that succeeded.</param>
@@ -12,7 +12,22 @@ public sealed record OutboxStatus(string Group, IReadOnlyList<MessageBacklog> Ba
 {
     /// <summary>Why the group could not be read, so that all numbers are 0; otherwise null.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>How many messages have ever failed, and were compensated by their onFailure commands.</summary>
+    public long CompensatedMessages { get; init; }
+
+    /// <summary>The types that have parked work or are paused.</summary>
+    public IReadOnlyList<ParkedBacklog> Parked { get => field ?? []; init; } // the JSON of release 9942fe50 lacks it
+
+    /// <summary>How many parked items have ever been deleted for their age or size.</summary>
+    public long Expired { get; init; }
 }
+
+/// <summary>The parked work of one type in one group.</summary>
+/// <param name="Name">The wire name of the command or effect.</param>
+/// <param name="Count">The number of items.</param>
+/// <param name="IsPaused">Whether the group has paused the type.</param>
+public sealed record ParkedBacklog(string Name, long Count, bool IsPaused);
 
 /// <summary>The messages from one group that another has not acknowledged yet.</summary>
 /// <param name="Receiver">The receiving group, or its class if the group is not known yet.</param>

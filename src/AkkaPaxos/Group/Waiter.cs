@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Threading.Channels;
 using Akka.Actor;
 
 namespace AkkaPaxos.Node;
@@ -14,6 +15,16 @@ internal class Waiter
     public virtual Task Delay(TimeSpan time, CancellationToken cancellation) => Task.Delay(time, cancellation);
 
     public virtual CancellationTokenSource CancelAfter(TimeSpan time) => new(time);
+
+    /// <summary>Starts background work. It does not inherit the caller's trace or logging scope.</summary>
+    public virtual Task Run(Func<Task> work)
+    {
+        using (ExecutionContext.SuppressFlow()) return Task.Run(work);
+    }
+
+    /// <inheritdoc cref="ChannelReader{T}.WaitToReadAsync"/>
+    public virtual ValueTask<bool> WaitToRead<T>(ChannelReader<T> reader, CancellationToken cancellation) =>
+        reader.WaitToReadAsync(cancellation);
 
     /// <exception cref="AskTimeoutException">The actor did not answer in time.</exception>
     public virtual Task<T> Ask<T>(IActorRef actor, object question, TimeSpan timeout, CancellationToken cancellation) =>

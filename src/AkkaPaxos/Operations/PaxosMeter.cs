@@ -81,6 +81,13 @@ internal sealed class PaxosMeter : IDisposable
                 s => s.Outbox?.Backlogs.Select(backlog => (long)backlog.OldestAge.TotalSeconds).DefaultIfEmpty().Max());
             Counter("akkapaxos.messages.failed", "{message}", "messages that failed without an onFailure command that succeeded",
                 s => s.Outbox?.FailedMessages);
+            Counter("akkapaxos.messages.compensated", "{message}", "messages that failed, and whose onFailure command succeeded",
+                s => s.Outbox?.CompensatedMessages);
+            Gauge("akkapaxos.parked", "{item}", "messages, commands and effects that have failed or are paused, and wait for an operator",
+                s => s.Outbox?.Parked.Sum(type => type.Count));
+            Counter("akkapaxos.parked.expired", "{item}", "parked items that were deleted for their age or size", s => s.Outbox?.Expired);
+            Gauge("akkapaxos.paused", "{type}", "types of commands and effects that are paused",
+                s => s.Outbox?.Parked.Count(type => type.IsPaused));
             Gauge("akkapaxos.effects.pending", "{effect}", "effects that have not succeeded yet", s => s.Outbox?.PendingEffects);
             Gauge("akkapaxos.effects.failing", "{effect}", "pending effects that have failed at least once", s => s.Outbox?.FailingEffects);
             Counter("akkapaxos.effects.answers.failed", "{command}", "answers to effects that failed", s => s.Outbox?.FailedAnswers);

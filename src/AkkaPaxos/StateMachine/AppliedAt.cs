@@ -24,6 +24,9 @@ public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Ti
     /// <summary>Whether <see cref="Revision"/> is at least 1.</summary>
     internal bool IsRevised => Revision > 0;
 
+    /// <summary>Whether the group has <see cref="GroupVersion.ParkingRevision"/>.</summary>
+    internal bool KeepsWork => Revision >= GroupVersion.ParkingRevision;
+
     /// <summary>In an upgrade, the setting <c>akkapaxos.verify-values</c> of the node that submitted its record.</summary>
     internal bool VerifiesUpgrade { get; init; }
 }

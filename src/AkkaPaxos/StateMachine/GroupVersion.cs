@@ -29,7 +29,10 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The revision that defers the removal of deleted rows, and has the memory alarm.</summary>
     public const int MaintenanceRevision = 2;
 
-    public const int LatestRevision = MaintenanceRevision;
+    /// <summary>The revision that parks failed work, and lets accepted work wait for room (X2).</summary>
+    public const int ParkingRevision = 2;
+
+    public const int LatestRevision = ParkingRevision;
 
     /// <summary>
     /// The rules by which a typed state machine executes commands. Revision 0 is that of release 6e401e89. Revision 1, of release 9942fe50,

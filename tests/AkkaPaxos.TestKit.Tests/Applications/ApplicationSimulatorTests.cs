@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Akka.Event;
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed;
@@ -16,6 +17,14 @@ public sealed class ApplicationSimulatorTests
 
         Economy.SaveAndLoad(logs[typeof(Purse)]).Replay(() => new Purse());
         Economy.SaveAndLoad(logs[typeof(Treasury)]).Replay(() => new Treasury(), state => Assert.True(state.Query(new GetMoney()) > 0));
+    }
+
+    [Fact]
+    public void A_seed_with_tiny_limits_and_throwing_handlers_parks_and_defers_work_and_loses_none()
+    {
+        using var run = new ApplicationRun(2, Trader.Application, Trader.OptionsOf(2)) { HasOperator = true };
+        Economy.SaveAndLoad(run.Execute(Trader.AnyTrade)[typeof(Trader)]).Replay(() => new Trader());
+        Assert.True(run is { ParkedCount: > 0, Deferrals: > 0 });
     }
 
     [Fact]
@@ -83,6 +92,38 @@ public sealed class ApplicationSimulatorTests
         return Record.Exception(() => run.Execute(Economy.AnyPayment)) is SimulationFailedException e && e.Message.Contains(expected);
     });
 
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData("dropped", "X1: ")]
+    [InlineData("deadlocked", "has not been executed")]
+    [InlineData("unstamped", "and of one group again, X1: ")]
+    [InlineData("asleep", "has not (been executed|completed)")]
+    public void Seeds_with_tiny_limits_catch_the_mutant(string flaw, string expected) => Assert.Contains(Enumerable.Range(1, 30), seed =>
+    {
+        using var run = new ApplicationRun(seed, Trader.Application, Trader.OptionsOf(seed))
+        {
+            HasOperator = true,
+            Decorate = host => new FlawedHost(host, flaw),
+            NewLoops = (group, failed) => flaw == "asleep" ? new SleepyLoops(group, failed) : new BackgroundLoops(group, failed),
+        };
+        return Record.Exception(() => run.Execute(Trader.AnyTrade)) is SimulationFailedException e && Regex.IsMatch(e.Message, expected);
+    });
+
+    // A change that closely follows another wakes nothing.
+    private sealed class SleepyLoops(GroupRuntime group, Action<Exception> failed) : BackgroundLoops(group, failed)
+    {
+        public override async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query)
+        {
+            var quietUntil = TimeSpan.Zero;
+            await foreach (var answer in base.Subscribe(query).ConfigureAwait(false))
+            {
+                if (Waiter.Now < quietUntil) continue;
+                quietUntil = Waiter.Now + TimeSpan.FromMilliseconds(500);
+                yield return answer;
+            }
+        }
+    }
+
     private sealed class FlawedHost(IOutboxHost host, string flaw) : IOutboxHost
     {
         public string Group => host.Group;
@@ -95,6 +136,8 @@ public sealed class ApplicationSimulatorTests
 
         public string TargetOf(string receiver) => host.TargetOf(receiver);
 
+        public Contract ContractOf(string receiver) => host.ContractOf(receiver);
+
         public Task<int> CountGroupsAsync(string receiver) => host.CountGroupsAsync(receiver);
 
         public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
@@ -104,6 +147,16 @@ public sealed class ApplicationSimulatorTests
                 return new Reply { Receipt = Receipt.Done };
             // A retry looks like a new message.
             if (flaw == "repeated" && call.Envelope is { } envelope) envelope.Epoch = host.Waiter.Now.Ticks;
+            // Only its epoch and number tell a message from a duplicate.
+            if (flaw == "unstamped" && call.Envelope is { Stamp: > 0 }) call.Envelope.Stamp = 1;
+            if (flaw is "dropped" or "deadlocked")
+            {
+                var outcome = await host.SubmitAsync(call, to).ConfigureAwait(false);
+                // A message that finds no room is settled, or no cycle of waiting is found.
+                if (flaw == "deadlocked") outcome.WaitDepth = 0;
+                else if (outcome.WaitDepth > 0) outcome.Receipt = Receipt.Done;
+                return outcome;
+            }
             if (flaw != "lost" || call.Envelope is null) return await host.SubmitAsync(call, to).ConfigureAwait(false);
             // A message is settled without waiting for its receiver. Only fees, because they need no refund.
             var reply = host.SubmitAsync(call, to);

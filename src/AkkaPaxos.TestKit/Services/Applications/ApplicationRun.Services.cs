@@ -11,7 +11,7 @@ namespace AkkaPaxos.TestKit;
 internal sealed partial class ApplicationRun
 {
     private const int AttemptsPerFailure = 8;
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan StartInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxEffectDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxCaptureDelay = TimeSpan.FromMilliseconds(800);
@@ -29,36 +29,41 @@ internal sealed partial class ApplicationRun
         foreach (var node in Cluster.Running)
             foreach (var group in _groups)
                 if (node.FindHeld(PlacedNameOf(group)) is not null && _served.Add((node, group))) Serve(node, group);
-        Cluster.Faults.After(4 * PollInterval, StartServices);
-    }
-
-    private void Serve(PlacedNode node, ObservedGroup group)
-    {
-        var host = HostOf(node, group);
-        var runner = new EffectRunner(host, group.Contract, (effect, context, _) => PerformAsync(node, group, effect, context), () => { });
-        Watch(PollAsync(node, group, () => group.Work.HasFlag(OutboxWork.Messages), new Courier(host, () => { }).PollAsync));
-        Watch(PollAsync(node, group, () => group.Work.HasFlag(OutboxWork.Effects), () => runner.PollAsync(CancellationToken.None)));
-        Watch(PollAsync(node, group, () => _firesTimers && group.NextTimer <= host.Now,
-            () => Task.WhenAll(DueTimers.Parse(group.Replica.Query(DueTimers.Query(host.Now))).Select(timer => host.SubmitAsync(timer)))));
+        Cluster.Faults.After(StartInterval, StartServices);
     }
 
     // As in production, a node acts while its own replica takes it for the leader. So two may act at once.
-    private async Task PollAsync(PlacedNode node, ObservedGroup group, Func<bool> hasWork, Func<Task> poll)
+    private void Serve(PlacedNode node, ObservedGroup group)
     {
-        while (node.IsAlive)
+        var (host, runtime) = (HostOf(node, group), node[PlacedNameOf(group)]);
+        new OutboxService(host, NewLoops(runtime, OnFailure))
+            .Start(group.Contract, (effect, context, _) => PerformAsync(node, group, effect, context));
+        new TimerService(host, new PausableLoops(runtime, OnFailure, () => _firesTimers)).Start();
+
+        void OnFailure(Exception e) => Cluster.Observer.Violated("failure", $"{e}");
+    }
+
+    /// <summary>Resumes the paused types, retries the parked work, and perhaps pauses a type, as an operator might at any time.</summary>
+    private async Task OperateAsync(PlacedNode node, bool mayPause)
+    {
+        _callers.Add(node);
+        try
         {
-            await node.Waiter.Delay(PollInterval, CancellationToken.None).ConfigureAwait(false);
-            if (!hasWork() || node.FindHeld(PlacedNameOf(group)) is not { } held) continue;
-            try
+            foreach (var group in _groups)
             {
-                var replica = await held.AskReplica(CancellationToken.None).ConfigureAwait(false);
-                if (replica is { IsLed: true } && replica.Ballot.Leader == node.Id) await poll().ConfigureAwait(false);
-            }
-            catch (PaxosException)
-            {
-                Cluster.Faults.Count("failed-poll");
+                var host = HostOf(node, group);
+                await group.ReleaseParkedAsync(host).ConfigureAwait(false);
+                if (!mayPause || _random.Next(2) == 0) continue;
+                List<string> names = [.. group.Contract.Commands.Select(command => command.Name)];
+                names.AddRange(group.Contract.Outbox.Effects.Select(effect => effect.Name));
+                await host.ChangeAsync(new() { Pause = names[_random.Next(names.Count)] }).ConfigureAwait(false);
             }
         }
+        catch (PaxosException)
+        {
+            Cluster.Faults.Count("failed-operation");
+        }
+        _callers.Remove(node);
     }
 
     private async Task<ICommand?> PerformAsync(PlacedNode node, ObservedGroup group, object effect, EffectContext context)
@@ -105,13 +110,20 @@ internal sealed partial class ApplicationRun
         }
     }
 
-    private void RestoreBackups()
+    private void RestoreBackups(Func<ApplicationState, TestCommand> generate)
     {
         foreach (var backup in _backups)
         {
             var ledger = _ledger.CutAt(backup.ToDictionary(part => part.Group.Name, part => part.Position));
             RestoredPending += ledger.PendingCount;
-            if (new RestoredBackup(_application, [.. backup.Select(part => part.Group)], ledger).Run() is { } problem)
+            var again = backup[0].Group.Copy();
+            _machines.Add(again.Replica);
+            var restored = new RestoredBackup(_application, [.. backup.Select(part => part.Group)], ledger)
+            {
+                HasOperator = HasOperator,
+                Decorate = Decorate,
+            };
+            if ((restored.Run() ?? (HasOperator ? restored.RollBack(again, generate) : null)) is { } problem)
                 _problem = $"after the restore of a backup, {problem}";
             ThrowIfFailed();
         }
@@ -130,4 +142,9 @@ internal sealed partial class ApplicationRun
 
     private void Watch(Task work) => work.ContinueWith(task => Cluster.Observer.Violated("failure", $"{task.Exception}"), default,
         TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+
+    private sealed class PausableLoops(GroupRuntime group, Action<Exception> failed, Func<bool> mayAct) : BackgroundLoops(group, failed)
+    {
+        public override Task<bool> IsLeaderAsync() => mayAct() ? base.IsLeaderAsync() : Task.FromResult(false);
+    }
 }

@@ -17,6 +17,7 @@ internal sealed partial class ApplicationRun : IDisposable
     private const int Nodes = 7;
     private const int CommandsPerSkip = 20;
     private const int CommandsPerBackup = 30;
+    private const int CommandsPerOperation = 10;
     private const int FinalTimerRounds = 10; // bounded, because a timer may schedule itself again
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan TimeToSettle = TimeSpan.FromSeconds(180); // for repairs, and then the longest hold of a backup
@@ -66,6 +67,23 @@ internal sealed partial class ApplicationRun : IDisposable
     /// <summary>Wraps the hosts of the cluster's nodes, for mutants.</summary>
     public Func<IOutboxHost, IOutboxHost> Decorate { get; init; } = host => host;
 
+    /// <summary>Creates the loops that deliver a group's messages and effects on a node, for mutants.</summary>
+    public Func<GroupRuntime, Action<Exception>, BackgroundLoops> NewLoops { get; init; } = (group, failed) => new(group, failed);
+
+    /// <summary>
+    /// Whether an operator pauses types, retries parked work until none is left, and rolls a restored group back. Invariants then wait for
+    /// parked work too.
+    /// </summary>
+    public bool HasOperator { get; init; }
+
+    /// <summary>The number of items that the groups have parked.</summary>
+    public long ParkedCount => _groups.Sum(group => group.Replica.Parked.Totals.Sequence);
+
+    /// <summary>The number of commands that had to wait for room.</summary>
+    public int Deferrals { get; private set; }
+
+    private bool NeedsOperator => HasOperator && _groups.Exists(group => group.Replica.Parked.Types.Any());
+
     private string? Problem => _problem ?? _ledger.Problem ?? Cluster.Observer.Violation?.ToString();
 
     private DateTimeOffset? NextTimer => _groups.Select(group => group.NextTimer).Where(due => due < Horizon).Min();
@@ -83,6 +101,8 @@ internal sealed partial class ApplicationRun : IDisposable
             Submit(generate(commands, _state));
             if (i % CommandsPerBackup == Math.Min(_options.Commands, CommandsPerBackup) / 2 && AnyNode() is { } node)
                 Watch(BackUpAsync(node, $"backup-{i}"));
+            if (HasOperator && _random.Next(CommandsPerOperation) == 0 && AnyNode() is { } operated)
+                Watch(OperateAsync(operated, mayPause: true));
             if (_random.Next(CommandsPerSkip) == 0 && NextTimer is { } next) SkipTo(next);
             // Commands without a pause share slots and batches.
             if (_random.Next(4) > 0) Cluster.RunFor(MaxPause * _random.NextDouble());
@@ -90,6 +110,7 @@ internal sealed partial class ApplicationRun : IDisposable
         }
         faults.End();
         Finish();
+        RestoreBackups(state => generate(commands, state));
         return _checks.GroupBy(check => check.Latest.Release.Contract.Machine, check => check.Log)
             .ToDictionary(logs => logs.Key, logs => logs.MaxBy(log => log.Count)!);
     }
@@ -125,7 +146,6 @@ internal sealed partial class ApplicationRun : IDisposable
             Await("P2", () => _firedTimers == fired && NextTimer <= due ? "a timer has not fired" : null);
             Settle();
         }
-        RestoreBackups();
     }
 
     // Timers pause, because periodic ones would never let it end. The clocks run fast, to shorten the backoff of effects.
@@ -135,7 +155,9 @@ internal sealed partial class ApplicationRun : IDisposable
         Await("X1", () =>
         {
             Cluster.SkippedTime += TimeSpan.FromSeconds(10);
-            return MissingUpgrade(int.MaxValue) ?? _ledger.Pending
+            if (NeedsOperator && !_callers.Exists(node => node.IsAlive) && AnyNode() is { } operated)
+                Watch(OperateAsync(operated, mayPause: false));
+            return MissingUpgrade(int.MaxValue) ?? _ledger.Pending ?? (NeedsOperator ? "work is still parked" : null)
                 ?? (_callers.Exists(node => node.IsAlive) ? "a command or a backup has no answer"
                 : _groups.Find(group => group.Work != OutboxWork.None) is { } busy ? $"the outbox of {busy.Name} is not empty" : null);
         });
@@ -172,9 +194,7 @@ internal sealed partial class ApplicationRun : IDisposable
         ArgumentNullException.ThrowIfNull(command);
         var replica = _state.ReplicaOf(command.Receiver, command.EntityId);
         var target = _groups.First(group => group.Replica == replica);
-        var call = replica.Release.Codec.Command(command.Command, options: null, replica.At.Version);
-        // The test's own trace id would change context.Random from run to run.
-        (call.Entity, call.Groups, call.TraceParent) = (command.EntityId, target.Count, "");
+        var call = target.CallOf(command);
         if (AnyNode() is not { } node) return;
         _callers.Add(node);
         node.SessionOf(PlacedNameOf(target)).Send(call.ToByteArray(), CallKind.Command, _ => _callers.Remove(node));
@@ -196,8 +216,10 @@ internal sealed partial class ApplicationRun : IDisposable
         if (check.Problem is not null) _problem = $"in group {group.Name}, {check.Problem}";
         if (_problem is not null || check.Log.Count == known) return;
         group.Report(entry, _ledger);
-        if (entry is { Call.Timer.Length: > 0, Reply.Status: not Typed.Proto.Status.Refused }) _firedTimers++;
-        if (_hasBegun && _ledger is { Problem: null, PendingCount: 0 } && _application.BrokenInvariant(_state) is { } broken)
+        if (entry.HasTakenTimer || entry is { Call.Timer.Length: > 0, Reply.IsDeferred: true }) _firedTimers++;
+        if (entry.Reply.WaitDepth > 0) Deferrals++;
+        if (_hasBegun && _ledger is { Problem: null, PendingCount: 0 } && !NeedsOperator
+            && _application.BrokenInvariant(_state) is { } broken)
             _problem = $"{broken} after {entry.Subject} of group {group.Name}";
     }
 

@@ -3,8 +3,8 @@ using AkkaPaxos.Typed.Proto;
 namespace AkkaPaxos.TestKit;
 
 /// <summary>
-/// Checks X1 by comparing what handlers have sent and emitted with the handlers that have run. It matches messages by content and order,
-/// and ignores the inboxes and settlements with which the product tracks them.
+/// Checks X1 and X2 by comparing what handlers have sent and emitted with what has run or is parked. It matches messages by content and
+/// order, and ignores the inboxes and settlements with which the product tracks them.
 /// </summary>
 internal sealed class DeliveryLedger
 {
@@ -13,9 +13,12 @@ internal sealed class DeliveryLedger
 
     private readonly List<(string Group, Func<DeliveryLedger, string?> Apply)> _events = [];
     private readonly List<Message> _inFlight = [];
-    private readonly List<(Message Message, MessageId Id)> _uncompensated = [];
+    private readonly List<(Message Message, MessageId Id, bool HasFailed)> _unconcluded = [];
+    private readonly List<Message> _unparked = [];
     private readonly Dictionary<(string Group, long Sequence), Effect> _effects = [];
     private readonly List<Effect> _pendingEffects = [];
+
+    private bool IsDisabled { get; init; }
 
     /// <summary>The first violation; null if there is none.</summary>
     public string? Problem { get; private set; }
@@ -23,13 +26,18 @@ internal sealed class DeliveryLedger
     /// <summary>The number of events so far.</summary>
     public int Position => _events.Count;
 
-    public int PendingCount => _inFlight.Count + _uncompensated.Count + _pendingEffects.Count;
+    public int PendingCount => _inFlight.Count + _unconcluded.Count + _unparked.Count + _pendingEffects.Count;
 
     /// <summary>Something that has yet to happen; null if there is nothing.</summary>
     public string? Pending => _inFlight.Count > 0 ? $"{_inFlight[0]} has not been executed"
-        : _uncompensated.Count > 0 ? $"the onFailure command of {_uncompensated[0].Message} has not been executed"
+        : _unconcluded is [var (message, _, hasFailed), ..]
+        ? $"the {(hasFailed ? "onFailure" : "onReply")} command of {message} has not been executed"
+        : _unparked.Count > 0 ? $"{_unparked[0]} has failed, but is not parked (X2)"
         : _pendingEffects.Count > 0 ? $"{_pendingEffects[0]} has not completed{_pendingEffects[0].LastError}"
         : null;
+
+    /// <summary>A ledger that ignores all events.</summary>
+    public static DeliveryLedger Disabled() => new() { IsDisabled = true };
 
     /// <summary>The ledger of a backup, which has each group's events up to its own <see cref="Position"/>.</summary>
     public DeliveryLedger CutAt(IReadOnlyDictionary<string, int> positions)
@@ -47,7 +55,7 @@ internal sealed class DeliveryLedger
         return null;
     });
 
-    public void OnReceived(string group, ChannelId channel, Call call, bool hasSucceeded) => Add(group, ledger =>
+    public void OnReceived(string group, ChannelId channel, Call call, bool hasSucceeded, bool isPaused = false) => Add(group, ledger =>
     {
         var source = call.Envelope.Source[..call.Envelope.Source.LastIndexOf('@')];
         var index = ledger._inFlight.FindIndex(
@@ -57,15 +65,24 @@ internal sealed class DeliveryLedger
         if (next.Stored.Call.Name != call.Name || next.Stored.Call.Content != call.Content)
             return $"message {RecordedEntry.SubjectOf(call)} was executed, but {next} was next";
         ledger._inFlight.RemoveAt(index);
-        if (!hasSucceeded && next.Stored.OnFailure is not null)
-            ledger._uncompensated.Add((next, new MessageId { Channel = channel, Sequence = call.Envelope.Sequence }));
+        if (!isPaused && (hasSucceeded ? next.Stored.OnReply : next.Stored.OnFailure) is not null)
+            ledger._unconcluded.Add((next, new MessageId { Channel = channel, Sequence = call.Envelope.Sequence }, !hasSucceeded));
+        else if (!hasSucceeded && call.Envelope.Stamp > 0) ledger._unparked.Add(next);
         return null;
     });
 
     // The content is not compared, because an upgrade may have converted it.
-    public void OnCompensated(string group, Call call) => Add(group, ledger => ledger._uncompensated.RemoveAll(
-        owed => owed.Message.Group == group && owed.Message.Stored.Sender == call.Entity && owed.Id.Equals(call.FailureOf)) == 1 ? null
-            : $"onFailure command {RecordedEntry.SubjectOf(call)} was executed twice, or for a message that has not failed");
+    public void OnConcluded(string group, Call call) => Add(group, ledger => ledger._unconcluded.RemoveAll(owed =>
+        owed.Message.Group == group && owed.Message.Stored.Sender == call.Entity
+            && owed.Id.Equals(owed.HasFailed ? call.FailureOf : call.ReplyTo))
+        == 1 ? null : $"command {RecordedEntry.SubjectOf(call)} was executed twice, or for a message with another outcome");
+
+    // A message from before the revision has no id, and was not expected here.
+    public void OnMessageParked(string group, StoredMessage message) => Add(group, ledger => message.Stamp == 0
+        || ledger._unparked.RemoveAll(failed => failed.Group == group && failed.Stored.Call.Lineage == message.Call.Lineage) > 0
+        || message.Call.Lineage.IsEmpty ? null : $"message {RecordedEntry.SubjectOf(message.Call)} was parked, but has not failed");
+
+    public void OnDropped(string group, string what) => Problem ??= IsDisabled ? null : $"X2: in group {group}, {what}";
 
     // ---- effects ----
 
@@ -87,42 +104,53 @@ internal sealed class DeliveryLedger
         }
         catch (Exception e)
         {
-            if (_effects.TryGetValue((group, context.Sequence), out var effect))
-                effect.LastError = $"; its fake threw {e.GetType().Name}: {e.Message}";
+            if (Find(group, context) is { } effect) effect.LastError = $"; its fake threw {e.GetType().Name}: {e.Message}";
             throw;
         }
     }
 
     public void OnAnswered(string group, Call call) => Add(group, ledger =>
     {
-        if (ledger._effects.GetValueOrDefault((group, call.AnswerTo)) is not { HasSucceeded: true, IsAnswered: false } effect
-            || effect.Stored.Entity != call.Entity)
+        if (ledger._effects.GetValueOrDefault((group, call.AnswerTo)) is not { IsAnswered: false } effect
+            || !(effect.HasSucceeded || call.Outcome?.Failure is not null) || effect.Stored.Entity != call.Entity)
             return $"the answer {RecordedEntry.SubjectOf(call)} was executed twice, or without its effect";
         effect.IsAnswered = true;
         return null;
     });
 
-    public void OnCompleted(string group, long sequence) => Add(group, ledger =>
+    public void OnEffectParked(string group, long sequence) => Add(group, ledger =>
+    {
+        ledger._pendingEffects.Remove(ledger._effects[(group, sequence)]);
+        return null;
+    });
+
+    public void OnCompleted(string group, long sequence, bool mayBeCanceled) => Add(group, ledger =>
     {
         var effect = ledger._effects[(group, sequence)];
         ledger._pendingEffects.Remove(effect);
-        return effect.IsAnswered || effect.NeedsNoAnswer ? null
+        return effect.IsAnswered || effect.NeedsNoAnswer || (mayBeCanceled && !effect.HasSucceeded) ? null
             : $"{effect} was deleted before {(effect.HasSucceeded ? "its answer was executed" : "it had succeeded")}";
     });
 
     private string? RecordSuccess(string group, EffectContext context, bool hasAnswer)
     {
-        if (!_effects.TryGetValue((group, context.Sequence), out var effect) || new Guid(effect.Stored.Id.Span) != context.Id)
-            return $"effect {context.Id} ran, but group {group} has not emitted it";
+        if (Find(group, context) is not { } effect) return $"effect {context.Id} ran, but group {group} has not emitted it";
         effect.HasSucceeded = true;
         effect.NeedsNoAnswer |= !hasAnswer;
-        var earlier = _pendingEffects.Find(
-            other => other.Group == group && other.Stored.Entity == context.EntityId && other.Stored.Sequence < context.Sequence);
+        // A former leader may still run an effect that was parked and retried meanwhile.
+        if (effect.Stored.FirstSequence > 0) return null;
+        var earlier = _pendingEffects.Find(other =>
+            other.Group == group && other.Queue == effect.Queue && other.Stored.Sequence < context.Sequence);
         return earlier is null ? null : $"{effect} ran before {earlier} had completed";
     }
 
+    // A retry gives an effect a new number.
+    private Effect? Find(string group, EffectContext context) =>
+        _effects.Values.LastOrDefault(effect => effect.Group == group && new Guid(effect.Stored.Id.Span) == context.Id);
+
     private void Add(string group, Func<DeliveryLedger, string?> apply)
     {
+        if (IsDisabled) return;
         _events.Add((group, apply));
         if (Problem is null && apply(this) is { } problem) Problem = $"X1: {problem}";
         if (PendingCount > MaxPending)
@@ -140,6 +168,8 @@ internal sealed class DeliveryLedger
         public string Group => group;
 
         public StoredEffect Stored => stored;
+
+        public (string Entity, string Type) Queue => (stored.Entity, stored.HasOwnQueue ? stored.Name : "");
 
         public bool HasSucceeded { get; set; }
 

@@ -12,6 +12,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
 {
     private HashSet<string> _messages = [];
     private List<long> _effects = [];
+    private HashSet<ParkedId> _parked = [];
 
     public LocalReplica Replica => replica;
 
@@ -31,7 +32,25 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Copies the state through a snapshot. The caller disposes the copy's replica.</summary>
-    public ObservedGroup Copy() => new(replica.Copy(), index, count) { _messages = _messages, _effects = _effects, Work = Work };
+    public ObservedGroup Copy() =>
+        new(replica.Copy(), index, count) { _messages = _messages, _effects = _effects, _parked = _parked, Work = Work };
+
+    public Call CallOf(TestCommand command)
+    {
+        var call = replica.Release.Codec.Command(command.Command, options: null, replica.At.Version);
+        // The test's own trace id would change context.Random from run to run.
+        (call.Entity, call.Groups, call.TraceParent) = (command.EntityId, count, "");
+        return call;
+    }
+
+    /// <summary>Resumes the paused types, and retries the parked work, as an operator would.</summary>
+    public async Task ReleaseParkedAsync(IOutboxHost host)
+    {
+        foreach (var type in replica.Parked.Types.Where(type => type.IsPaused).ToList())
+            await host.ChangeAsync(new() { Resume = type.Name }).ConfigureAwait(false);
+        Task retries = Task.WhenAll(replica.Parked.Items.ToList().Select(item => host.RetryAsync(item.Id, item.Command is not null)));
+        await retries.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // what is not retried stays parked
+    }
 
     /// <summary>Takes the entry that the replica has just executed.</summary>
     public void Report(RecordedEntry entry, DeliveryLedger ledger)
@@ -39,12 +58,13 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
         // The reply to a duplicate repeats the receipt, but its status is Ok and no handler has succeeded.
         if (entry.Call is { } call && (entry.HasSucceeded || entry is { IsRejected: true, Reply.Receipt: Receipt.Failed }))
         {
-            if (call.Envelope is not null) ledger.OnReceived(Name, Channel, call, entry.HasSucceeded);
-            else if (call.FailureOf is not null) ledger.OnCompensated(Name, call);
+            if (call.Envelope is not null) ledger.OnReceived(Name, Channel, call, entry.HasSucceeded, entry.Reply.IsPaused);
+            else if (call.FailureOf is not null || call.ReplyTo is not null) ledger.OnConcluded(Name, call);
             else if (call.AnswerTo > 0) ledger.OnAnswered(Name, call);
         }
+        var parked = ReportParked(entry, ledger);
         ReportMessages(entry, ledger);
-        ReportEffects(ledger);
+        ReportEffects(entry, parked, ledger);
         Work = replica.Work;
         NextTimer = replica.Store.After(Keys.TimersByDueTime, Keys.TimersByDueTime) is not { } timer ? null
             : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(Keys.TimeOf(timer), DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
@@ -56,17 +76,39 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
     private void ReportMessages(RecordedEntry entry, DeliveryLedger ledger)
     {
         var rows = replica.Store.Below(Keys.Messages.ToArray()).ToList();
-        foreach (var added in rows.Where(row => entry.Call?.OutboxChange is null && !_messages.Contains(KeyOf(row))))
+        foreach (var added in rows.Where(row => entry.Call?.OutboxChange?.Route is null && !_messages.Contains(KeyOf(row))))
             ledger.OnSent(Name, ApplicationState.FirstTextOf(added), StoredMessage.Parser.ParseFrom(added.Value.Span));
         _messages = [.. rows.Select(KeyOf)];
     }
 
-    private void ReportEffects(DeliveryLedger ledger)
+    private void ReportEffects(RecordedEntry entry, List<ParkedEntry> parked, DeliveryLedger ledger)
     {
         var stored = replica.Store.Below(Keys.Effects.ToArray()).Select(row => StoredEffect.Parser.ParseFrom(row.Value.Span)).ToList();
         var sequences = stored.ConvertAll(effect => effect.Sequence);
-        foreach (var sequence in _effects.Except(sequences)) ledger.OnCompleted(Name, sequence);
-        foreach (var added in stored.ExceptBy(_effects, effect => effect.Sequence)) ledger.OnEmitted(Name, added);
+        // A handler may cancel an effect.
+        foreach (var sequence in _effects.Except(sequences))
+            if (parked.Exists(item => item.Effect?.Sequence == sequence)) ledger.OnEffectParked(Name, sequence);
+            else ledger.OnCompleted(Name, sequence, mayBeCanceled: entry.Call is null || entry.HasSucceeded);
+        foreach (var added in stored.ExceptBy(_effects, effect => effect.Sequence).OrderBy(effect => effect.Sequence))
+            ledger.OnEmitted(Name, added);
         _effects = sequences;
+    }
+
+    /// <summary>Checks X2 for the group's own commands and its parked work.</summary>
+    /// <returns>What the entry has parked.</returns>
+    private List<ParkedEntry> ReportParked(RecordedEntry entry, DeliveryLedger ledger)
+    {
+        var items = replica.Parked.Items.ToList();
+        var added = items.FindAll(item => !_parked.Contains(item.Id));
+        foreach (var item in added.Where(item => item.Message is not null)) ledger.OnMessageParked(Name, item.Message);
+        var hasFailed = entry is { IsRejected: true, Call: { Envelope: null, OutboxChange: null } }
+            && (entry.HasTakenTimer || entry.Reply.Receipt == Receipt.Failed);
+        if (hasFailed && entry.At.KeepsWork && !added.Exists(item => item.Command?.Content == entry.Call!.Content))
+            ledger.OnDropped(Name, $"{entry.Subject} has failed, but is not parked");
+        var taken = entry.Call?.RetryOf ?? entry.Call?.OutboxChange?.Requeue;
+        if (_parked.Except(items.Select(item => item.Id)).Count(id => !id.Equals(taken)) > entry.Reply.Expired)
+            ledger.OnDropped(Name, $"parked work has disappeared with {entry.Subject}");
+        _parked = [.. items.Select(item => item.Id)];
+        return added;
     }
 }

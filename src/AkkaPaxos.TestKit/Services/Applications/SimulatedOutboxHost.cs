@@ -31,5 +31,7 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
 
     public string TargetOf(string receiver) => receiver;
 
+    public Contract ContractOf(string receiver) => groups.First(group => group.Contract.Name == receiver).Contract;
+
     public Task<int> CountGroupsAsync(string receiver) => Task.FromResult(groups.First(group => group.Contract.Name == receiver).Count);
 }

@@ -29,6 +29,9 @@ internal sealed record RecordedEntry(AppliedAt At, Call? Call, Reply Reply, ulon
 
     public bool IsRejected => Reply.Status != Status.Ok;
 
+    /// <summary>Whether a timer has fired, so that its command has run or is parked.</summary>
+    public bool HasTakenTimer => Call is { Timer.Length: > 0, RetryOf: null } && (Reply.Status != Status.Refused || Reply.IsParked);
+
     /// <summary>The group's version afterwards.</summary>
     public int Version => Call is null && IsRejected ? FromVersion : At.Version;
 

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Akka.Actor;
 using AkkaPaxos.Node;
 
@@ -6,6 +7,8 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <summary>Waits in virtual time. Its tasks continue on the simulation's thread between two turns, and never after a crash.</summary>
 internal sealed class VirtualWaiter(Incarnation life) : Waiter
 {
+    private static readonly TimeSpan ChannelInterval = TimeSpan.FromMilliseconds(40);
+
     public override TimeSpan Now => life.Driver.Now;
 
     public override Task Delay(TimeSpan time, CancellationToken cancellation)
@@ -18,8 +21,22 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
     public override CancellationTokenSource CancelAfter(TimeSpan time)
     {
         var source = new Deadline();
-        life.Driver.Schedule(life, time, null, null, null, source.Cancel, () => source.IsDisposed);
+        life.Driver.Schedule(life, time, null, null, null, () => RunInline(source.Cancel), () => source.IsDisposed);
         return source;
+    }
+
+    public override async Task Run(Func<Task> work)
+    {
+        await Delay(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
+        await work().ConfigureAwait(false);
+    }
+
+    // A channel would continue its reader on the thread pool.
+    public override async ValueTask<bool> WaitToRead<T>(ChannelReader<T> reader, CancellationToken cancellation)
+    {
+        var ready = reader.WaitToReadAsync(CancellationToken.None);
+        while (!ready.IsCompleted) await Delay(ChannelInterval, CancellationToken.None).ConfigureAwait(false);
+        return await ready.ConfigureAwait(false);
     }
 
     public override Task<T> Ask<T>(IActorRef actor, object question, TimeSpan timeout, CancellationToken cancellation)
@@ -49,9 +66,11 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
         return done;
     }
 
-    // Under a test's own task scheduler, continuations would move to the thread pool.
     private void After(TimeSpan time, Action complete) =>
-        life.Driver.Schedule(life, time, null, null, null, () => new Task(complete).RunSynchronously(TaskScheduler.Default), null);
+        life.Driver.Schedule(life, time, null, null, null, () => RunInline(complete), null);
+
+    // Under a test's own task scheduler, continuations would move to the thread pool.
+    private static void RunInline(Action complete) => new Task(complete).RunSynchronously(TaskScheduler.Default);
 
     private sealed class Deadline : CancellationTokenSource
     {

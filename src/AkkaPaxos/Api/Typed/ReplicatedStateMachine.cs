@@ -99,7 +99,16 @@ public abstract class ReplicatedStateMachine
 
     /// <summary>Declares that handlers emit an effect. The node starts only if the effect has a handler.</summary>
     /// <typeparam name="TEffect">The effect. Version it like a command, with <c>[Since]</c> and <c>[Until]</c>.</typeparam>
-    protected void Emits<TEffect>() where TEffect : notnull => Contract.Outbox.AddEffect<TEffect>();
+    protected void Emits<TEffect>() where TEffect : notnull => Emits<TEffect>(EffectPolicy.Default);
+
+    /// <inheritdoc cref="Emits{TEffect}()"/>
+    /// <param name="policy">Its timeout, concurrency, retries and queue.</param>
+    /// <param name="onFailure">
+    /// Returns the command that the entity executes, exactly once, when an effect has used up <see cref="EffectPolicy.MaxAttempts"/>. It
+    /// runs outside the log, so it cannot use collections. Without it, the effect is parked.
+    /// </param>
+    protected void Emits<TEffect>(EffectPolicy policy, Func<TEffect, ICommand>? onFailure = null) where TEffect : notnull =>
+        Contract.Outbox.AddEffect(policy, onFailure);
 
     /// <summary>
     /// Registers a step that converts the state to a version. It runs once, when every member supports that version; in a
@@ -111,8 +120,8 @@ public abstract class ReplicatedStateMachine
 
     /// <summary>
     /// Registers the conversion of pending timers to a version, which runs before that version's <see cref="OnUpgrade"/> step. If a version
-    /// replaces a property of a pending timer's command, the upgrade fails without one. It also converts the onFailure commands of
-    /// pending messages.
+    /// replaces a property of a pending timer's command, the upgrade fails without one. It also converts the onReply and onFailure
+    /// commands of messages, and parked commands.
     /// </summary>
     /// <param name="version">The version, from 2.</param>
     /// <param name="convert">Receives a timer's command, with its removed properties, and returns the one to execute instead.</param>

@@ -32,17 +32,21 @@ internal sealed class Subscriptions
     /// <param name="query">A read whose <see cref="IStateMachine.HeldQuery"/> goes on behind each answer that it has given.</param>
     /// <param name="replica">The node's replica.</param>
     /// <param name="cancel">Ends the subscription.</param>
+    /// <param name="waitToRead">Waits for the next answer; null to do so in real time.</param>
     /// <returns>They end where the replica's state is replaced, and the subscriber asks anew from where he is.</returns>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> Add(ReadOnlyMemory<byte> query, Func<IActorRef> replica,
-        [EnumeratorCancellation] CancellationToken cancel)
+        [EnumeratorCancellation] CancellationToken cancel,
+        Func<ChannelReader<ReadOnlyMemory<byte>>, CancellationToken, ValueTask<bool>>? waitToRead = null)
     {
         var subscription = new Subscription(query);
         ImmutableInterlocked.Update(ref _all, all => all.Add(subscription));
         try
         {
             replica().Tell(HasRoom.Instance, ActorRefs.NoSender);
-            await foreach (var answer in subscription.Answers.ReadAllAsync(cancel).ConfigureAwait(false))
+            var answers = subscription.Answers;
+            while (await (waitToRead?.Invoke(answers, cancel) ?? answers.WaitToReadAsync(cancel)).ConfigureAwait(false))
             {
+                if (!answers.TryRead(out var answer)) continue;
                 yield return answer;
                 if (subscription.MakeRoom()) replica().Tell(HasRoom.Instance, ActorRefs.NoSender);
             }

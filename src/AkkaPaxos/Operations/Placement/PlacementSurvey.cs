@@ -50,9 +50,10 @@ internal sealed class PlacementSurvey
     private IEnumerable<string> Warnings(NodeId self, List<PlacedNodeStatus> nodes)
     {
         if (_map.IsPaused) yield return PlacementReadiness.Paused;
-        foreach (var set in _map.Sets.Values.Except(_map.UsedSets).Where(set => _map.GroupsOf(set).Any(group => !group.Members.IsEmpty)))
-            yield return $"no node has the entity type {set.Name}, so its data is kept but not repaired or backed up; deploy a "
-                + $"release that has it, or delete it with `akkapaxos placement drop {set.Name}`";
+        foreach (var set in _map.AbandonedSets)
+            yield return $"no node has the entity type {set.Name}, so its data is kept but not repaired or backed up, and its messages are "
+                + "not sent; deploy a release that has it under that name, or delete it with its pending timers, messages and effects "
+                + $"with `akkapaxos placement drop {set.Name}`";
         if (nodes.FindAll(node => node is { IsReachable: true, IsAkkaMember: false }) is [_, ..] outside)
             yield return (_state.Members.All.IsEmpty ? $"node {self} is in no Akka cluster"
                 : $"the Akka cluster of node {self} lacks {string.Join(", ", outside.Select(node => $"node {node.Id}"))}")

@@ -29,6 +29,10 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     public IEnumerable<GroupSet> UsedSets =>
         Sets.Values.Where(set => set.Name == PlacementGroup || Nodes.Values.Any(node => node.Sets.Contains(set.Name)));
 
+    /// <summary>The sets that still have data, although no node can run them.</summary>
+    public IEnumerable<GroupSet> AbandonedSets =>
+        Sets.Values.Except(UsedSets).Where(set => GroupsOf(set).Any(group => !group.Members.IsEmpty));
+
     public ClusterMap With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Id, node) };
 
     public ClusterMap With(GroupSet set) => this with { Sets = Sets.SetItem(set.Name, set) };

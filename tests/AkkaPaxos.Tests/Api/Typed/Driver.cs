@@ -43,8 +43,7 @@ internal sealed class Driver<T>(T machine, bool verifiesValues = true) where T :
     public void Wait(TimeSpan time) => At = At with { Time = At.Time + time };
 
     public byte[][] TimersDueIn(TimeSpan time) =>
-        [.. Parse(Raw.Query(new Calls.Call { DueMs = (At.Time + time).ToUnixTimeMilliseconds() }.ToByteArray())).Timers
-            .Select(timer => timer.ToByteArray())];
+        [.. DueTimers.Parse(Raw.Query(DueTimers.Query(At.Time + time))).Select(timer => timer.ToByteArray())];
 
     public byte[][] Snapshot() => [.. Raw.Snapshot()().Select(part => part.ToArray())];
 

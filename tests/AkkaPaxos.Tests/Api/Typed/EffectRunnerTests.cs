@@ -16,7 +16,7 @@ public sealed class EffectRunnerTests
 
     private sealed class Customer : ReplicatedEntity
     {
-        public Customer(List<int> answers, bool emits = true)
+        public Customer(List<int> answers, bool emits = true) : base(version: 2)
         {
             if (emits) Emits<Mail>();
             Command<Request, Guid>((request, context) => context.Emit(new Mail(request.Number)));
@@ -112,13 +112,26 @@ public sealed class EffectRunnerTests
     {
         Emit("a", 1);
         var refusals = 3;
-        _group.BeforeSubmit = _ =>
+        _group.BeforeSubmit = call =>
         {
-            if (refusals-- > 0) throw new AkkaPaxos.Node.OverloadedException("busy");
+            if (call.AnswerTo > 0 && refusals-- > 0) throw new AkkaPaxos.Node.OverloadedException("busy");
         };
         await PollAsync();
         Assert.Single(_attempts);
         Assert.Equal([1], _answers);
+    }
+
+    [Fact]
+    public async Task An_upgrade_during_an_attempt_does_not_repeat_the_effect()
+    {
+        Emit("a", 1);
+        _handle = number =>
+        {
+            _group.Driver.Upgrade(2);
+            return Answer(number);
+        };
+        await PollAsync();
+        Assert.Equal((1, 1), (_attempts.Count, _answers.Count));
     }
 
     [Fact]
@@ -131,6 +144,38 @@ public sealed class EffectRunnerTests
         _handle = Answer;
         await PollAsync();
         Assert.Equal([1], _answers);
+    }
+
+    [Fact]
+    public void An_entity_that_fills_the_backlog_leaves_room_for_others()
+    {
+        _group.Driver.Machine.Contract.Limits = OutboxLimits.Default with { Backlog = 100 };
+        for (var i = 0; i < 100; i++) Emit("hot", i);
+        Assert.Throws<CommandRefusedException>(() => Emit("hot", 1));
+        for (var i = 0; i < 100; i++) Emit($"{i}", i);
+        Assert.Throws<CommandRefusedException>(() => Emit("late", 1));
+    }
+
+    [Fact]
+    public async Task Handlers_that_hang_take_only_the_places_of_their_policy()
+    {
+        for (var i = 0; i < 40; i++) Emit($"{i}", i);
+        _handle = _ => new TaskCompletionSource<ICommand?>().Task;
+        await PollAsync();
+        var running = await _group.QueryAsync(new() { Kind = Calls.OutboxQuery.Types.Kind.RunningEffects }, true);
+        Assert.Equal((32, 32), (_attempts.Count, running.Effects.Count));
+    }
+
+    [Fact]
+    public async Task An_effect_from_revision_1_runs_before_a_later_one()
+    {
+        _group.Driver.At = _group.Driver.At with { Revision = 1 };
+        Emit("a", 1);
+        _group.Driver.At = _group.Driver.At with { Revision = GroupVersion.LatestRevision };
+        Emit("a", 2);
+        await PollAsync();
+        Assert.Equal([1, 2], _answers);
+        Assert.Equal(new Calls.EffectTotals { Emitted = 2 }, _group.Status.EffectTotals);
     }
 
     [Fact]

@@ -20,6 +20,8 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public long Backlog => Status.Batches.Sum(batch => batch.State.Sent - batch.State.Settled);
 
+    public IList<Calls.ParkedEntry> Parked => QueryAsync(new() { Kind = Calls.OutboxQuery.Types.Kind.Parked }, true).Result.Parked;
+
     public string Group { get; set; } = name;
 
     public Waiter Waiter => this;
@@ -48,6 +50,8 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public string TargetOf(string receiver) => GroupsOf(receiver)[0].Group;
 
+    public Contract ContractOf(string receiver) => GroupsOf(receiver)[0].Driver.Machine.Contract;
+
     public Task<int> CountGroupsAsync(string receiver) =>
         Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));
 
@@ -56,6 +60,11 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
     {
         var courier = new Courier(this, () => { }) { AllowsRenamedReceivers = allowRenamed };
         for (var i = 0; i < polls; i++) await courier.PollAsync();
+    }
+
+    public async Task RetryParkedAsync()
+    {
+        foreach (var item in Parked) Assert.True(await this.RetryAsync(item.Id, item.Command is not null));
     }
 
     private List<LocalOutbox> GroupsOf(string receiver) => service.FindAll(group => group.Driver.Machine.Contract.Name == receiver);

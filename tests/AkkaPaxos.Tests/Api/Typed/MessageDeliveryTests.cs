@@ -177,7 +177,7 @@ public sealed class MessageDeliveryTests
     [Fact]
     public async Task A_full_backlog_refuses_a_command_without_using_up_its_idempotency_key()
     {
-        Send([.. Enumerable.Range(1, OutboxLimits.Backlog)]);
+        Send([.. Enumerable.Range(1, OutboxLimits.Default.Backlog)]);
         var options = new CommandOptions { IdempotencyKey = "k" };
         var refused = Assert.Throws<CommandRefusedException>(() => Run(context => context.Send<Box>("a", new Note(1)), options));
         Assert.StartsWith("the backlog of messages to Box is full", refused.Message);
@@ -189,8 +189,9 @@ public sealed class MessageDeliveryTests
     }
 
     [Fact]
-    public async Task An_endless_chain_ends_and_a_growing_one_leaves_room_for_callers()
+    public async Task In_revision_1_an_endless_chain_ends_and_a_growing_one_leaves_room_for_callers()
     {
+        _sender.Driver.At = _sender.Driver.At with { Revision = 1 };
         _sender.Driver.Submit(new Echo(1));
         await _sender.DeliverAsync(polls: 110);
         Assert.Equal((101, 0, 1), (((Sender)_sender.Driver.Machine).Echoes, _sender.Backlog, _sender.Status.MessageTotals.Failed));
@@ -245,21 +246,39 @@ public sealed class MessageDeliveryTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task New_messages_arrive_after_one_side_was_restored_from_an_earlier_moment(bool isSender)
+    [InlineData(true, 1000)]
+    [InlineData(false, 1000)]
+    [InlineData(true, 5)] // it was restored before, and its epoch was the same then
+    [InlineData(true, 2)] // or higher
+    public async Task New_messages_arrive_after_one_side_was_restored_from_an_earlier_moment(bool isSender, long epoch)
     {
         Send(1);
         await _sender.DeliverAsync();
         var side = isSender ? _sender : _box;
         var earlier = side.Driver.RestoredInto<ReplicatedStateMachine>(isSender ? new Sender(_undone) : new Box(_received));
+        _sender.Driver.At = _sender.Driver.At with { Epoch = 5 };
         Send(2, 3);
         await _sender.DeliverAsync();
-        (side.Driver, earlier.At) = (earlier, earlier.At with { Epoch = 1000 });
+        (side.Driver, earlier.At) = (earlier, earlier.At with { Epoch = epoch });
+        earlier.Wait(TimeSpan.FromMinutes(1));
         Send(4, 5);
         Assert.True(_box.Driver.Parse(_box.Driver.Apply((await InterceptAsync())[0].ToByteArray())).FollowsGap);
         await _sender.DeliverAsync();
         Assert.Equal([1, 2, 3, 4, 5], _received);
+    }
+
+    [Fact]
+    public async Task A_reset_of_the_time_does_not_make_a_duplicate_look_new()
+    {
+        Send(1);
+        await _sender.DeliverAsync();
+        _sender.Driver.Wait(TimeSpan.FromDays(2));
+        Send(2);
+        _sender.Driver.Wait(TimeSpan.FromDays(-1));
+        Send(3);
+        foreach (var call in await InterceptAsync()) _box.Driver.Apply(call.ToByteArray());
+        await _sender.DeliverAsync();
+        Assert.Equal([1, 2, 3], _received);
     }
 
     [Fact]
@@ -315,13 +334,6 @@ public sealed class MessageDeliveryTests
         Add(new Box(_received));
         await _sender.DeliverAsync();
         Assert.Equal((0, 1), (_box.Driver.Machine.Store.Groups, _sender.Backlog));
-    }
-
-    [Fact]
-    public void A_compensation_has_room_in_the_backlog_that_has_stopped_its_long_chain()
-    {
-        Assert.True(OutboxLimits.IsFull(OutboxLimits.Backlog, 0, new() { Hops = 11, Envelope = new() }));
-        Assert.False(OutboxLimits.IsFull(OutboxLimits.Backlog, 0, new() { Hops = 11, FailureOf = new() }));
     }
 
     private LocalOutbox Add(ReplicatedStateMachine machine)

@@ -21,6 +21,7 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
         if (contract.Outbox.IsUsed && Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } trace }) call.TraceParent = trace;
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyLength, "options.IdempotencyKey.Length");
+        Keys.RequireWellFormed(key, "idempotency key");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);
         (call.IdempotencyKey, call.KeyLifetimeMs) = (key, (long)Math.Ceiling(options.IdempotencyKeyLifetime.TotalMilliseconds));
         return call;

@@ -49,8 +49,15 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
     {
     }
 
-    private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken) =>
-        SendAsync(codec.Command(command, options), options?.Timeout, read: null, command, options, cancellationToken);
+    /// <summary>The entity's id; empty for a state machine without entities.</summary>
+    protected virtual string Id => "";
+
+    // Queries still reach what an earlier release has stored under such an id.
+    private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken)
+    {
+        Keys.RequireWellFormed(Id, "entity id");
+        return SendAsync(codec.Command(command, options), options?.Timeout, read: null, command, options, cancellationToken);
+    }
 
     private async Task<Proto.Reply> SendAsync(Proto.Call call, TimeSpan? timeout, ReadConsistency? read, ICommand? command,
         CommandOptions? options, CancellationToken cancellationToken)
@@ -166,6 +173,8 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)
         : Reference<T>(codec, entities.Groups[0].Settings.CallTimeout)
     {
+        protected override string Id => id;
+
         public override async IAsyncEnumerable<LoggedCommand> ReadLogAsync(
             long fromSlot, [EnumeratorCancellation] CancellationToken cancellationToken)
         {

@@ -1,10 +1,10 @@
-using System.Threading.Channels;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>The background loops of a group on one node. They survive exceptions, and end when this is disposed.</summary>
-internal sealed class BackgroundLoops(Paxos group, Action<Exception> failed) : IAsyncDisposable
+/// <remarks>They wait only through the node's <see cref="Node.Waiter"/>, so that the simulator can run them.</remarks>
+internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(1);
 
@@ -13,15 +13,17 @@ internal sealed class BackgroundLoops(Paxos group, Action<Exception> failed) : I
 
     public CancellationToken Stopping => _stop.Token;
 
-    /// <summary>Starts a loop. It does not inherit the trace or logging scope of the caller that happens to start the node.</summary>
-    public void Repeat(Func<Task> step)
-    {
-        using (ExecutionContext.SuppressFlow()) _running.Add(Task.Run(() => RepeatAsync(step)));
-    }
+    public Waiter Waiter => group.Node.Waiter;
 
-    public async Task<bool> IsLeaderAsync()
+    public void Repeat(Func<Task> step) => _running.Add(Waiter.Run(() => RepeatAsync(step)));
+
+    /// <summary>The answers of the local replica to a long poll. They end whenever it replaces its state.</summary>
+    public virtual IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query) =>
+        group.Subscriptions.Add(query, () => group.Replica, Stopping, Waiter.WaitToRead);
+
+    public virtual async Task<bool> IsLeaderAsync()
     {
-        var replica = await group.Runtime.AskReplica(Stopping).ConfigureAwait(false);
+        var replica = await group.AskReplica(Stopping).ConfigureAwait(false);
         return replica is { IsLed: true } && replica.Ballot.Leader == group.Settings.NodeId;
     }
 
@@ -45,23 +47,29 @@ internal sealed class BackgroundLoops(Paxos group, Action<Exception> failed) : I
                 if (e is not (OperationCanceledException or NodeFailedException or OutcomeUnknownException or OverloadedException
                     or DeadlineExceededException))
                     failed(e);
-                await Task.Delay(RetryAfterFailure, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Waiter.Delay(RetryAfterFailure, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 }
 
-/// <summary>A sleep that any thread can end. A wake-up before the sleep is not lost.</summary>
-internal sealed class WakeUp
+/// <summary>The sleep of one loop, which any thread can end, and then continues. A wake-up before the sleep is not lost.</summary>
+internal sealed class WakeUp(BackgroundLoops loops)
 {
-    private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
+    private TaskCompletionSource _signal = new();
 
-    public void Signal() => _signals.Writer.TryWrite(true);
+    public void Signal() => Volatile.Read(ref _signal).TrySetResult();
 
-    public async Task SleepAsync(TimeSpan time, CancellationToken cancellationToken)
+    public async Task SleepAsync(TimeSpan time)
     {
-        if (_signals.Reader.TryRead(out _)) return;
-        using var alarm = new Timer(_ => Signal(), null, time, Timeout.InfiniteTimeSpan);
-        await _signals.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+        if (!_signal.Task.IsCompleted)
+        {
+            using var timeout = time == Timeout.InfiniteTimeSpan ? null : loops.Waiter.CancelAfter(time);
+            using var onTimeout = timeout?.Token.Register(Signal);
+            using var onStop = loops.Stopping.Register(Signal);
+            await _signal.Task.ConfigureAwait(false);
+        }
+        Interlocked.Exchange(ref _signal, new());
+        loops.Stopping.ThrowIfCancellationRequested();
     }
 }

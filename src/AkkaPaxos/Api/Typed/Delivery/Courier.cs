@@ -10,17 +10,21 @@ namespace AkkaPaxos.Typed;
 /// <param name="wake">Requests the next <see cref="PollAsync"/>. Any thread may call it.</param>
 internal sealed class Courier(IOutboxHost host, Action wake)
 {
+    private const int SlowChain = 100;
+    private const int ReportedChain = 1000;
+    private static readonly TimeSpan SlowChainPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan MaxRetryInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
-    private readonly FailureLog _failures = new(host);
+    private readonly BatchDelivery _delivery = new(host);
     private readonly List<ChannelId> _busy = [];
     private readonly Dictionary<ChannelId, TimeSpan> _stalledSince = [];
     private readonly ConcurrentQueue<(ChannelId Channel, Settlement? Settlement, string? Problem)> _finished = [];
     private Dictionary<string, TimeSpan> _heldSince = [];
-    private TimeSpan _nextWarning;
+    private TimeSpan _nextStallWarning;
+    private TimeSpan _nextChainWarning;
 
     /// <summary>The setting <c>akkapaxos.allow-renamed-receivers</c>.</summary>
     public bool AllowsRenamedReceivers { get; init; }
@@ -28,21 +32,13 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     /// <summary>Settles the finished batches, and starts new ones. Call it regularly while there is work, one call at a time.</summary>
     public async Task PollAsync()
     {
-        var settling = new OutboxChange();
-        while (_finished.TryDequeue(out var batch))
-        {
-            _busy.Remove(batch.Channel);
-            if (batch.Settlement is { } settlement) settling.Settlements.Add(settlement);
-            if (batch.Problem is { } problem) OnStall(batch.Channel, problem);
-            else _stalledSince.Remove(batch.Channel);
-        }
-        if (settling.Settlements.Count > 0) await host.ChangeAsync(settling).ConfigureAwait(false);
-
+        await SettleAsync().ConfigureAwait(false);
         var query = new OutboxQuery { Kind = OutboxQuery.Types.Kind.Messages, BusyChannels = { _busy } };
         var view = await host.QueryAsync(query, isLocal: true).ConfigureAwait(false);
         foreach (var batch in view.Batches)
         {
             _busy.Add(batch.Channel);
+            ReportLongChain(batch);
             // One message is enough to find out whether a receiver is back.
             var isStalled = _stalledSince.TryGetValue(batch.Channel, out var since);
             var pause = Math.Clamp(isStalled ? (host.Waiter.Now - since).Ticks / 8 : 0, RetryInterval.Ticks, MaxRetryInterval.Ticks);
@@ -51,18 +47,44 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         await ReleaseExpiredAsync(view.MessageTotals.Holds).ConfigureAwait(false);
     }
 
+    private async Task SettleAsync()
+    {
+        var (settling, bytes) = (new OutboxChange(), 0);
+        while (bytes < BatchDelivery.MaxSettlementBytes && _finished.TryDequeue(out var batch))
+        {
+            _busy.Remove(batch.Channel);
+            if (batch.Settlement is { } settlement) settling.Settlements.Add(settlement);
+            bytes += batch.Settlement?.CalculateSize() ?? 0;
+            if (batch.Problem is { } problem) OnStall(batch.Channel, problem);
+            else _stalledSince.Remove(batch.Channel);
+        }
+        if (!_finished.IsEmpty) wake();
+        if (settling.Settlements.Count > 0) await host.ChangeAsync(settling).ConfigureAwait(false);
+    }
+
     private async Task RunAsync(Batch batch, int count, TimeSpan pauseAfterFailure)
     {
+        Settlement? settlement = null;
+        string? problem = null;
         try
         {
             if (batch.Route is null) await RouteAsync(batch.Channel.Receiver).ConfigureAwait(false);
-            _finished.Enqueue((batch.Channel, batch.Route is null ? null : await DeliverAsync(batch, count).ConfigureAwait(false), null));
+            else
+            {
+                await RequireSameReceiverAsync(batch).ConfigureAwait(false);
+                // Handlers that answer each other without end must not take a whole processor.
+                if (batch.Messages.All(message => message.Call.Hops > SlowChain))
+                    await host.Waiter.Delay(SlowChainPause, CancellationToken.None).ConfigureAwait(false);
+                (settlement, problem) = await _delivery.DeliverAsync(batch, count).ConfigureAwait(false);
+            }
         }
         catch (Exception e)
         {
-            await host.Waiter.Delay(pauseAfterFailure, CancellationToken.None).ConfigureAwait(false);
-            _finished.Enqueue((batch.Channel, null, e.Message));
+            problem = e.Message;
+            if (batch.State.WaitDepth > 0) settlement = BatchDelivery.Waiting(batch, depth: 0);
         }
+        if (problem is not null) await host.Waiter.Delay(pauseAfterFailure, CancellationToken.None).ConfigureAwait(false);
+        _finished.Enqueue((batch.Channel, settlement, problem));
         wake();
     }
 
@@ -75,8 +97,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         await host.ChangeAsync(new() { Route = route }).ConfigureAwait(false);
     }
 
-    // The session puts concurrent calls into one request, and usually into one slot. Those that overtake others are refused and sent again.
-    private async Task<Settlement> DeliverAsync(Batch batch, int count)
+    private async Task RequireSameReceiverAsync(Batch batch)
     {
         // Groups with another name are new and empty, so their messages would be lost when the name is corrected.
         if (batch.Route.Target.Length > 0 && host.TargetOf(batch.Channel.Receiver) is var target && target != batch.Route.Target)
@@ -88,39 +109,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         }
         // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
         if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
-            throw new CommandRefusedException(WhyNotTaken(new Reply { Groups = groups }, batch));
-        var settled = batch.State.Settled;
-        var replies = await Task.WhenAll(batch.Messages.Take(count).Select((message, index) =>
-        {
-            message.Call.Groups = batch.Route.Groups;
-            message.Call.Envelope = new() { Source = batch.Route.Source, Epoch = message.Epoch, Sequence = settled + index + 1 };
-            message.Call.Envelope.Settled = settled;
-            return host.ExecuteAsync("message", message.Call, batch.Channel);
-        })).ConfigureAwait(false);
-
-        if (replies[0].Receipt == Receipt.NotTaken) throw new CommandRefusedException(WhyNotTaken(replies[0], batch));
-        if (replies[0].FollowsGap)
-            host.Log.Error("group {0} and {1} were restored from different moments, so messages between them were lost or repeated; "
-                + "delivery continues, but reconcile their data", host.Group, Describe(batch.Channel));
-        var settlement = new Settlement();
-        List<Task> compensations = [];
-        foreach (var (reply, message) in replies.TakeWhile(reply => reply.Receipt != Receipt.NotTaken).Zip(batch.Messages))
-        {
-            settlement.Through = new() { Channel = batch.Channel, Sequence = message.Call.Envelope.Sequence };
-            if (reply.Receipt == Receipt.Done) continue;
-            settlement.Failed.Add(settlement.Through.Sequence);
-            if (message.OnFailure is not null) compensations.Add(CompensateAsync(message, settlement.Through));
-            else if (!message.IsCompensated) _failures.Write(Describe(message, batch.Channel), message.Sender, reply);
-        }
-        await Task.WhenAll(compensations).ConfigureAwait(false);
-        return settlement;
-    }
-
-    private async Task CompensateAsync(StoredMessage message, MessageId id)
-    {
-        var call = new Call(message.OnFailure) { FailureOf = id, Hops = message.Call.Hops, TraceParent = message.Call.TraceParent };
-        if (await host.ExecuteAsync("onFailure", call).ConfigureAwait(false) is { Receipt: Receipt.Failed } reply)
-            _failures.Write($"onFailure command {call.Name} for {Describe(message, id.Channel)}", message.Sender, reply);
+            throw new CommandRefusedException(BatchDelivery.WhyNotTaken(new Reply { Groups = groups }, batch));
     }
 
     // A backup may have died, or the state may be the backup's own.
@@ -135,20 +124,18 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     private void OnStall(ChannelId channel, string problem)
     {
         var now = host.Waiter.Now;
-        if (_stalledSince.TryAdd(channel, now) || now - _stalledSince[channel] < WarnAfter || now < _nextWarning) return;
-        _nextWarning = now + WarningInterval;
-        host.Log.Warning("the messages from group {0} to {1} are waiting, and are kept: {2}", host.Group, Describe(channel), problem);
+        if (_stalledSince.TryAdd(channel, now) || now - _stalledSince[channel] < WarnAfter || now < _nextStallWarning) return;
+        _nextStallWarning = now + WarningInterval;
+        host.Log.Warning("the messages from group {0} to {1} are waiting, and are kept: {2}",
+            host.Group, BatchDelivery.Describe(channel), problem);
     }
 
-    private static string WhyNotTaken(Reply reply, Batch batch) =>
-        reply.Groups > 0 ? $"its entities are spread over {reply.Groups} groups, and no longer over {batch.Route.Groups}; restore its data"
-        : reply.OtherRelease ? $"{batch.Messages[0].Call.Name} needs version {batch.Messages[0].Call.Version} of {batch.Channel.Receiver} "
-            + "and this release of AkkaPaxos on all its nodes; finish the deployment"
-        : reply.Message;
-
-    private static string Describe(ChannelId channel) =>
-        channel.Group < 0 ? channel.Receiver : $"group {channel.Group + 1} of {channel.Receiver}";
-
-    private static string Describe(StoredMessage message, ChannelId channel) =>
-        $"message {message.Call.Name} (to {channel.Receiver}{(message.Call.Entity.Length > 0 ? $" \"{message.Call.Entity}\"" : "")})";
+    private void ReportLongChain(Batch batch)
+    {
+        if (batch.Messages.FirstOrDefault(message => message.Call.Hops >= ReportedChain)?.Call is not { } call
+            || host.Waiter.Now < _nextChainWarning) return;
+        _nextChainWarning = host.Waiter.Now + WarningInterval;
+        host.Log.Warning("in group {0}, message {1} is number {2} of a chain; if handlers answer each other without end, stop them with "
+            + "`akkapaxos outbox pause {1}`", host.Group, call.Name, call.Hops);
+    }
 }

@@ -3,7 +3,7 @@ using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>Logs calls that have failed permanently, at a bounded rate, because a loop of messages fails thousands a second.</summary>
+/// <summary>Logs accepted work that has failed, at a bounded rate, because a bug can fail thousands of messages a second.</summary>
 internal sealed class FailureLog(IOutboxHost host)
 {
     private const int MaxPerMinute = 100;
@@ -12,17 +12,24 @@ internal sealed class FailureLog(IOutboxHost host)
     private TimeSpan _minuteEnd;
     private int _count;
 
-    public void Write(string what, string entity, Reply reply)
+    /// <summary>Logs a failure that nothing compensates.</summary>
+    public void Error(string what, string entity, Reply reply, bool isParked) => Write(LogLevel.ErrorLevel, what, entity, reply,
+        isParked ? "is parked (see `akkapaxos outbox parked`)" : "had no effect");
+
+    public void Warning(string what, string entity, Reply reply, string consequence) =>
+        Write(LogLevel.WarningLevel, what, entity, reply, consequence);
+
+    private void Write(LogLevel level, string what, string entity, Reply reply, string consequence)
     {
         lock (_lock)
         {
             if (host.Waiter.Now >= _minuteEnd) (_minuteEnd, _count) = (host.Waiter.Now + TimeSpan.FromMinutes(1), 0);
             if (++_count <= MaxPerMinute)
-                host.Log.Error(reply.Status == Status.Threw ? Replies.ExceptionOf(reply) : null, "{0}",
-                    $"{host.Describe(what, entity)} failed and had no effect{(reply.Message.Length > 0 ? ": " : "")}{reply.Message}"
-                        .ReplaceLineEndings(" "));
+                host.Log.Log(level, reply.Status == Status.Threw ? Replies.ExceptionOf(reply) : null, "{0}",
+                    $"{host.Describe(what, entity)} failed, and {consequence}: {Replies.Describe(Replies.ReasonOf(reply))}");
             else if (_count == MaxPerMinute + 1)
-                host.Log.Error("in group {0}, further failures in this minute are only counted; see `akkapaxos outbox status`", host.Group);
+                host.Log.Log(level, null, "in group {0}, further failures in this minute are only counted; see `akkapaxos outbox status`",
+                    host.Group);
         }
     }
 }

@@ -16,15 +16,15 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
 
     public GroupServices(Paxos group, Contract contract, bool isInMemory, Action<Exception> failed)
     {
-        (_group, Contract, _loops) = (group, contract, new BackgroundLoops(group, failed));
-        new TimerService(group, _loops).Start();
+        (_group, Contract, _loops) = (group, contract, new BackgroundLoops(group.Runtime, failed));
+        Outbox = new NodeOutboxHost(group, _loops.Stopping);
+        new TimerService(Outbox, _loops).Start();
         new MaintenanceService(group, _loops).Start(isInMemory);
     }
 
     public Contract Contract { get; }
 
-    /// <summary>Null if the class declares no message and no effect.</summary>
-    public IOutboxHost? Outbox { get; private set; }
+    public NodeOutboxHost Outbox { get; }
 
     /// <summary>The outbox of this node's replica, about a second ago; null if it has none.</summary>
     public OutboxView? LocalView => _localView;
@@ -32,16 +32,24 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     /// <exception cref="ConfigurationException">A message has no receiver, or an effect has no handler.</exception>
     public void Connect(NodeExtension node)
     {
-        if (!Contract.Outbox.IsUsed) return;
         var outboxes = (NodeOutboxes)(node.Node.Outboxes ??= new NodeOutboxes(node.AllGroups, node.Entities));
         var handlers = node.Node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
         // All groups of a set of entities have the same class.
-        if (outboxes.Receivers[Contract.Name].Any(receiver => receiver.First == _group)
+        if (Contract.Outbox.IsUsed && outboxes.Receivers[Contract.Name].Any(receiver => receiver.First == _group)
             && (Contract.Outbox.WhyUndeliverable(outboxes.Contracts) ?? handlers.WhyIncomplete(Contract)) is { } why)
             throw new ConfigurationException(why);
-        Outbox = new NodeOutboxHost(_group, outboxes.Receivers, _loops.Stopping);
-        new OutboxService(_group, _loops).Start(Outbox, Contract, handlers);
+        Outbox.Receivers = outboxes.Receivers;
         _loops.Repeat(WatchStatusAsync);
+        if (!Contract.Outbox.IsUsed) return;
+        var settings = _group.Settings.Protocol;
+        new OutboxService(Outbox, _loops)
+        {
+            AllowsRenamedReceivers = settings.AllowRenamedReceivers,
+            VerifiesValues = settings.VerifyValues,
+        }.Start(Contract, Handle);
+
+        Task<ICommand?> Handle(object effect, EffectContext context, CancellationToken cancellationToken) =>
+            HandlerThreads.Shared.RunAsync(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken).Unwrap();
     }
 
     // A query wakes an idle group, so the status is read after each change, and not when it is needed.
@@ -49,9 +57,11 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     {
         try
         {
-            await foreach (var _ in _group.Subscribe(Typed.Outbox.WorkQuery, _loops.Stopping).ConfigureAwait(false))
+            await foreach (var answer in _loops.Subscribe(Typed.Outbox.WorkQuery).ConfigureAwait(false))
             {
-                _localView = await Outbox!.QueryAsync(new(), isLocal: true).ConfigureAwait(false);
+                var hasParked = answer.Span[1] > 0;
+                _localView = Contract.Outbox.IsUsed || hasParked
+                    ? await Outbox.QueryAsync(new(), isLocal: true).ConfigureAwait(false) : null;
                 await Task.Delay(StatusInterval, _loops.Stopping).ConfigureAwait(false);
             }
         }

@@ -4,10 +4,10 @@ namespace AkkaPaxos;
 /// <typeparam name="TEffect">What a command passed to <see cref="CommandContext.Emit"/>.</typeparam>
 public interface IEffectHandler<in TEffect>
 {
-    /// <summary>Runs at least once. If it throws, it is retried with backoff, and the entity's later effects wait.</summary>
+    /// <summary>Runs at least once. If it throws, it is retried as its <see cref="EffectPolicy"/> says.</summary>
     /// <param name="effect">The effect.</param>
     /// <param name="context">Its id, with which the outside system can ignore a repetition.</param>
-    /// <param name="cancellationToken">Canceled after one minute, which counts as a failure, or when the node stops.</param>
+    /// <param name="cancellationToken">Canceled after the policy's timeout, which counts as a failure, or when the node stops.</param>
     /// <returns>A command that the emitting entity executes exactly once; null for none.</returns>
     Task<ICommand?> HandleAsync(TEffect effect, EffectContext context, CancellationToken cancellationToken);
 }

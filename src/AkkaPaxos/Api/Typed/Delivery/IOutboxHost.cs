@@ -5,7 +5,7 @@ using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>All that a <see cref="Courier"/> or an <see cref="EffectRunner"/> needs of its node, whether real or simulated.</summary>
+/// <summary>All that the delivery of timers, messages and effects needs of its node, whether real or simulated.</summary>
 internal interface IOutboxHost
 {
     /// <summary>The name of the group whose outbox this is.</summary>
@@ -31,28 +31,59 @@ internal interface IOutboxHost
 
     /// <summary>The name of a class's group or set of groups; empty for this group's own, which a restore may rename.</summary>
     string TargetOf(string receiver);
+
+    /// <summary>A class as this release declares it.</summary>
+    Contract ContractOf(string receiver);
 }
 
 internal static class OutboxHosts
 {
     /// <returns>False if the change does not apply, such as to an effect that is no longer pending.</returns>
-    /// <exception cref="CommandRefusedException">The group has members of a release without an outbox.</exception>
+    /// <exception cref="CommandRefusedException">The group has members of a release that lacks the change.</exception>
     public static async Task<bool> ChangeAsync(this IOutboxHost host, OutboxChange change) =>
-        (await host.SubmitAsync(new Call { OutboxChange = change }).ConfigureAwait(false)).Receipt switch
-        {
-            Receipt.NotTaken => throw new CommandRefusedException(
-                $"group {host.Group} has a member with an earlier release of AkkaPaxos; finish the deployment"),
-            var receipt => receipt == Receipt.Done,
-        };
+        (await host.SubmitChangeAsync(change).ConfigureAwait(false)).Receipt == Receipt.Done;
+
+    /// <inheritdoc cref="ChangeAsync" path="/exception"/>
+    public static async Task<Reply> SubmitChangeAsync(this IOutboxHost host, OutboxChange change) =>
+        await host.SubmitAndReportAsync(new Call { OutboxChange = change }).ConfigureAwait(false) is { Receipt: not Receipt.NotTaken } reply
+            ? reply : throw EarlierRelease(host);
+
+    public static CommandRefusedException EarlierRelease(IOutboxHost host) =>
+        new($"group {host.Group} has a member with an earlier release of AkkaPaxos; finish the deployment");
+
+    /// <summary>Submits a call, and logs what it has done to other work.</summary>
+    public static async Task<Reply> SubmitAndReportAsync(this IOutboxHost host, Call call, ChannelId? to = null)
+    {
+        var reply = await host.SubmitAsync(call, to).ConfigureAwait(false);
+        if (reply.Expired > 0)
+            host.Log.Error("in group {0}, {1} parked items were deleted, because they were older than {2} days or their type has too "
+                + "many; retry or discard the others with `akkapaxos outbox`", host.Group, reply.Expired, OutboxLimits.Retention.Days);
+        if (reply.IsRunaway)
+            host.Log.Error("{0} has paused {1}, whose handlers keep adding to a full backlog in a loop, and parks them; fix the loop, and "
+                + "run `akkapaxos outbox resume {1}`", to is null ? $"group {host.Group}" : BatchDelivery.Describe(to), call.Name);
+        return reply;
+    }
 
     /// <summary>Submits a call that has an origin, in a span of the trace that caused it.</summary>
     public static async Task<Reply> ExecuteAsync(this IOutboxHost host, string kind, Call call, ChannelId? to = null)
     {
         using var span = StartSpan(kind, call.Name, call.Entity, call.TraceParent);
         (call.Since, call.TraceParent) = (int.MaxValue, span?.Id ?? call.TraceParent); // see Call.origin
-        var reply = await host.SubmitAsync(call, to).ConfigureAwait(false);
+        var reply = await host.SubmitAndReportAsync(call, to).ConfigureAwait(false);
         if (reply.Receipt != Receipt.Done) span?.SetStatus(ActivityStatusCode.Error, reply.Message);
         return reply;
+    }
+
+    /// <inheritdoc cref="PaxosOutbox.RetryAsync"/>
+    public static async Task<bool> RetryAsync(this IOutboxHost host, ParkedId id, bool isCommand)
+    {
+        if (!isCommand) return await host.ChangeAsync(new() { Requeue = id }).ConfigureAwait(false);
+        var view = await host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Item = id }, isLocal: false).ConfigureAwait(false);
+        if (view.Parked is not [{ Command: { } call }]) return false;
+        call.RetryOf = id;
+        var reply = await host.ExecuteAsync("retry", call).ConfigureAwait(false);
+        if (reply.IsDeferred) throw new CommandRefusedException($"{host.Describe(call.Name, call.Entity)} stays parked: {reply.Message}");
+        return reply.Receipt != Receipt.NotTaken;
     }
 
     public static Activity? StartSpan(string kind, string name, string entity, string traceParent) =>
@@ -60,5 +91,5 @@ internal static class OutboxHosts
             ? Spans.Source.StartActivity($"{kind} {name}", ActivityKind.Consumer, parent)?.SetTag("akkapaxos.entity", entity) : null;
 
     public static string Describe(this IOutboxHost host, string what, string entity) =>
-        $"in group {host.Group}, {what}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")}";
+        $"in group {host.Group}, {what}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")}".ReplaceLineEndings(" ");
 }

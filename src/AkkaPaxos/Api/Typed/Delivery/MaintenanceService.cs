@@ -18,10 +18,10 @@ internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
         if (isInMemory) loops.Repeat(RaiseAlarmAsync);
     }
 
-    // The subscription yields for as long as there is something to sweep, and ends whenever the replica replaces its state.
+    // The subscription yields for as long as there is something to sweep.
     private async Task SweepAsync()
     {
-        await foreach (var _ in group.Subscribe(Sweep, loops.Stopping).ConfigureAwait(false))
+        await foreach (var _ in loops.Subscribe(Sweep).ConfigureAwait(false))
             if (await loops.IsLeaderAsync().ConfigureAwait(false))
                 await group.Runtime.Session.SubmitInBackground(Sweep, loops.Stopping).ConfigureAwait(false);
             else await Task.Delay(FollowerInterval, loops.Stopping).ConfigureAwait(false);

@@ -7,11 +7,12 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>Reaches a group and its receivers through the node's sessions, within <c>akkapaxos.call-timeout</c>.</summary>
 /// <param name="group">The group.</param>
-/// <param name="receivers">See <see cref="NodeOutboxes.Receivers"/>.</param>
 /// <param name="stopping">Cancels all calls.</param>
-internal sealed class NodeOutboxHost(
-    Paxos group, ILookup<string, (Paxos First, PaxosEntities? Entities)> receivers, CancellationToken stopping) : IOutboxHost
+internal sealed class NodeOutboxHost(Paxos group, CancellationToken stopping) : IOutboxHost
 {
+    /// <summary>See <see cref="NodeOutboxes.Receivers"/>. It is set before the first message is delivered.</summary>
+    public ILookup<string, (Paxos First, PaxosEntities? Entities)>? Receivers { get; set; }
+
     public string Group => group.Settings.Group;
 
     public Waiter Waiter => Waiter.RealTime;
@@ -42,6 +43,8 @@ internal sealed class NodeOutboxHost(
 
     public string TargetOf(string receiver) => NameOf(Find(receiver).First) is var name && name == NameOf(group) ? "" : name;
 
+    public Contract ContractOf(string receiver) => ((GroupServices)Find(receiver).First.Upkeep!).Contract;
+
     private static string NameOf(Paxos paxos) => paxos.Settings.PartOf ?? paxos.Settings.Group;
 
     private Paxos GroupOf(ChannelId channel)
@@ -50,7 +53,7 @@ internal sealed class NodeOutboxHost(
         return entities?.Groups[channel.Group] ?? first;
     }
 
-    private (Paxos First, PaxosEntities? Entities) Find(string receiver) => receivers[receiver].Count() == 1 ? receivers[receiver].First()
+    private (Paxos First, PaxosEntities? Entities) Find(string receiver) => Receivers?[receiver].Count() == 1 ? Receivers[receiver].First()
         : throw new CommandRefusedException($"this node does not run {receiver} exactly once; deploy a release that does");
 
     private Task<T> WithDeadlineAsync<T>(Paxos target, Func<CancellationToken, Task<T>> call) =>

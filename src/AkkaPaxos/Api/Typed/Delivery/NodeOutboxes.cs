@@ -31,14 +31,22 @@ internal sealed class NodeOutboxes : INodeOutboxes
 
     public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; }
 
-    public IEnumerable<IOutboxHost> Hosts => _groups.Values.Select(services => services.Outbox).OfType<IOutboxHost>();
+    public IEnumerable<IOutboxHost> Hosts => _groups.Values.Select(services => services.Outbox);
+
+    /// <summary>Whether a group's class declares messages or effects.</summary>
+    public bool HasOutbox(string group) => _groups[group].Contract.Outbox.IsUsed;
+
+    /// <summary>Whether a group's class has a command, message or effect of a name.</summary>
+    public bool Knows(string group, string name) => _groups[group].Contract is var contract
+        && (contract.Find(name) is { IsCommand: true } || contract.Outbox.Effects.Any(effect => effect.Name == name)
+            || contract.Outbox.Messages.Any(message => message.Name == name));
 
     public Task CaptureCutAsync(IEnumerable<string> groups, Func<Task> capture) => BackupCut.CaptureAsync(
-        [.. groups.Select(name => _groups[name]).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox!)],
+        [.. groups.Select(name => _groups[name]).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox)],
         $"{Guid.NewGuid():N}", capture);
 
     public OutboxStatus? LocalStatusOf(string group) =>
-        _groups.TryGetValue(group, out var services) && services is { Outbox: { } host, LocalView: { } view } ? StatusOf(host, view) : null;
+        _groups.TryGetValue(group, out var services) && services.LocalView is { } view ? StatusOf(services.Outbox, view) : null;
 
     /// <summary>Reads a group linearizably, and reports a failure as its problem.</summary>
     public async Task<OutboxStatus> ReadAsync(IOutboxHost host)
@@ -59,6 +67,11 @@ internal sealed class NodeOutboxes : INodeOutboxes
         var backlogs = view.Batches.Select(batch => new MessageBacklog(
             _groupsByClass[batch.Channel.Receiver].ElementAtOrDefault(batch.Channel.Group) ?? batch.Channel.Receiver,
             batch.State.Sent - batch.State.Settled, batch.State.Bytes, TimeSpan.FromMilliseconds(Math.Max(0, now - batch.OldestMs))));
-        return new(host.Group, [.. backlogs], view.MessageTotals.Failed, effects.Pending, effects.Failing, effects.FailedAnswers);
+        return new(host.Group, [.. backlogs], view.MessageTotals.Failed, effects.Pending, effects.Failing, effects.FailedAnswers)
+        {
+            CompensatedMessages = view.MessageTotals.Compensated,
+            Parked = [.. view.ParkedTypes.Select(type => new ParkedBacklog(type.Name, type.Failed + type.Held, type.IsPaused))],
+            Expired = view.ParkedTotals?.Expired ?? 0,
+        };
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Unicode;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Node;
@@ -7,59 +8,51 @@ using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos;
 
-/// <summary>An effect whose last attempt has failed. The later effects of its entity wait for it.</summary>
-/// <param name="Id">See <see cref="EffectContext.Id"/>.</param>
-/// <param name="Group">The group that stores it.</param>
-/// <param name="EntityId">The entity that emitted it; empty if the state machine has no entities.</param>
-/// <param name="Sequence">See <see cref="EffectContext.Sequence"/>.</param>
-/// <param name="Name">The wire name of its class.</param>
-/// <param name="EmittedAt">The log's time when it was emitted.</param>
-/// <param name="Failures">The number of attempts that have failed.</param>
-/// <param name="Error">The type and message of the last exception.</param>
-/// <param name="RetryAt">When the next attempt is due.</param>
-public sealed record FailingEffect(Guid Id, string Group, string EntityId, long Sequence, string Name, DateTimeOffset EmittedAt,
-    int Failures, string Error, DateTimeOffset RetryAt);
-
-/// <summary>Shows the pending messages and effects of a service, and retries or discards failing effects. It works on any node.</summary>
+/// <summary>Shows the pending and the parked work of a service, and retries, discards or pauses it. It works on any node.</summary>
 /// <remarks>Reads are linearizable per group, and wake idle groups. Each group must answer within <c>akkapaxos.call-timeout</c>.</remarks>
 public sealed class PaxosOutbox
 {
     private readonly NodeOutboxes _outboxes;
+    private readonly PaxosNode _node;
 
-    private PaxosOutbox(NodeOutboxes outboxes) => _outboxes = outboxes;
+    private PaxosOutbox(NodeExtension node) =>
+        (_outboxes, _node) = (node.Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], node.Entities), node.Node);
 
     /// <summary>The outboxes of the groups that an actor system's node is configured with.</summary>
-    public static PaxosOutbox Get(ActorSystem system) =>
-        new(NodeExtension.Of(system).Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], NodeExtension.Of(system).Entities));
+    public static PaxosOutbox Get(ActorSystem system) => new(NodeExtension.Of(system));
 
-    /// <summary>Reads each group that declares messages or effects. One that fails has a <see cref="OutboxStatus.Problem"/>.</summary>
+    /// <summary>
+    /// Reads each group that declares messages or effects, or has parked work. One that fails has a <see cref="OutboxStatus.Problem"/>, and
+    /// so has a placed entity type that no node runs.
+    /// </summary>
     public async Task<IReadOnlyList<OutboxStatus>> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        await Task.WhenAll(_outboxes.Hosts.Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken).ConfigureAwait(false);
+    [
+        .. (await ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            .Where(group => _outboxes.HasOutbox(group.Group) || group is not { Problem: null, Parked: [], Expired: 0 }),
+        .. (_node.Placement?.State.Map?.AbandonedSets ?? []).Select(set => new OutboxStatus(set.Name, [], 0, 0, 0, 0)
+        {
+            Problem = $"no node has the entity type {set.Name}, so its timers, messages and effects are neither executed nor counted; "
+                + "deploy a release that has it under that name",
+        }),
+    ];
+
+    // ---- effects ----
 
     /// <summary>Lists the failing effects by group and entity, page by page.</summary>
-    /// <exception cref="DeadlineExceededException">A group is unavailable. The effects of the available ones are listed first.</exception>
-    public async IAsyncEnumerable<FailingEffect> ListFailingEffectsAsync(
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        var groups = await GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var host in groups.Where(group => group.FailingEffects > 0).Select(group => HostOf(group.Group)))
-        {
-            var query = new OutboxQuery { Kind = OutboxQuery.Types.Kind.FailingEffects };
-            do
-            {
-                var page = await host.QueryAsync(query, isLocal: false).WaitAsync(cancellationToken).ConfigureAwait(false);
-                foreach (var effect in page.Effects)
-                    yield return new FailingEffect(new Guid(effect.Id.Span), host.Group, effect.Entity, effect.Sequence, effect.Name,
-                        DateTimeOffset.FromUnixTimeMilliseconds(effect.EmittedMs), effect.Failures, effect.Error,
-                        DateTimeOffset.FromUnixTimeMilliseconds(effect.RetryMs));
-                query.Cursor = page.Cursor;
-            }
-            while (!query.Cursor.IsEmpty);
-        }
-        if (groups.Where(group => group.Problem is not null).ToList() is [var first, ..] silent)
-            throw new DeadlineExceededException(
-                $"the effects of {BackupText.List(silent.ConvertAll(group => group.Group))} cannot be read: {first.Problem}", false);
-    }
+    /// <exception cref="DeadlineExceededException">A group is unavailable. The items of the available ones are listed first.</exception>
+    public IAsyncEnumerable<FailingEffect> ListFailingEffectsAsync(CancellationToken cancellationToken = default) =>
+        ListAsync(new() { Kind = OutboxQuery.Types.Kind.FailingEffects }, group => group.FailingEffects > 0,
+            (host, page, _) => page.Effects.Select(effect => new FailingEffect(new Guid(effect.Id.Span), host.Group, effect.Entity,
+                effect.Sequence, effect.Name, TimeOf(effect.EmittedMs), effect.Failures + effect.Interruptions, effect.Error,
+                TimeOf(effect.RetryMs))), cancellationToken);
+
+    /// <summary>Lists the attempts that are running, by group and entity, page by page.</summary>
+    /// <inheritdoc cref="ListFailingEffectsAsync" path="/exception"/>
+    public IAsyncEnumerable<RunningEffect> ListRunningEffectsAsync(CancellationToken cancellationToken = default) =>
+        ListAsync(new() { Kind = OutboxQuery.Types.Kind.RunningEffects }, group => group.PendingEffects > 0,
+            (host, page, _) => page.Effects.Select(effect => new RunningEffect(new Guid(effect.Id.Span), host.Group, effect.Entity,
+                effect.Name, effect.Failures + effect.Interruptions + 1,
+                TimeSpan.FromMilliseconds(Math.Max(0, host.Now.ToUnixTimeMilliseconds() - effect.StartedMs)))), cancellationToken);
 
     /// <summary>Ends an effect's backoff. It does not wait for the attempt.</summary>
     /// <returns>False if the effect is no longer pending.</returns>
@@ -73,6 +66,121 @@ public sealed class PaxosOutbox
     public Task<bool> DiscardEffectAsync(FailingEffect effect, CancellationToken cancellationToken = default) =>
         ChangeAsync(effect, EffectChange.Types.Kind.Remove, cancellationToken);
 
+    // ---- parked work ----
+
+    /// <summary>Lists the parked work by group, type and age, page by page. It omits what a group parks while it is listed.</summary>
+    /// <param name="name">The wire name of a command or effect; null for all types.</param>
+    /// <param name="cancellationToken">Ends the listing.</param>
+    /// <inheritdoc cref="ListFailingEffectsAsync" path="/exception"/>
+    public IAsyncEnumerable<ParkedItem> ListParkedAsync(string? name = null, CancellationToken cancellationToken = default) =>
+        ListAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Name = name ?? "" },
+            group => group.Parked.Any(type => type.Count > 0 && type.Name == (name ?? type.Name)),
+            (host, page, first) => page.Parked.Where(item => item.Id.Sequence <= first.ParkedTotals.Sequence)
+                .Select(item => Show(host, item)),
+            cancellationToken);
+
+    /// <summary>
+    /// Retries parked work. A message or an effect joins the end of its queue, and a command is executed at once. If it fails again, it is
+    /// parked again under a new id.
+    /// </summary>
+    /// <returns>False if it is no longer parked.</returns>
+    /// <exception cref="DeadlineExceededException">Its group did not answer. The call can be repeated.</exception>
+    /// <exception cref="CommandRefusedException">It stays parked, because it would add to a full backlog or to a full memory.</exception>
+    public async Task<bool> RetryAsync(ParkedItem item, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(item);
+        cancellationToken.ThrowIfCancellationRequested();
+        return await HostOf(item.Group).RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect))
+            .WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes parked work permanently. Its onReply and onFailure commands do not run.</summary>
+    /// <returns>False if it is no longer parked.</returns>
+    /// <exception cref="DeadlineExceededException">Its group did not answer. The call can be repeated.</exception>
+    public async Task<bool> DiscardAsync(ParkedItem item, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(item);
+        cancellationToken.ThrowIfCancellationRequested();
+        var host = HostOf(item.Group);
+        var isDone = await host.ChangeAsync(new() { Discard = item.Key }).WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (isDone) host.Log.Warning("{0} was discarded by an operator", host.Describe($"the parked {item.Name} {item.Id}", item.EntityId));
+        return isDone;
+    }
+
+    /// <summary>
+    /// Pauses a type in all groups. Its effects stay pending. Its messages, timers and other commands without a caller are parked when they
+    /// are due, so later work overtakes them.
+    /// </summary>
+    /// <param name="name">The wire name of a command or effect.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ArgumentException">No class has such a command or effect.</exception>
+    /// <exception cref="DeadlineExceededException">A group did not answer. The call can be repeated.</exception>
+    /// <exception cref="CommandRefusedException">A group has a member with an earlier release of AkkaPaxos.</exception>
+    public Task PauseAsync(string name, CancellationToken cancellationToken = default) =>
+        SetPausedAsync(name, isPaused: true, cancellationToken);
+
+    /// <summary>Ends a pause. What it has parked stays parked until it is retried.</summary>
+    /// <inheritdoc cref="PauseAsync"/>
+    public Task ResumeAsync(string name, CancellationToken cancellationToken = default) =>
+        SetPausedAsync(name, isPaused: false, cancellationToken);
+
+    private async Task SetPausedAsync(string name, bool isPaused, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        // A pause may outlive its type.
+        var groups = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
+        var hosts = groups.Where(group => _outboxes.Knows(group.Group, name) || group.Parked.Any(type => type.Name == name))
+            .Select(group => HostOf(group.Group)).ToList();
+        if (hosts.Count == 0) throw new ArgumentException($"no class has a command or effect with the wire name \"{name}\"");
+        await Task.WhenAll(hosts.Select(async host =>
+        {
+            // Release 9942fe50 would take the change for an empty settlement.
+            if (!(await host.QueryAsync(new(), isLocal: false).ConfigureAwait(false)).KeepsWork) throw OutboxHosts.EarlierRelease(host);
+            await host.ChangeAsync(isPaused ? new() { Pause = name } : new() { Resume = name }).ConfigureAwait(false);
+        })).WaitAsync(cancellationToken).ConfigureAwait(false);
+        hosts[0].Log.Warning("{0} was {1} by an operator", name, isPaused ? "paused" : "resumed");
+    }
+
+    private Task<OutboxStatus[]> ReadAllAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(_outboxes.Hosts.Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken);
+
+    /// <param name="query">The query of a first page.</param>
+    /// <param name="hasAny">Whether a group must be read.</param>
+    /// <param name="itemsOf">The items of a group's page. It also gets the group's first page.</param>
+    /// <param name="cancellationToken">Ends the listing.</param>
+    private async IAsyncEnumerable<T> ListAsync<T>(OutboxQuery query, Func<OutboxStatus, bool> hasAny,
+        Func<IOutboxHost, OutboxView, OutboxView, IEnumerable<T>> itemsOf, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var groups = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var host in groups.Where(hasAny).Select(group => HostOf(group.Group)))
+        {
+            var next = new OutboxQuery(query);
+            for (OutboxView? first = null; first is null || !next.Cursor.IsEmpty;)
+            {
+                var page = await host.QueryAsync(next, isLocal: false).WaitAsync(cancellationToken).ConfigureAwait(false);
+                foreach (var item in itemsOf(host, page, first ??= page)) yield return item;
+                next.Cursor = page.Cursor;
+            }
+        }
+        if (groups.Where(group => group.Problem is not null).ToList() is [var failed, ..] silent)
+            throw new DeadlineExceededException(
+                $"{BackupText.List(silent.ConvertAll(group => group.Group))} cannot be read: {failed.Problem}", false);
+    }
+
+    private static ParkedItem Show(IOutboxHost host, ParkedEntry item)
+    {
+        var (entity, content) = item.Message is { } message ? (message.Sender, message.Call.Content)
+            : item.Effect is { } effect ? (effect.Entity, effect.Content) : (item.Command.Entity, item.Command.Content);
+        var id = Lineage.Derive([], FormattableString.Invariant($"{host.Group} {item.Id.Sequence} {item.ParkedMs}"));
+        return new(Lineage.AsGuid(id), host.Group, item.Id.Sequence, (ParkedKind)item.Kind, item.Id.Name, entity, TimeOf(item.ParkedMs),
+            item.Id.IsPaused ? null : Replies.Describe(item.Reason),
+                Utf8.IsValid(content.Span) ? content.ToStringUtf8() : content.ToBase64())
+        {
+            Receiver = item.Message is null ? null : item.Receiver,
+            ReceiverId = item.Message?.Call.Entity is [_, ..] receiver ? receiver : null,
+        };
+    }
+
     private async Task<bool> ChangeAsync(FailingEffect effect, EffectChange.Types.Kind kind, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(effect);
@@ -82,11 +190,12 @@ public sealed class PaxosOutbox
         var change = new EffectChange { Kind = kind, Entity = effect.EntityId, Sequence = effect.Sequence, RetryMs = now };
         var isDone = await host.ChangeAsync(new() { Effect = change }).WaitAsync(cancellationToken).ConfigureAwait(false);
         if (isDone && kind == EffectChange.Types.Kind.Remove)
-            host.Log.Warning("{0} was discarded by an operator",
-                host.Describe($"effect {effect.Name} {effect.Id}", effect.EntityId).ReplaceLineEndings(" "));
+            host.Log.Warning("{0} was discarded by an operator", host.Describe($"effect {effect.Name} {effect.Id}", effect.EntityId));
         return isDone;
     }
 
+    private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms);
+
     private IOutboxHost HostOf(string group) => _outboxes.Hosts.FirstOrDefault(host => host.Group == group)
-        ?? throw new ArgumentException($"this node has no group \"{group}\" with effects; pass an effect from ListFailingEffectsAsync");
+        ?? throw new ArgumentException($"this node has no typed group \"{group}\"; pass an item that this class has listed");
 }

@@ -1,23 +1,21 @@
 using System.Buffers.Binary;
-using Akka.Event;
-using AkkaPaxos.Node;
-using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>Submits a group's <see cref="Timers"/> when they are due. It runs on every node, and acts only on the leader.</summary>
 /// <remarks>The replica pushes the earliest due time, so a group with distant timers can stay idle.</remarks>
-internal sealed class TimerService(Paxos group, BackgroundLoops loops)
+internal sealed class TimerService(IOutboxHost host, BackgroundLoops loops)
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
     // Limits the delay if the wall clock jumps or the machine is suspended.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(1);
 
-    private readonly WakeUp _wakeUp = new();
+    private readonly WakeUp _wakeUp = new(loops);
+    private readonly FailureLog _failures = new(host);
     private long _nextDue = Timers.Never;
 
-    private long Now => group.Runtime.Now.ToUnixTimeMilliseconds();
+    private long Now => host.Now.ToUnixTimeMilliseconds();
 
     public void Start()
     {
@@ -25,16 +23,15 @@ internal sealed class TimerService(Paxos group, BackgroundLoops loops)
         loops.Repeat(FireWhenDueAsync);
     }
 
-    // The subscription ends whenever the replica replaces its state.
     private async Task WatchAsync()
     {
-        await foreach (var answer in group.Subscribe(default, loops.Stopping).ConfigureAwait(false))
+        await foreach (var answer in loops.Subscribe(default).ConfigureAwait(false))
         {
             var due = BinaryPrimitives.ReadInt64LittleEndian(answer.Span);
             Volatile.Write(ref _nextDue, due);
             _wakeUp.Signal();
             // Under load the earliest timer changes with every slot. The replica sends nothing while this loop waits.
-            if (due > Now + MaxSleep.TotalMilliseconds) await Task.Delay(WatchInterval, loops.Stopping).ConfigureAwait(false);
+            if (due > Now + MaxSleep.TotalMilliseconds) await loops.Waiter.Delay(WatchInterval, loops.Stopping).ConfigureAwait(false);
         }
         Volatile.Write(ref _nextDue, Timers.Never); // the group may have moved away
     }
@@ -43,32 +40,26 @@ internal sealed class TimerService(Paxos group, BackgroundLoops loops)
     {
         var due = Volatile.Read(ref _nextDue);
         if (due > Now)
-            await SleepAsync(due == Timers.Never ? Timeout.InfiniteTimeSpan
+            await _wakeUp.SleepAsync(due == Timers.Never ? Timeout.InfiniteTimeSpan
                 : TimeSpan.FromMilliseconds(Math.Clamp(due - Now, 1, MaxSleep.TotalMilliseconds))).ConfigureAwait(false);
         // A follower is not woken by changes: under load it would ask for the leader after every slot.
         else if (!await loops.IsLeaderAsync().ConfigureAwait(false))
-            await Task.Delay(RetryInterval, loops.Stopping).ConfigureAwait(false);
-        else if (!await FireDueAsync().ConfigureAwait(false)) await SleepAsync(RetryInterval).ConfigureAwait(false);
+            await loops.Waiter.Delay(RetryInterval, loops.Stopping).ConfigureAwait(false);
+        else if (!await FireDueAsync().ConfigureAwait(false)) await _wakeUp.SleepAsync(RetryInterval).ConfigureAwait(false);
     }
-
-    private Task SleepAsync(TimeSpan time) => _wakeUp.SleepAsync(time, loops.Stopping);
 
     // Returns whether any timer fired.
     private async Task<bool> FireDueAsync()
     {
-        var due = await group.Query(DueTimers.Query(group.Runtime.Now), serializable: true, loops.Stopping).ConfigureAwait(false);
-        return (await Task.WhenAll(DueTimers.Parse(due).Select(FireAsync)).ConfigureAwait(false)).Contains(true);
+        var due = await host.QueryAsync(DueTimers.By(host.Now), isLocal: true).ConfigureAwait(false);
+        return (await Task.WhenAll(due.Timers.Select(Proto.Call.Parser.ParseFrom).Select(FireAsync)).ConfigureAwait(false)).Contains(true);
     }
 
     private async Task<bool> FireAsync(Proto.Call timer)
     {
-        var answer = await group.Runtime.Session.SubmitInBackground(timer.ToByteArray(), loops.Stopping).ConfigureAwait(false);
-        var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
+        var reply = await host.SubmitAndReportAsync(timer).ConfigureAwait(false);
         if (reply.Status == Proto.Status.Threw)
-            group.Runtime.Logger.Error(Replies.ExceptionOf(reply),
-                "in group {0}, command {1} of timer \"{2}\"{3} threw and was rolled back: {4}",
-                group.Settings.Group, timer.Name, timer.Timer, timer.Entity.Length > 0 ? $" of entity \"{timer.Entity}\"" : "",
-                reply.Message);
-        return reply is { Status: not Proto.Status.Refused, Groups: 0 };
+            _failures.Error($"command {timer.Name} of timer \"{timer.Timer}\"", timer.Entity, reply, reply.IsParked);
+        return reply is { Status: not Proto.Status.Refused, Groups: 0 } or { IsParked: true };
     }
 }

@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Text;
 using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
 
 namespace AkkaPaxos;
 
@@ -14,16 +15,48 @@ public sealed class CommandContext : QueryContext
 {
     private readonly Executor _executor;
     private readonly Call? _cause;
+    private readonly OperationCase? _origin;
     private readonly ReadOnlyMemory<byte> _operation;
     private readonly int _ordinal;
     private long _draws;
+    private Admission? _admission;
+    private Lineage? _lineage;
 
     /// <param name="executor">The group's executor.</param>
     /// <param name="cause">The command; null in an upgrade step.</param>
+    /// <param name="origin">Its case; null in an upgrade step.</param>
     /// <param name="operation">The encoded command.</param>
     /// <param name="ordinal">The command's position in its slot.</param>
-    internal CommandContext(Executor executor, Call? cause, ReadOnlyMemory<byte> operation, int ordinal) : base(executor.Transaction) =>
-        (_executor, _cause, _operation, _ordinal) = (executor, cause, operation, ordinal);
+    internal CommandContext(Executor executor, Call? cause, OperationCase? origin, ReadOnlyMemory<byte> operation, int ordinal)
+        : base(executor.Transaction) => (_executor, _cause, _origin, _operation, _ordinal) = (executor, cause, origin, operation, ordinal);
+
+    /// <summary>
+    /// The sender of this message. In an onReply or onFailure command it is the receiver of that message. It is null in other commands.
+    /// </summary>
+    public MessageSender? Sender => Transaction.At.KeepsWork && _cause?.Sender is { } peer ? new(peer.Type, peer.Entity) : null;
+
+    /// <summary>In the onFailure command of a message or an effect, why that has failed; otherwise null.</summary>
+    public FailureReason? Failure =>
+        Transaction.At.KeepsWork && _cause?.Outcome?.Failure is { } reason ? new(reason.ExceptionType, reason.Message) : null;
+
+    internal Admission Admission => _admission ??= new(_executor.Contract.Limits, _origin, _cause?.Hops ?? 0, Transaction.At.KeepsWork);
+
+    /// <summary>Null if the command has added no message and no effect.</summary>
+    internal Admission? UsedAdmission => _admission;
+
+    internal string TraceParent => _cause?.TraceParent ?? "";
+
+    /// <summary>In an onReply command, the result of the message's command.</summary>
+    /// <typeparam name="TResult">That command's result.</typeparam>
+    /// <exception cref="InvalidOperationException">This is no onReply command, or the message's command has no result.</exception>
+    public TResult GetReply<TResult>() => _cause?.Outcome switch
+    {
+        { Result.IsEmpty: false } outcome => _executor.Contract.Codec.Decode<TResult>(outcome.Result.Span, CodecRules.AllVersions),
+        { KindCase: Outcome.KindOneofCase.Result } => throw new InvalidOperationException("the message's command has no result"),
+        { KindCase: Outcome.KindOneofCase.None } =>
+            throw new InvalidOperationException("the result is lost, because sender and receiver were restored from different moments"),
+        _ => throw new InvalidOperationException("only a command that runs as the onReply of a message has a reply"),
+    };
 
     /// <summary>Random numbers that are the same on every node. They are predictable, so do not use them for secrets.</summary>
     public Random Random => field ??= new Random((int)(Draw() & int.MaxValue));
@@ -43,19 +76,18 @@ public sealed class CommandContext : QueryContext
     /// </summary>
     /// <param name="name">The timer's name.</param>
     /// <param name="delay">The time from <see cref="QueryContext.Time"/>.</param>
-    /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, that is logged and not retried.</param>
+    /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, it is parked.</param>
     public void Schedule(string name, TimeSpan delay, ICommand command)
     {
         ArgumentOutOfRangeException.ThrowIfEqual(delay, Timeout.InfiniteTimeSpan); // it is negative, and would fire at once
-        _executor.Timers.Schedule(name, Time + delay, command, Transaction.At.IsRevised ? Time.ToUnixTimeMilliseconds() : 0);
+        Schedule(name, Time + delay, command, Transaction.At.IsRevised ? Time.ToUnixTimeMilliseconds() : 0);
     }
 
     /// <inheritdoc cref="Schedule(string, TimeSpan, ICommand)"/>
     /// <param name="name">The timer's name.</param>
     /// <param name="dueTime">The time at which it fires. A time in the past fires at once.</param>
-    /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, that is logged and not retried.</param>
-    public void Schedule(string name, DateTimeOffset dueTime, ICommand command) =>
-        _executor.Timers.Schedule(name, dueTime, command, startedMs: 0);
+    /// <param name="command">A command of this state machine, of up to 64 KiB. If it throws, it is parked.</param>
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command) => Schedule(name, dueTime, command, startedMs: 0);
 
     /// <summary>Cancels a timer, so that it never fires.</summary>
     /// <returns>False if no timer of this name was pending.</returns>
@@ -78,53 +110,106 @@ public sealed class CommandContext : QueryContext
     /// </summary>
     /// <typeparam name="TReceiver">The receiver's class.</typeparam>
     /// <param name="id">The receiver's id.</param>
-    /// <param name="command">A command of the receiver, of up to 64 KiB with <paramref name="onFailure"/>. Its result is discarded.</param>
+    /// <param name="command">A command of the receiver, of up to 64 KiB with this sender's commands for it.</param>
     /// <param name="onFailure">
-    /// A command that this sender executes exactly once if the receiver throws or refuses the message. Without one, that is only logged and
-    /// counted.
+    /// A command that this sender executes exactly once if the receiver throws or refuses the message; see <see cref="Failure"/>. Without
+    /// one, such a message is parked.
     /// </param>
-    /// <exception cref="CommandRefusedException">The backlog of messages to the receiver's group is full.</exception>
-    /// <exception cref="InvalidOperationException">The message is not declared, or would be the 101st of a chain.</exception>
-    /// <exception cref="ArgumentException">The message is too large, or <paramref name="onFailure"/> has no handler.</exception>
+    /// <exception cref="CommandRefusedException">The backlog of messages to the receiver's group is full, and a caller waits.</exception>
+    /// <exception cref="InvalidOperationException">The message is not declared.</exception>
+    /// <exception cref="ArgumentException">The message is too large, or this sender has no handler for its command.</exception>
     public void Send<TReceiver>(string id, ICommand command, ICommand? onFailure = null) where TReceiver : class
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        Send(typeof(TReceiver), id, command, onFailure);
+        Send(typeof(TReceiver), id, command, onReply: null, onFailure);
+    }
+
+    /// <inheritdoc cref="Send{TReceiver}(string, ICommand, ICommand?)"/>
+    /// <param name="id">The receiver's id.</param>
+    /// <param name="command">A command of the receiver, of up to 64 KiB with this sender's commands for it.</param>
+    /// <param name="onReply">A command that this sender executes exactly once if the message succeeds; see <see cref="GetReply"/>.</param>
+    /// <param name="onFailure">The same if the receiver throws or refuses the message. Without one, such a message is parked.</param>
+    public void Send<TReceiver>(string id, ICommand command, ICommand onReply, ICommand? onFailure = null) where TReceiver : class
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        ArgumentNullException.ThrowIfNull(onReply);
+        Send(typeof(TReceiver), id, command, onReply, onFailure);
     }
 
     /// <summary>Sends a command to a state machine that has no entities, with the same guarantees as to an entity.</summary>
     /// <inheritdoc cref="Send{TReceiver}(string, ICommand, ICommand?)"/>
     public void Send<TReceiver>(ICommand command, ICommand? onFailure = null) where TReceiver : class =>
-        Send(typeof(TReceiver), "", command, onFailure);
+        Send(typeof(TReceiver), "", command, onReply: null, onFailure);
+
+    /// <summary>Sends a command to a state machine that has no entities, with the same guarantees as to an entity.</summary>
+    /// <inheritdoc cref="Send{TReceiver}(string, ICommand, ICommand, ICommand?)"/>
+    public void Send<TReceiver>(ICommand command, ICommand onReply, ICommand? onFailure = null) where TReceiver : class
+    {
+        ArgumentNullException.ThrowIfNull(onReply);
+        Send(typeof(TReceiver), "", command, onReply, onFailure);
+    }
 
     /// <summary>
     /// Requests work outside the cluster, such as an email. It is stored atomically with this command. Its handler runs at least once,
-    /// after this entity's earlier effects have succeeded. Declare it with <c>Emits</c> in the constructor.
+    /// after the earlier effects in its queue. Declare it with <c>Emits</c> in the constructor.
     /// </summary>
     /// <param name="effect">The data for its handler, of up to 64 KiB.</param>
     /// <returns>The effect's id, which is the same in every attempt.</returns>
-    /// <exception cref="CommandRefusedException">The group's backlog of effects is full.</exception>
+    /// <exception cref="CommandRefusedException">The group's backlog of such effects is full, and a caller waits.</exception>
     /// <exception cref="InvalidOperationException">The effect is not declared.</exception>
     /// <exception cref="ArgumentException">The effect is too large.</exception>
     public Guid Emit(object effect)
     {
-        var id = NewGuid();
-        _executor.Outbox.Effects.Emit(effect, id, _cause);
+        var id = _executor.Outbox.Effects.Emit(effect, this);
         _executor.Outbox.NoteChange();
         return id;
     }
 
-    private void Send(Type receiver, string id, ICommand command, ICommand? onFailure)
+    /// <summary>Cancels an effect of this entity, so that its handler never runs.</summary>
+    /// <param name="id">What <see cref="Emit"/> returned.</param>
+    /// <returns>False if an attempt may have started, or no such effect is pending.</returns>
+    public bool CancelEffect(Guid id)
     {
-        _executor.Outbox.Messages.Send(receiver, id, command, onFailure, _cause);
+        _executor.Outbox.NoteChange();
+        return _executor.Outbox.Effects.Cancel(id);
+    }
+
+    /// <summary>The id of the next message, timer or effect with a label; empty before revision 2.</summary>
+    internal ByteString NextId(string label)
+    {
+        if (!Transaction.At.KeepsWork) return ByteString.Empty;
+        _lineage ??= new((_cause is null ? null : Lineage.Of(_cause, _operation.Span)) ?? Lineage.Bytes(Hash(draw: -1)),
+            $"{_executor.Contract.Name} {EntityId}");
+        return _lineage.Next(label);
+    }
+
+    /// <exception cref="CommandRefusedException">The group has a member of an earlier release.</exception>
+    internal void RequireLatestRevision(string feature)
+    {
+        if (!Transaction.At.KeepsWork)
+            throw new CommandRefusedException($"{feature} needs this release of AkkaPaxos on every member; finish the deployment")
+            {
+                IsTemporary = true,
+            };
+    }
+
+    // A timer needs an id only if it can cause an effect.
+    private void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs) => _executor.Timers.Schedule(
+        name, dueTime, command, startedMs, _executor.Contract.Outbox.IsUsedAt(Version) ? NextId($"timer {name}") : ByteString.Empty);
+
+    private void Send(Type receiver, string id, ICommand command, ICommand? onReply, ICommand? onFailure)
+    {
+        _executor.Outbox.Messages.Send(receiver, id, command, onReply, onFailure, this);
         _executor.Outbox.NoteChange();
     }
 
-    private UInt128 Draw()
+    private UInt128 Draw() => Hash(_draws++);
+
+    private UInt128 Hash(long draw)
     {
         var operation = XxHash3.HashToUInt64(_operation.Span, (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(EntityId)));
         Span<byte> input = stackalloc byte[6 * sizeof(long)];
-        ReadOnlySpan<long> numbers = [Slot, Epoch, Time.ToUnixTimeMilliseconds(), _ordinal, _draws++, (long)operation];
+        ReadOnlySpan<long> numbers = [Slot, Epoch, Time.ToUnixTimeMilliseconds(), _ordinal, draw, (long)operation];
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(input[(i * sizeof(long))..], numbers[i]);
         return XxHash128.HashToUInt128(input);
     }

@@ -31,6 +31,9 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
 
     public OutboxContract Outbox => field ??= new(this);
 
+    /// <summary>Only tests change them.</summary>
+    public OutboxLimits Limits { get; set; } = OutboxLimits.Default;
+
     public IEnumerable<Format> Formats => _formats.Values;
 
     public static string CommandSubject(string name) => $"command {name}";

@@ -19,6 +19,7 @@ internal sealed class Executor
     private readonly StateStore _store;
     private readonly IdempotencyKeys _idempotencyKeys;
     private readonly StoredFormats _formats;
+    private readonly AcceptedCommands _accepted;
     private readonly List<CollectionRows> _collections = [];
     private readonly RecentChanges _changes = new();
     private long _slot;
@@ -31,15 +32,17 @@ internal sealed class Executor
         (_contract, _store) = (contract, store);
         Transaction = new Transaction(store);
         _formats = new StoredFormats(contract, store, Transaction);
-        Timers = new Timers(contract, store, Transaction, _formats);
         Outbox = new Outbox(contract, store, Transaction, _formats);
+        _accepted = new AcceptedCommands(contract, Outbox, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(Transaction);
         UnsavedChanges = new UnsavedChanges(contract);
     }
 
     public Transaction Transaction { get; }
 
-    public Timers Timers { get; }
+    public Contract Contract => _contract;
+
+    public Timers Timers => Outbox.Timers;
 
     public Outbox Outbox { get; }
 
@@ -75,117 +78,119 @@ internal sealed class Executor
     }
 
     /// <inheritdoc cref="IHasContract.WhyUnreadable"/>
-    public string? WhyUnreadable() => _formats.WhyUnreadable(
-        Timers.Pending().Select(timer => (Contract.CommandSubject(timer.Name), "a timer with "))
-            .Concat(Outbox.Messages.Compensations().Select(pending => (Contract.CommandSubject(pending.Call.Name), "the onFailure ")))
-            .Concat(Outbox.Messages.Subjects().Select(subject => (subject, "a pending ")))
-            .Concat(Outbox.Effects.Names().Select(name => (OutboxContract.EffectSubject(name), "a pending "))));
+    public string? WhyUnreadable() => _formats.WhyUnreadable(Outbox.StoredSubjects(_contract.Outbox));
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
         (WasLastRejected, _ordinal, _slot) = (true, at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
         var call = Parse(operation);
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
-        if (IsOfOutbox(call, at)) return ApplyToOutbox(call, operation, at, isSkipped: false).ToByteArray();
-        if (call.Maintenance != Proto.Maintenance.None && at.Revision >= GroupVersion.MaintenanceRevision) return Maintain(call, at);
-        if (Misrouted(call) is { } refusal) return refusal.ToByteArray();
-        if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
-            return Replies.OtherRelease(why).ToByteArray();
-        // Other nodes may know the command, so no reply would be safe.
-        if (_contract.Find(call.Name) is not { IsCommand: true } handler)
-            throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "
-                + $"and if the class was renamed, mark it [WireName(\"{call.Name}\")]");
-        Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, handler.Name);
-        try
-        {
-            _formats.AddMissingDetails();
-            var reply = Execute(handler, call, operation);
-            reply.OtherRelease |= at.IsRevised && !reply.Result.IsEmpty && call.Version > 0 && call.Version < at.Version;
-            return reply.ToByteArray();
-        }
-        finally
-        {
-            Transaction.End();
-        }
-    }
-
-    private ReadOnlyMemory<byte> Maintain(Proto.Call call, AppliedAt at)
-    {
-        Transaction.Begin(at, "", isReadOnly: false, verifies: false);
-        try
-        {
-            if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted(RowsPerSweep, BytesPerSweep);
-            else
-            {
-                MemoryAlarm.Raise(Transaction, call);
-                _idempotencyKeys.DeleteExpired(ExpiriesPerAlarm); // the commands that usually do this are now refused
-            }
-            return default;
-        }
-        finally
-        {
-            Transaction.End();
-        }
+        return Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at).ToByteArray();
     }
 
     /// <inheritdoc cref="IHasContract.OnSkipped"/>
     public void Skip(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
-        if (Parse(operation) is { OutboxChange: null } call && IsOfOutbox(call, at)) ApplyToOutbox(call, operation, at, isSkipped: true);
+        var call = Parse(operation);
+        var origin = CallCases.OfOperation(call, at);
+        if (origin is OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance) return;
+        if (origin != OperationCase.Timer || at.KeepsWork) Apply(new Operation(origin, call, operation) { IsSkipped = true }, at);
     }
 
-    private static bool IsOfOutbox(Proto.Call call, AppliedAt at) =>
-        at.IsRevised && (call.OriginCase != Proto.Call.OriginOneofCase.None || call.OutboxChange is not null);
-
-    private Proto.Reply ApplyToOutbox(Proto.Call call, ReadOnlyMemory<byte> operation, AppliedAt at, bool isSkipped)
+    private Proto.Reply Apply(Operation operation, AppliedAt at)
     {
-        if (call.Envelope is not null && Misrouted(call) is { } refusal) return refusal;
+        if (!operation.IsSkipped && WhyNotBegun(operation, at) is { } refusal) return refusal;
+        var call = operation.Call;
         Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, call.Name);
         try
         {
             _formats.AddMissingDetails();
-            return call.OutboxChange is { } change ? Outbox.Apply(change) : Outbox.ExecuteOnce(call, RunHandler);
+            var reply = operation.Case switch
+            {
+                OperationCase.Command => ExecuteForCaller(operation),
+                OperationCase.Maintenance => Maintain(call),
+                OperationCase.OutboxChange => Outbox.Apply(call.OutboxChange, at),
+                _ => ExecuteAccepted(operation),
+            };
+            reply.Expired = Outbox.Parked.TakeExpired();
+            return reply;
         }
         finally
         {
             Transaction.End();
         }
-
-        // Members agree on the commands of the group's version. An onFailure command outlives its removal, as a timer's does.
-        Proto.Reply RunHandler() => isSkipped ? Replies.Refusal("an operator has skipped it")
-            : _contract.Find(call.Name) is { IsCommand: true } handler
-                && (call.FailureOf is not null || handler.Versions.Contains(at.Version))
-            ? Execute(handler, call, operation) : Replies.Refusal($"{_contract.Name} has no command {call.Name} at version {at.Version}");
     }
 
-    private Proto.Reply Execute(Handler handler, Proto.Call call, ReadOnlyMemory<byte> operation)
+    private Proto.Reply? WhyNotBegun(Operation operation, AppliedAt at)
     {
+        var call = operation.Call;
+        if (operation.Case is OperationCase.Message) return Misrouted(call);
+        if (operation.Case is not (OperationCase.Command or OperationCase.Timer)) return null;
+        if (Misrouted(call) is { } refusal) return refusal;
+        if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
+            return Replies.OtherRelease(why);
+        // Other nodes may know the command, so no reply would be safe.
+        return _contract.Find(call.Name) is { IsCommand: true } ? null
+            : throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "
+                + $"and if the class was renamed, mark it [WireName(\"{call.Name}\")]");
+    }
+
+    private Proto.Reply Maintain(Proto.Call call)
+    {
+        if (call.Maintenance == Proto.Maintenance.Sweep) Transaction.SweepDeleted(RowsPerSweep, BytesPerSweep);
+        else
+        {
+            MemoryAlarm.Raise(Transaction, call);
+            _idempotencyKeys.DeleteExpired(ExpiriesPerAlarm); // the commands that usually do this are now refused
+        }
+        return new();
+    }
+
+    private Proto.Reply ExecuteForCaller(Operation operation)
+    {
+        var (call, at) = (operation.Call, Transaction.At);
         if (AdvanceMasterEpoch(call) is var latest && latest > call.MasterEpoch)
             return new Proto.Reply { Status = Proto.Status.Refused, Message = "its master's epoch is over", MasterEpoch = latest };
-        if (call.EncodedAt > 0 && Transaction.At.IsRevised && Math.Min(call.Version, Transaction.At.Version) is var wanted
-            && wanted != call.EncodedAt)
+        if (call.EncodedAt > 0 && at.IsRevised && Math.Min(call.Version, at.Version) is var wanted && wanted != call.EncodedAt)
             return new Proto.Reply { Status = Proto.Status.Refused, Message = "it is encoded for another version", EncodeAt = wanted };
-        var hasKey = call.IdempotencyKey.Length > 0;
-        if (hasKey && _idempotencyKeys.Find(call) is { } earlier) return earlier;
-        if (call.Version > 0 && call.Version < Transaction.At.Version && IsOutdated(handler, call))
-            return Replies.OtherRelease($"command {call.Name} was sent by a release with version {call.Version}, and one of its "
-                + "properties has been replaced since; finish the deployment");
-        var bytesWithTimer = _store.Bytes;
-        if (call.Timer.Length > 0)
+        var reply = (call.IdempotencyKey.Length > 0 ? _idempotencyKeys.Find(call) : null)
+            ?? Execute(_contract.Find(call.Name)!, operation, _store.Bytes);
+        reply.OtherRelease |= at.IsRevised && !reply.Result.IsEmpty && call.Version > 0 && call.Version < at.Version;
+        return reply;
+    }
+
+    private Proto.Reply ExecuteAccepted(Operation operation)
+    {
+        var (call, version, bytes) = (operation.Call, Transaction.At.Version, _store.Bytes);
+        // Members agree on the commands of the group's version. One that the group has stored outlives its removal.
+        return _accepted.Execute(operation.Case, call, operation.Bytes.Span, () =>
+            operation.IsSkipped ? Replies.Refusal("an operator has skipped it")
+            : _contract.Find(call.Name) is { IsCommand: true } handler
+                && (operation.Case is not (OperationCase.Message or OperationCase.Answer) || handler.Versions.Contains(version))
+            ? Execute(handler, operation, bytes) : Replies.Refusal($"{_contract.Name} has no command {call.Name} at version {version}"));
+    }
+
+    /// <param name="handler">The command's handler.</param>
+    /// <param name="operation">The command.</param>
+    /// <param name="bytesBefore">The size of the state before the operation, which may have removed its timer since.</param>
+    private Proto.Reply Execute(Handler handler, Operation operation, long bytesBefore)
+    {
+        var call = operation.Call;
+        if (WhyOutdated(handler, call) is { } outdated) return outdated;
+        var (bytes, context) = (_store.Bytes, new CommandContext(this, call, operation.Case, operation.Bytes, _ordinal));
+        var reply = Run(handler, call, context, hasCaller: operation.Case == OperationCase.Command);
+        if (reply.Status == Proto.Status.Ok && context.UsedAdmission is ({ IsRunaway: true } or { Deferral: not null }) and var admission)
         {
-            if (!Timers.TryTake(call, operation.Span)) return Replies.Refusal("the timer is not due");
-            Transaction.Commit(); // a timer that throws has still fired
+            Transaction.Rollback();
+            return admission.Deferral ?? new() { Status = Proto.Status.Refused, Message = $"{call.Name} is paused", IsRunaway = true };
         }
-        var bytes = _store.Bytes;
-        var reply = Run(handler, call, new CommandContext(this, call, operation, _ordinal));
         // A command removes more deleted rows than it adds, or commands that clear and refill would outrun the background sweep.
         if (_store.Bytes > bytes && _store.Deleted.HasAny) Transaction.SweepDeleted(int.MaxValue, 2 * (_store.Bytes - bytes));
         var isDeletion = _store.Bytes < bytes; // it passes the alarm even if its idempotency key takes more than it frees
-        if (hasKey && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
-        if (!isDeletion && _store.Bytes > bytesWithTimer && MemoryAlarm.Refusal(Transaction, call) is { } refusal)
+        if (call.IdempotencyKey.Length > 0 && reply.Status != Proto.Status.Refused) _idempotencyKeys.Keep(call, reply);
+        if (!isDeletion && _store.Bytes > bytesBefore && MemoryAlarm.Refusal(Transaction, call, operation.Case) is { } refusal)
         {
             Transaction.Rollback();
-            if (call.Timer.Length > 0) Timers.Postpone(call, MemoryAlarm.Interval);
             reply = refusal;
         }
         if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
@@ -205,35 +210,49 @@ internal sealed class Executor
         return call.MasterEpoch;
     }
 
-    private bool IsOutdated(Handler handler, Proto.Call call)
+    private Proto.Reply? WhyOutdated(Handler handler, Proto.Call call)
     {
-        var isOutdated = false;
-        if ((Transaction.Rules.Verifies || call.Envelope is not null) && _contract.Codec.IsJson)
-            Attempt(Transaction.At, at => isOutdated = OutdatedCommands.Includes(handler, call, at));
-        return isOutdated;
+        var (at, isOutdated) = (Transaction.At, false);
+        if (call.Version == 0 || call.Version >= at.Version || !_contract.Codec.IsJson) return null;
+        if (Transaction.Rules.Verifies || call.Envelope is not null)
+            Attempt(at, _ => isOutdated = OutdatedCommands.Includes(handler, call, at));
+        if (!isOutdated) return null;
+        var reply = Replies.OtherRelease($"command {call.Name} was sent by a release with version {call.Version}, and one of its "
+            + "properties has been replaced since; finish the deployment");
+        // The next release of the message's courier may know that the change is harmless.
+        reply.IsDeferred = at.KeepsWork && call.Envelope is { KnownVersion: > 0 and var known } && known < at.Version;
+        return reply;
     }
 
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query, AppliedAt at)
     {
         var call = Parse(query);
-        if (call.Watch is not null || call.Changes is not null) _changes.StartAfter(at.Slot);
-        if (call.Changes is { } changes) return ReadChanges(changes.FromSlot);
-        if (call.OutboxQuery is { } outbox) return new Proto.Reply { Outbox = Outbox.Query(outbox, at) }.ToByteArray();
-        if (call is { Name: "", DueMs: not 0 }) return new Proto.Reply { Timers = { Timers.DueBy(call.DueMs) } }.ToByteArray();
-        return (call.Scan is not null && _contract.IsEntity ? Scan(call, at)
-            : Misrouted(call) ?? (call.Watch is null ? RunQuery(call, at) : RunQueryIfChanged(call, at))).ToByteArray();
+        var read = CallCases.OfRead(call);
+        if (read is ReadCase.WatchedQuery or ReadCase.EntityChange or ReadCase.Changes) _changes.StartAfter(at.Slot);
+        return read switch
+        {
+            ReadCase.Changes => ReadChanges(call.Changes.FromSlot),
+            ReadCase.Outbox => new Proto.Reply { Outbox = Outbox.Query(call.OutboxQuery, at) }.ToByteArray(),
+            ReadCase.Scan when _contract.IsEntity => Scan(call, at).ToByteArray(),
+            ReadCase.WatchedQuery => (Misrouted(call) ?? RunQueryIfChanged(call, at)).ToByteArray(),
+            _ => (Misrouted(call) ?? RunQuery(call, at)).ToByteArray(),
+        };
     }
 
     /// <summary>The long poll that a query asks for; null if it is an ordinary one.</summary>
-    public Func<bool, ReadOnlyMemory<byte>?>? LongPoll(ReadOnlyMemory<byte> query) => Parse(query) switch
+    public Func<bool, ReadOnlyMemory<byte>?>? LongPoll(ReadOnlyMemory<byte> query)
     {
-        { Changes.FromSlot: var from } => hasTimedOut =>
-            hasTimedOut || _changes.HasAny(from) ? ReadChanges(from) : (ReadOnlyMemory<byte>?)null,
-        { Name: "", Watch: { } watch } call => _changes.WatchEntity(call.Entity, watch.FromSlot),
-        { Maintenance: Proto.Maintenance.Sweep } => hasTimedOut =>
-            hasTimedOut || _store.Deleted.HasAny ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
-        _ => null,
-    };
+        var call = Parse(query);
+        return CallCases.OfRead(call) switch
+        {
+            ReadCase.Changes => hasTimedOut =>
+                hasTimedOut || _changes.HasAny(call.Changes.FromSlot) ? ReadChanges(call.Changes.FromSlot) : (ReadOnlyMemory<byte>?)null,
+            ReadCase.EntityChange => _changes.WatchEntity(call.Entity, call.Watch.FromSlot),
+            ReadCase.Sweep => hasTimedOut =>
+                hasTimedOut || _store.Deleted.HasAny ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
+            _ => null,
+        };
+    }
 
     private ReadOnlyMemory<byte> ReadChanges(long fromSlot) => new Proto.Reply { Changes = _changes.Read(fromSlot) }.ToByteArray();
 
@@ -264,7 +283,7 @@ internal sealed class Executor
         Transaction.Begin(at, call.Entity, isReadOnly: true, call.Verify);
         try
         {
-            return Run(handler, call, new QueryContext(Transaction));
+            return Run(handler, call, new QueryContext(Transaction), hasCaller: true);
         }
         finally
         {
@@ -290,7 +309,7 @@ internal sealed class Executor
         }
     }
 
-    private Proto.Reply Run(Handler handler, Proto.Call call, QueryContext context)
+    private Proto.Reply Run(Handler handler, Proto.Call call, QueryContext context, bool hasCaller)
     {
         var reply = new Proto.Reply();
         _runs++;
@@ -299,13 +318,14 @@ internal sealed class Executor
         {
             var message = run.handler.IsCommand ? run.handler.DecodeCommand(run.call, run.context.Transaction.At)
                 : run.handler.Decode(run.call.Content.Span, CodecRules.AllVersions);
-            run.reply.Result = UnsafeByteOperations.UnsafeWrap(run.handler.Run(message, run.context));
+            var result = run.handler.Run(message, run.context);
+            if (run.call.Envelope is { WantsResult: true }) OutboxLimits.RequireSmall("the result of", run.call.Name, result.Length);
+            run.reply.Result = UnsafeByteOperations.UnsafeWrap(result);
         });
         _running = null;
         // A full backlog is temporary, so the caller may retry with the same idempotency key.
         return failure is null ? reply
-            : failure is CommandRefusedException { IsTemporary: true } && OutboxLimits.HasCaller(call)
-                ? Replies.OtherRelease(failure.Message)
+            : failure is CommandRefusedException { IsTemporary: true } && hasCaller ? Replies.OtherRelease(failure.Message)
             : Replies.Failure(failure);
     }
 
@@ -354,4 +374,9 @@ internal sealed class Executor
         : call.Name.Length == 0 || (call.Entity.Length > 0) != _contract.IsEntity || (call.Groups > 0) != _contract.IsEntity
             ? Replies.Refusal($"{_contract.Machine} cannot parse the call; use IReplicated{(_contract.IsEntity ? "Entities" : "")}")
         : null;
+
+    private readonly record struct Operation(OperationCase Case, Proto.Call Call, ReadOnlyMemory<byte> Bytes)
+    {
+        public bool IsSkipped { get; init; }
+    }
 }

@@ -5,37 +5,75 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>What a group has received from one other group. It admits each message once, and in order (X1).</summary>
 /// <remarks>
-/// Groups that were restored from different moments disagree about the numbers. A restore raises the epoch, so a number that is used again
-/// is not taken for a duplicate. A gap is accepted only if the sender no longer has the messages in it.
+/// Groups that were restored from different moments disagree about the numbers. A number that is used again is not taken for a duplicate,
+/// because its message has a higher epoch or a later stamp. A gap is accepted only if the sender no longer has the messages in it.
 /// </remarks>
 internal sealed class Inbox
 {
     private readonly Transaction _transaction;
-    private readonly byte[] _key;
+    private readonly byte[] _source;
     private readonly InboxState _last;
 
     public Inbox(Transaction transaction, string source)
     {
-        (_transaction, _key) = (transaction, Keys.Join(Keys.Inboxes, Keys.Text(source)));
-        _last = InboxState.Parser.ParseFrom(transaction.Find(_key).Span);
+        (_transaction, _source) = (transaction, Keys.Text(source));
+        _last = InboxState.Parser.ParseFrom(transaction.Find(Keys.Join(Keys.Inboxes, _source)).Span);
     }
 
     /// <summary>The reply to a message that was received before, or has overtaken another; null if it is the next.</summary>
     public Reply? Screen(Envelope message)
     {
-        if ((message.Epoch, message.Sequence).CompareTo((_last.Epoch, _last.Sequence)) <= 0)
-            return new Reply { Receipt = _last.Failed.Contains(message.Sequence) ? Receipt.Failed : Receipt.Done };
+        var isNewer = (message.Epoch, message.Sequence).CompareTo((_last.Epoch, _last.Sequence)) > 0
+            || (_last.Stamp > 0 && message.Stamp > _last.Stamp);
+        if (!isNewer) return ReplyToDuplicate(message.Sequence);
         return message.Sequence == _last.Sequence + 1 || message.Sequence == message.Settled + 1 ? null
             : Replies.Refusal("an earlier message has not arrived yet");
     }
 
+    /// <summary>Records a message, and keeps its outcome until the sender has settled it.</summary>
     public void Record(Envelope message, Reply outcome)
     {
         outcome.FollowsGap = message.Sequence != _last.Sequence + 1;
         var next = new InboxState { Epoch = message.Epoch, Sequence = message.Sequence };
         foreach (var sequence in _last.Failed)
-            if (message.Settled < sequence && sequence < message.Sequence) next.Failed.Add(sequence);
+            if (IsUnsettled(sequence)) next.Failed.Add(sequence);
+            else _transaction.Replace(ReasonKeyOf(sequence), default);
+        foreach (var sequence in _last.Replied)
+            if (IsUnsettled(sequence)) next.Replied.Add(sequence);
+            else _transaction.Replace(ResultKeyOf(sequence), default);
+        foreach (var sequence in _last.Paused)
+            if (IsUnsettled(sequence)) next.Paused.Add(sequence);
         if (outcome.Receipt == Receipt.Failed) next.Failed.Add(message.Sequence);
-        _transaction.Replace(_key, next.ToByteArray());
+        if (_transaction.At.KeepsWork) Keep(message, outcome, next);
+        _transaction.Replace(Keys.Join(Keys.Inboxes, _source), next.ToByteArray());
+
+        bool IsUnsettled(long sequence) => message.Settled < sequence && sequence < message.Sequence;
     }
+
+    private void Keep(Envelope message, Reply outcome, InboxState next)
+    {
+        next.Stamp = message.Stamp;
+        if (outcome.IsPaused) next.Paused.Add(message.Sequence);
+        else if (outcome.Receipt == Receipt.Failed)
+            _transaction.Replace(ReasonKeyOf(message.Sequence), Replies.OutcomeOf(outcome).ToByteArray());
+        else if (message.WantsResult)
+        {
+            next.Replied.Add(message.Sequence);
+            _transaction.Replace(ResultKeyOf(message.Sequence), Replies.OutcomeOf(outcome).ToByteArray());
+        }
+    }
+
+    private Reply ReplyToDuplicate(long sequence)
+    {
+        var hasFailed = _last.Failed.Contains(sequence);
+        var reply = new Reply { Receipt = hasFailed ? Receipt.Failed : Receipt.Done, IsPaused = _last.Paused.Contains(sequence) };
+        if (_transaction.At.KeepsWork)
+            reply.Earlier = Outcome.Parser.ParseFrom(_transaction.Find(hasFailed ? ReasonKeyOf(sequence) : ResultKeyOf(sequence)).Span);
+        return reply;
+    }
+
+    private byte[] ResultKeyOf(long sequence) => Keys.Join(Keys.Results, _source, Keys.Number(sequence));
+
+    // Releases may word an exception differently.
+    private byte[] ReasonKeyOf(long sequence) => Keys.Join(Keys.Annotations, ResultKeyOf(sequence));
 }

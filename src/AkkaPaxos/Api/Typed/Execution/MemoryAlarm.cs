@@ -24,10 +24,11 @@ internal static class MemoryAlarm
     }
 
     /// <summary>The reply to a command that has grown the state; null if no alarm forbids that.</summary>
-    public static Proto.Reply? Refusal(Transaction transaction, Proto.Call call)
+    public static Proto.Reply? Refusal(Transaction transaction, Proto.Call call, OperationCase origin)
     {
-        if (call.FailureOf is not null) return null; // there is at most one per message, and the messages are deferred
-        var hasCaller = OutboxLimits.HasCaller(call);
+        // There is at most one per message, and the messages are deferred.
+        if (origin is OperationCase.OnFailure or OperationCase.OnReply) return null;
+        var hasCaller = origin == OperationCase.Command;
         var row = transaction.Find(hasCaller ? Keys.MemoryAlarm : Keys.CriticalMemoryAlarm).Span;
         if (row.IsEmpty) return null;
         var age = transaction.At.Time.ToUnixTimeMilliseconds() - Keys.ReadNumber(ref row); // negative after the log's time was reset

@@ -12,68 +12,49 @@ internal enum OutboxWork : byte
     Effects = 2,
 }
 
-/// <summary>A group's side of messages and effects: the operations and queries with which its leader delivers them.</summary>
-/// <remarks>Invariant: any node may submit these operations, late or repeatedly, and each command among them runs at most once.</remarks>
-internal sealed class Outbox(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
+/// <summary>A group's accepted work, and the changes and queries with which its leader and its operators manage that.</summary>
+/// <remarks>Invariant: any node may submit these changes, late or repeatedly.</remarks>
+internal sealed class Outbox
 {
     private long _changes;
+
+    public Outbox(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
+    {
+        Timers = new(contract, store, transaction, formats);
+        Parked = new(contract, store, transaction);
+        Messages = new(contract, store, transaction, formats, Parked);
+        Effects = new(contract, store, transaction, formats, Parked);
+    }
 
     /// <summary>The long poll of <see cref="WatchWork"/>. It is not a valid protobuf, so it is no other query.</summary>
     public static ReadOnlyMemory<byte> WorkQuery { get; } = new byte[] { 0 };
 
-    public SentMessages Messages { get; } = new(contract, store, transaction, formats);
+    public Timers Timers { get; }
 
-    public PendingEffects Effects { get; } = new(contract, store, transaction, formats);
+    public SentMessages Messages { get; }
+
+    public PendingEffects Effects { get; }
+
+    public ParkedWork Parked { get; }
 
     public void NoteChange() => _changes++;
 
-    /// <summary>Executes a message, an onFailure command or the answer to an effect, if it is its turn.</summary>
-    /// <param name="call">A call with an origin.</param>
-    /// <param name="execute">Runs its handler.</param>
-    public Reply ExecuteOnce(Call call, Func<Reply> execute)
-    {
-        Reply reply;
-        switch (call)
-        {
-            case { Envelope: { } envelope }:
-                var inbox = new Inbox(transaction, envelope.Source);
-                if (inbox.Screen(envelope) is { } screened) return screened;
-                if (call.Version > transaction.At.Version)
-                    return Replies.OtherRelease(Contract.WhyUnavailable(call.Name, new(call.Version), transaction.At.Version)!);
-                if ((reply = execute()).IsDeferred) return reply;
-                inbox.Record(envelope, WithReceipt(reply));
-                return reply;
-            case { FailureOf: { } id }:
-                if (!Messages.AwaitsCompensation(call)) return Replies.Refusal("it has run, or a backup holds the messages");
-                reply = WithReceipt(execute());
-                Messages.RecordCompensation(id, reply.Receipt == Receipt.Done);
-                return reply;
-            default:
-                if (Effects.FirstOf(call.Entity) is not { } effect || effect.Sequence != call.AnswerTo)
-                    return new Reply { Receipt = Receipt.Done };
-                if (call.Version != transaction.At.Version) return Replies.OtherRelease("the group was upgraded while the effect ran");
-                if ((reply = execute()).IsDeferred) return reply;
-                Effects.Remove(effect, WithReceipt(reply).Receipt == Receipt.Failed);
-                NoteChange();
-                return reply;
-        }
-
-        static Reply WithReceipt(Reply outcome)
-        {
-            outcome.Receipt = outcome.Status == Status.Ok ? Receipt.Done : Receipt.Failed;
-            return outcome;
-        }
-    }
-
-    public Reply Apply(OutboxChange change)
+    public Reply Apply(OutboxChange change, AppliedAt at)
     {
         NoteChange();
+        if (!at.KeepsWork && change.ChangeCase > OutboxChange.ChangeOneofCase.Effect) return new Reply();
+        if (change.Start is { } start)
+            return new Reply { Receipt = Receipt.Done, Outbox = new() { Started = { Effects.Start(start) }, Version = at.Version } };
         var isDone = change.ChangeCase switch
         {
             OutboxChange.ChangeOneofCase.Route => Messages.AddRoute(change.Route),
             OutboxChange.ChangeOneofCase.Hold => Messages.AddHold(change.Hold),
             OutboxChange.ChangeOneofCase.Release => Messages.Release(change.Release),
             OutboxChange.ChangeOneofCase.Effect => Effects.Change(change.Effect),
+            OutboxChange.ChangeOneofCase.Requeue => Requeue(change.Requeue),
+            OutboxChange.ChangeOneofCase.Discard => Parked.Remove(change.Discard) is not null,
+            OutboxChange.ChangeOneofCase.Pause => Parked.SetPaused(change.Pause, true),
+            OutboxChange.ChangeOneofCase.Resume => Parked.SetPaused(change.Resume, false),
             _ => Messages.Settle(change.Settlements),
         };
         return new Reply { Receipt = isDone ? Receipt.Done : Receipt.Failed };
@@ -82,13 +63,28 @@ internal sealed class Outbox(Contract contract, StateStore store, Transaction tr
     public OutboxView Query(OutboxQuery query, AppliedAt at) => query.Kind switch
     {
         OutboxQuery.Types.Kind.Messages => new() { Batches = { Messages.Offer([.. query.BusyChannels]) }, MessageTotals = Messages.Totals },
-        // Before the revision, the completion of an effect would be refused.
-        OutboxQuery.Types.Kind.DueEffects => new() { Effects = { at.IsRevised ? Effects.Due(query) : [] }, Version = at.Version },
-        OutboxQuery.Types.Kind.FailingEffects => Effects.Failing(query.Cursor),
-        _ => new() { Batches = { Messages.Backlogs() }, MessageTotals = Messages.Totals, EffectTotals = Effects.Totals },
+        // Before the first revision, the completion of an effect would be refused.
+        OutboxQuery.Types.Kind.DueEffects =>
+            new() { Effects = { at.IsRevised ? Effects.Due(query) : [] }, Version = at.Version, KeepsWork = at.KeepsWork },
+        OutboxQuery.Types.Kind.FailingEffects => Effects.Page(query.Cursor, PendingEffects.IsFailing),
+        OutboxQuery.Types.Kind.RunningEffects => Effects.Page(query.Cursor, effect => effect.Runner != 0),
+        OutboxQuery.Types.Kind.Parked => Parked.Page(query),
+        OutboxQuery.Types.Kind.DueTimers => new() { Timers = { Timers.DueBy(query.NowMs) } },
+        _ => new()
+        {
+            Batches = { Messages.Backlogs() },
+            MessageTotals = Messages.Totals,
+            EffectTotals = Effects.Totals,
+            ParkedTypes = { Parked.Types },
+            ParkedTotals = Parked.Totals,
+            KeepsWork = at.KeepsWork,
+        },
     };
 
-    /// <summary>A long poll that returns the <see cref="OutboxWork"/> at first, and then after each change.</summary>
+    /// <summary>
+    /// A long poll that answers at first, and then after each change. Its first byte is the <see cref="OutboxWork"/>, and its second is 1
+    /// if the group has ever parked work or has a paused type.
+    /// </summary>
     public Func<bool, ReadOnlyMemory<byte>?> WatchWork()
     {
         var seenChanges = -1L;
@@ -96,7 +92,57 @@ internal sealed class Outbox(Contract contract, StateStore store, Transaction tr
         {
             if (seenChanges == _changes && !hasTimedOut) return null;
             seenChanges = _changes;
-            return new[] { (byte)((Messages.HasWork ? OutboxWork.Messages : 0) | (Effects.HasWork ? OutboxWork.Effects : 0)) };
+            var work = (Messages.HasWork ? OutboxWork.Messages : 0) | (Effects.HasWork ? OutboxWork.Effects : 0);
+            return new[] { (byte)work, (byte)(Parked.Totals.Sequence > 0 || Parked.Types.Any() ? 1 : 0) };
         };
+    }
+
+    /// <summary>The commands that this group may still execute, except for pending timers, each with a function that replaces it.</summary>
+    public IEnumerable<(Call Call, string Holder, Action<Call> Replace)> StoredCommands()
+    {
+        foreach (var (message, save) in Messages.All())
+            foreach (var command in CommandsOf(message, "", save)) yield return command;
+        foreach (var item in Parked.Items)
+        {
+            if (item.Command is { } call) yield return (call, "a parked ", converted => Rewrite(item, call, converted));
+            if (item.Message is not { } message) continue;
+            foreach (var command in CommandsOf(message, " of a parked message", () => Parked.Rewrite(item))) yield return command;
+        }
+
+        static IEnumerable<(Call, string, Action<Call>)> CommandsOf(StoredMessage message, string of, Action save)
+        {
+            if (message.OnFailure is { } onFailure) yield return (onFailure, $"the onFailure{of} ", call => Save(message.OnFailure = call));
+            if (message.OnReply is { } onReply) yield return (onReply, $"the onReply{of} ", call => Save(message.OnReply = call));
+
+            void Save(Call _) => save();
+        }
+
+        void Rewrite(ParkedEntry item, Call call, Call converted)
+        {
+            (call.Name, call.Content) = (converted.Name, converted.Content);
+            Parked.Rewrite(item);
+        }
+    }
+
+    /// <summary>The subject of each stored command, message and effect, and what has it.</summary>
+    public IEnumerable<(string Subject, string Holder)> StoredSubjects(OutboxContract contract)
+    {
+        foreach (var timer in Timers.Pending()) yield return (Contract.CommandSubject(timer.Name), "a timer with ");
+        foreach (var (call, holder, _) in StoredCommands()) yield return (Contract.CommandSubject(call.Name), holder);
+        foreach (var subject in Messages.Subjects().Concat(Effects.Names().Select(OutboxContract.EffectSubject)))
+            yield return (subject, "a pending ");
+        foreach (var item in Parked.Items)
+            if (item.Message?.Call is { } call) yield return (contract.MessageSubject(call.Name, item.Receiver, call.Version), "a parked ");
+            else if (item.Effect is { } effect) yield return (OutboxContract.EffectSubject(effect.Name), "a parked ");
+    }
+
+    // A parked command is retried by a call of its own, so that the log shows what has run.
+    private bool Requeue(ParkedId id)
+    {
+        if (Parked.Find(id) is not { Command: null } item) return false;
+        Parked.Remove(id);
+        if (item.Message is { } message) Messages.Requeue(item.Receiver, message);
+        else Effects.Requeue(item.Effect);
+        return true;
     }
 }

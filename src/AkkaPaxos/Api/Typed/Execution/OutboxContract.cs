@@ -19,7 +19,13 @@ internal sealed record MessageType(
 
 /// <summary>An effect that a class may emit.</summary>
 internal sealed record EffectType(
-    Type Type, string Name, Format Format, Func<object, CodecRules, byte[]> Encode, Func<ReadOnlySpan<byte>, object> Decode);
+    Type Type, string Name, Format Format, Func<object, CodecRules, byte[]> Encode, Func<ReadOnlySpan<byte>, object> Decode)
+{
+    public required EffectPolicy Policy { get; init; }
+
+    /// <summary>Returns the entity's command for an effect that has used up its attempts; null if such an effect is parked.</summary>
+    public Func<object, ICommand>? OnFailure { get; init; }
+}
 
 /// <summary>The part of a <see cref="Contract"/> that declares messages and effects.</summary>
 /// <remarks>They are stored in the sender's state, so all releases that share a version must encode them alike (R3).</remarks>
@@ -33,6 +39,11 @@ internal sealed class OutboxContract(Contract contract)
     public IReadOnlyList<EffectType> Effects => _effects;
 
     public bool IsUsed => _messages.Count + _effects.Count > 0;
+
+    /// <summary>Unlike <see cref="IsUsed"/>, this is the same in all releases that can run a version.</summary>
+    public bool IsUsedAt(int version) => IsUsed
+        && (_messages.Exists(message => message.Versions.Contains(version))
+            || _effects.Exists(type => type.Format.Versions.Contains(version)));
 
     public static string EffectSubject(string name) => $"effect {name}";
 
@@ -61,12 +72,22 @@ internal sealed class OutboxContract(Contract contract)
         static bool IsEmpty(VersionRange range) => range.Until <= range.Since;
     }
 
-    public void AddEffect<TEffect>() where TEffect : notnull
+    public void AddEffect<TEffect>(EffectPolicy policy, Func<TEffect, ICommand>? onFailure) where TEffect : notnull
     {
+        ArgumentNullException.ThrowIfNull(policy);
         var (type, codec) = (RequireConcrete(typeof(TEffect)), contract.Codec);
         var name = WireNameAttribute.Of(type);
+        if (onFailure is not null && policy.MaxAttempts is null)
+            throw new ArgumentException($"effect {name} is retried without end, so its onFailure would never run; set MaxAttempts");
+        if (policy.MinBackoff > policy.MaxBackoff) throw new ArgumentException($"the MinBackoff of effect {name} exceeds its MaxBackoff");
+        if (policy.OwnQueueSince is { } since)
+            contract.AddFormat(new($"the queue of {EffectSubject(name)}", VersionRange.Of(type) with { Since = since }, _ => [], _ => []));
         _effects.Add(new(type, name, contract.AddMessage(EffectSubject(name), VersionRange.Of(type), type),
-            (effect, rules) => codec.Encode((TEffect)effect, rules), bytes => codec.Decode<TEffect>(bytes, CodecRules.AllVersions)));
+            (effect, rules) => codec.Encode((TEffect)effect, rules), bytes => codec.Decode<TEffect>(bytes, CodecRules.AllVersions))
+        {
+            Policy = policy,
+            OnFailure = onFailure is null ? null : effect => onFailure((TEffect)effect),
+        });
     }
 
     /// <exception cref="InvalidOperationException">It is not declared for that version.</exception>

@@ -1,34 +1,18 @@
 namespace AkkaPaxos.Typed;
 
-/// <summary>The bounds of messages and effects. They decide the outcome of commands, so they are no settings, and never change.</summary>
-internal static class OutboxLimits
+/// <summary>The bounds of messages and effects. They decide the outcome of commands, so they are no settings.</summary>
+/// <param name="Backlog">The number of items from which a backlog refuses callers.</param>
+/// <param name="BacklogBytes">The same in bytes.</param>
+/// <param name="ParkedBytes">The size of one list of parked work.</param>
+internal sealed record OutboxLimits(int Backlog, int BacklogBytes, int ParkedBytes)
 {
     public const int MaxItemBytes = 64 << 10;
-    public const int MaxHops = 100;
-    public const int Backlog = 10_000;
-    public const int BacklogBytes = 16 << 20;
 
-    private const int LongChain = 10;
+    /// <summary>The limits of every group outside a test. Changing them needs a new revision.</summary>
+    public static OutboxLimits Default { get; } = new(10_000, 16 << 20, 16 << 20);
 
-    /// <summary>Whether a caller waits for a command, and can retry it. An upgrade step has no call.</summary>
-    public static bool HasCaller(Proto.Call? cause) => cause is { OriginCase: Proto.Call.OriginOneofCase.None, Timer: "" };
-
-    /// <summary>Whether a backlog has no room for what a command adds.</summary>
-    /// <remarks>
-    /// Callers are refused long before the work that was already accepted. Long chains are refused first, so that entities that message
-    /// each other without end leave room for the others.
-    /// </remarks>
-    public static bool IsFull(long count, long bytes, Proto.Call? cause)
-    {
-        var percent = HasCaller(cause) ? 100L : cause is { Hops: > LongChain, FailureOf: null } ? 50 : 1000;
-        return 100 * count >= percent * Backlog || 100 * bytes >= percent * BacklogBytes;
-    }
-
-    public static CommandRefusedException Full(string backlog, long count, long bytes) =>
-        new($"the backlog of {backlog} is full ({count}, with {bytes} bytes); retry later, and see `akkapaxos outbox status` for the cause")
-        {
-            IsTemporary = true,
-        };
+    /// <summary>How long failed work is kept.</summary>
+    public static TimeSpan Retention { get; } = TimeSpan.FromDays(30);
 
     public static void RequireSmall(string kind, string name, int bytes)
     {

@@ -11,7 +11,9 @@ namespace AkkaPaxos.Typed;
 internal static class OutdatedCommands
 {
     public static bool Includes(Handler handler, Proto.Call call, AppliedAt at) =>
-        HasReplacedProperty(call.Content.Memory, handler.Encode(handler.DecodeCommand(call, at), new CodecRules(at.Version, at.Version)));
+        !(at.KeepsWork && call.Envelope is { IsReadable: true } envelope && envelope.KnownVersion >= at.Version)
+        && HasReplacedProperty(call.Content.Memory,
+            handler.Encode(handler.DecodeCommand(call, at), new CodecRules(at.Version, at.Version)));
 
     public static bool HasReplacedProperty(ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) =>
         !before.Span.SequenceEqual(after.Span) && Format.IsReplacement(PathsIn(before), PathsIn(after));

@@ -3,12 +3,16 @@ using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>The effects that a group has emitted and not yet completed, in one queue per entity.</summary>
-/// <remarks>Invariant: exactly the first effect of each entity is in one of the two indexes, and only that one can run or change.</remarks>
-internal sealed class PendingEffects(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
+/// <summary>
+/// The effects that a group has emitted and not yet completed. An entity has one queue, and one per type that has its own.
+/// </summary>
+/// <remarks>Invariant: exactly the first effect of each queue is in an index, and only that one can run or change.</remarks>
+internal sealed class PendingEffects(Contract contract, StateStore store, Transaction transaction, StoredFormats formats, ParkedWork parked)
 {
     private const int MaxViewBytes = 1 << 20;
-    private const int EntitiesPerPage = 128;
+    private const int QueuesPerPage = 128;
+    private const int MaxInterruptions = 5;
+    private const string Interrupted = "the attempt was interrupted: its node crashed, stopped or lost the leadership";
 
     public EffectTotals Totals
     {
@@ -18,114 +22,248 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
 
     public bool HasWork => store.After(Keys.Effects, Keys.Effects) is not null;
 
-    public void Emit(object effect, Guid id, Call? cause)
+    public static bool IsFailing(StoredEffect effect) => effect.Failures + effect.Interruptions > 0;
+
+    /// <returns>The effect's id.</returns>
+    public Guid Emit(object effect, CommandContext context)
     {
+        var at = transaction.At;
+        var id = at.KeepsWork ? Guid.Empty : context.NewGuid();
         ArgumentNullException.ThrowIfNull(effect);
-        var type = contract.Outbox.EffectOf(effect.GetType(), transaction.At.Version);
+        var type = contract.Outbox.EffectOf(effect.GetType(), at.Version);
+        if (at.KeepsWork) id = Lineage.AsGuid(context.NextId($"effect {type.Name}"));
         var totals = Totals;
-        if (OutboxLimits.IsFull(totals.Pending, totals.Bytes, cause)) throw OutboxLimits.Full("effects", totals.Pending, totals.Bytes);
         var stored = new StoredEffect
         {
             Entity = transaction.Entity,
-            Sequence = ++totals.Emitted,
+            Sequence = totals.Emitted + 1,
             Id = ByteString.CopyFrom(id.ToByteArray()),
             Name = type.Name,
-            Content = UnsafeByteOperations.UnsafeWrap(type.Encode(effect, transaction.Rules)),
-            EmittedMs = transaction.At.Time.ToUnixTimeMilliseconds(),
-            TraceParent = cause?.TraceParent ?? "",
+            EmittedMs = at.Time.ToUnixTimeMilliseconds(),
+            TraceParent = context.TraceParent,
         };
+        var hasOwnQueue = at.KeepsWork && at.Version >= type.Policy.OwnQueueSince;
+        var ofType = totals.ByType.FirstOrDefault(counted => counted.Name == type.Name) ?? new();
+        // One entity that fills the backlog leaves room for those that have less than a hundredth of it.
+        context.Admission.Admit(
+            at.KeepsWork ? new(type.Name, null, ofType.Pending, ofType.Bytes) : new("", null, totals.Pending, totals.Bytes),
+            () => !store.Below(Keys.Join(Keys.Effects, transaction.EntityKey)).Skip(contract.Limits.Backlog / 100).Any());
+        stored.Content = UnsafeByteOperations.UnsafeWrap(type.Encode(effect, transaction.Rules));
         OutboxLimits.RequireSmall("effect", type.Name, stored.CalculateSize());
         formats.Record(type.Format);
-        if (FirstOf(stored.Entity) is null) transaction.Replace(IndexKeyOf(stored), KeyOf(stored));
-        transaction.Replace(KeyOf(stored), stored.ToByteArray());
-        (totals.Pending, totals.Bytes) = (totals.Pending + 1, totals.Bytes + stored.Content.Length);
-        Totals = totals;
+        (stored.IsByType, stored.HasOwnQueue) = (at.KeepsWork, hasOwnQueue);
+        Append(stored, totals);
+        return id;
     }
 
-    /// <summary>The first effect of an entity; null if it has none.</summary>
-    public StoredEffect? FirstOf(string entity)
+    /// <summary>Appends an effect that was parked. It keeps its id, and the number that its handler sees.</summary>
+    public void Requeue(StoredEffect effect)
+    {
+        if (effect.FirstSequence == 0) effect.FirstSequence = effect.Sequence;
+        (effect.Failures, effect.Interruptions, effect.Error, effect.RetryMs, effect.IsByType) = (0, 0, "", 0, true);
+        Append(effect, Totals);
+    }
+
+    /// <summary>Removes an effect of the running handler's entity, unless an attempt may have started.</summary>
+    public bool Cancel(Guid id)
+    {
+        var effect = store.Below(Keys.Join(Keys.Effects, transaction.EntityKey)).Select(Parse)
+            .FirstOrDefault(pending => new Guid(pending.Id.Span) == id);
+        if (effect is not { IsByType: true, Runner: 0, FirstSequence: 0 } || IsFailing(effect)) return false;
+        Remove(effect, hasAnswerFailed: false);
+        return true;
+    }
+
+    /// <summary>An effect that is the first of its queue; null if it is not, or is no longer pending.</summary>
+    public StoredEffect? FindFirst(string entity, long sequence)
     {
         var prefix = Keys.Join(Keys.Effects, Keys.Text(entity));
-        return store.After(prefix, prefix) is { } row ? StoredEffect.Parser.ParseFrom(row.Value.Span) : null;
+        for (var bound = prefix; store.After(bound, prefix) is { } row;)
+        {
+            var first = Parse(row);
+            if (first.Sequence == sequence) return first;
+            bound = EndOfQueue(first);
+        }
+        return null;
+    }
+
+    /// <summary>Records attempts before they start, so that one that crashes its node is known to the next leader.</summary>
+    /// <returns>The effects that may start.</returns>
+    public List<long> Start(EffectStart start)
+    {
+        List<long> started = [];
+        foreach (var wanted in start.Effects)
+        {
+            if (FindFirst(wanted.Entity, wanted.Sequence) is not { } effect || effect.RetryMs != wanted.RetryMs) continue;
+            if (effect.Runner != 0 && effect.Runner != start.Runner) Interrupt(effect, start.NowMs);
+            else if (!parked.IsPaused(effect.Name))
+            {
+                Update(effect, new(effect) { Runner = start.Runner, StartedMs = start.NowMs });
+                started.Add(effect.Sequence);
+            }
+        }
+        return started;
     }
 
     /// <returns>False if the effect is no longer pending.</returns>
     public bool Change(EffectChange change)
     {
-        if (FirstOf(change.Entity) is not { } effect || effect.Sequence != change.Sequence) return false;
-        if (change.Kind == EffectChange.Types.Kind.Remove)
+        if (FindFirst(change.Entity, change.Sequence) is not { } effect) return false;
+        switch (change.Kind)
         {
-            Remove(effect, hasAnswerFailed: false);
-            return true;
+            case EffectChange.Types.Kind.Remove:
+                Remove(effect, hasAnswerFailed: false);
+                break;
+            case EffectChange.Types.Kind.Fail:
+                Update(effect, new(effect)
+                {
+                    Failures = effect.Failures + 1, Error = change.Error, RetryMs = change.RetryMs, Interruptions = 0, Runner = 0,
+                });
+                break;
+            case EffectChange.Types.Kind.Park when transaction.At.KeepsWork:
+                Park(effect, change.Error);
+                break;
+            default:
+                Update(effect, new(effect) { RetryMs = change.RetryMs });
+                break;
         }
-        transaction.Replace(IndexKeyOf(effect), default);
-        if (change.Kind == EffectChange.Types.Kind.Fail)
-        {
-            if (effect.Failures++ == 0) Totals = new(Totals) { Failing = Totals.Failing + 1 };
-            effect.Error = change.Error;
-        }
-        effect.RetryMs = change.RetryMs;
-        transaction.Replace(KeyOf(effect), effect.ToByteArray());
-        transaction.Replace(IndexKeyOf(effect), KeyOf(effect));
         return true;
     }
 
-    /// <summary>Deletes an entity's first effect.</summary>
     public void Remove(StoredEffect effect, bool hasAnswerFailed)
     {
         transaction.Replace(IndexKeyOf(effect), default);
         transaction.Replace(KeyOf(effect), default);
-        if (FirstOf(effect.Entity) is { } next) transaction.Replace(IndexKeyOf(next), KeyOf(next));
+        if (FirstInQueueOf(effect) is { } next) transaction.Replace(IndexKeyOf(next), KeyOf(next));
         var totals = Totals;
-        (totals.Pending, totals.Bytes) = (totals.Pending - 1, totals.Bytes - effect.Content.Length);
-        if (effect.Failures > 0) totals.Failing--;
+        if (IsFailing(effect)) totals.Failing--;
         if (hasAnswerFailed) totals.FailedAnswers++;
-        Totals = totals;
+        Count(effect, -1, totals);
     }
 
-    /// <summary>Effects that can start: up to the query's limit of retries, and as many first attempts.</summary>
+    /// <summary>The effects that can start, as far as the runner has room for their types.</summary>
     public IEnumerable<StoredEffect> Due(OutboxQuery query)
     {
-        var retries = store.Below(Keys.EffectsByRetryTime.ToArray()).TakeWhile(row => Keys.TimeOf(row) <= query.NowMs);
-        // A leader whose clock was far ahead must not postpone a retry beyond the longest backoff.
-        var horizon = Keys.Join(Keys.EffectsByRetryTime, Keys.Number(query.NowMs + (long)(2 * MaxBackoff).TotalMilliseconds));
-        if (store.After(horizon, Keys.EffectsByRetryTime) is { } postponed) retries = retries.Append(postponed);
-        return Idle(retries).Concat(Idle(store.Below(Keys.NewEffects.ToArray())));
-
-        IEnumerable<StoredEffect> Idle(IEnumerable<Row> index)
+        var defaultBackoffMs = (long)EffectPolicy.Default.MaxBackoff.TotalMilliseconds;
+        var due = Idle(Retries(Keys.EffectsByRetryTime.ToArray(), defaultBackoffMs), query.Limit)
+            .Concat(Idle(store.Below(Keys.NewEffects.ToArray()), query.Limit));
+        foreach (var room in query.Rooms.Where(room => !parked.IsPaused(room.Name)))
         {
-            var bytes = 0;
-            return index.Select(row => StoredEffect.Parser.ParseFrom(store.Find(row.Value.Span).Span))
-                .Where(effect => !query.RunningEffects.Contains(effect.Sequence)).Take(query.Limit)
-                .TakeWhile(effect => (bytes += effect.CalculateSize()) <= MaxViewBytes / 2);
+            var retries = Retries(Keys.Join(Keys.EffectRetriesByType, Keys.Text(room.Name)), Math.Max(room.MaxBackoffMs, defaultBackoffMs));
+            due = due.Concat(Idle(retries, room.Retries))
+                .Concat(Idle(store.Below(Keys.Join(Keys.NewEffectsByType, Keys.Text(room.Name))), room.FirstAttempts));
         }
+        var bytes = 0;
+        return due.TakeWhile(effect => (bytes += effect.CalculateSize()) <= MaxViewBytes);
+
+        IEnumerable<Row> Retries(byte[] index, long maxBackoffMs)
+        {
+            var now = Keys.Join(index, Keys.Number(query.NowMs + 1));
+            var retries = store.Below(index).TakeWhile(row => row.Key.Span.SequenceCompareTo(now) < 0);
+            // A leader whose clock was far ahead must not postpone a retry beyond the longest backoff.
+            return store.After(Keys.Join(index, Keys.Number(query.NowMs + 2 * maxBackoffMs)), index) is { } postponed
+                ? retries.Append(postponed) : retries;
+        }
+
+        IEnumerable<StoredEffect> Idle(IEnumerable<Row> index, int limit) =>
+            index.Select(row => StoredEffect.Parser.ParseFrom(store.Find(row.Value.Span).Span))
+                .Where(effect => !query.RunningEffects.Contains(effect.Sequence) && (effect.IsByType || !parked.IsPaused(effect.Name)))
+                .Take(limit);
     }
 
-    /// <summary>The longest pause between two attempts.</summary>
-    public static TimeSpan MaxBackoff { get; } = TimeSpan.FromMinutes(5);
-
-    /// <summary>A page of the failing effects, by entity and without their content. It may be empty although more follow.</summary>
-    public OutboxView Failing(ByteString cursor)
+    /// <summary>A page of the queues' first effects, by entity and without their content. It may be empty although more follow.</summary>
+    public OutboxView Page(ByteString cursor, Func<StoredEffect, bool> isWanted)
     {
         var (page, bytes) = (new OutboxView(), 0);
         var bound = cursor.IsEmpty ? Keys.Effects.ToArray() : cursor.ToByteArray();
-        for (var i = 0; i < EntitiesPerPage && bytes < MaxViewBytes; i++)
+        for (var i = 0; i < QueuesPerPage && bytes < MaxViewBytes; i++)
         {
             if (store.After(bound, Keys.Effects) is not { } row) return page;
-            var effect = StoredEffect.Parser.ParseFrom(row.Value.Span);
-            if (effect.Failures > 0) page.Effects.Add(new StoredEffect(effect) { Content = ByteString.Empty });
-            (bound, bytes) = (Keys.Beyond(Keys.Join(Keys.Effects, Keys.Text(effect.Entity))), bytes + row.Value.Length);
+            var effect = Parse(row);
+            if (isWanted(effect)) page.Effects.Add(new StoredEffect(effect) { Content = ByteString.Empty });
+            (bound, bytes) = (EndOfQueue(effect), bytes + row.Value.Length);
         }
         page.Cursor = ByteString.CopyFrom(bound);
         return page;
     }
 
     /// <summary>The name of each pending effect.</summary>
-    public IEnumerable<string> Names() =>
-        store.Below(Keys.Effects.ToArray()).Select(row => StoredEffect.Parser.ParseFrom(row.Value.Span).Name);
+    public IEnumerable<string> Names() => store.Below(Keys.Effects.ToArray()).Select(row => Parse(row).Name);
 
-    private static byte[] KeyOf(StoredEffect effect) => Keys.Join(Keys.Effects, Keys.Text(effect.Entity), Keys.Number(effect.Sequence));
+    // The pauses grow tenfold, and differ between effects, so that those that only ran beside a crashing one get through.
+    private void Interrupt(StoredEffect effect, long nowMs)
+    {
+        if (effect.Interruptions + 1 >= MaxInterruptions)
+        {
+            Park(effect, $"{MaxInterruptions} attempts in a row were interrupted; its handler may crash the node");
+            return;
+        }
+        var pauseMs = 1000L;
+        for (var i = 0; i < effect.Interruptions; i++) pauseMs *= 10;
+        pauseMs = Math.Min(pauseMs, (long)EffectPolicy.Default.MaxBackoff.TotalMilliseconds) * (512 - effect.Id.Span[^1]) / 512;
+        Update(effect, new(effect)
+        {
+            Interruptions = effect.Interruptions + 1, Error = Interrupted, RetryMs = nowMs + pauseMs, Runner = 0,
+        });
+    }
 
-    private static byte[] IndexKeyOf(StoredEffect effect) => effect.Failures == 0 ? Keys.Join(Keys.NewEffects, Keys.Number(effect.Sequence))
-        : Keys.Join(Keys.EffectsByRetryTime, Keys.Number(effect.RetryMs), Keys.Number(effect.Sequence));
+    private void Park(StoredEffect effect, string error)
+    {
+        Remove(effect, hasAnswerFailed: false);
+        effect.Runner = 0;
+        parked.Add(new() { Kind = ParkedEntry.Types.Kind.Effect, Effect = effect }, effect.Name, new() { Message = error });
+    }
+
+    private void Append(StoredEffect effect, EffectTotals totals)
+    {
+        effect.Sequence = ++totals.Emitted;
+        if (FirstInQueueOf(effect) is null) transaction.Replace(IndexKeyOf(effect), KeyOf(effect));
+        transaction.Replace(KeyOf(effect), effect.ToByteArray());
+        Count(effect, 1, totals);
+    }
+
+    private void Update(StoredEffect before, StoredEffect after)
+    {
+        transaction.Replace(IndexKeyOf(before), default);
+        transaction.Replace(KeyOf(after), after.ToByteArray());
+        transaction.Replace(IndexKeyOf(after), KeyOf(after));
+        if (IsFailing(after) && !IsFailing(before)) Totals = new(Totals) { Failing = Totals.Failing + 1 };
+    }
+
+    private void Count(StoredEffect effect, int change, EffectTotals totals)
+    {
+        var bytes = change * effect.Content.Length;
+        (totals.Pending, totals.Bytes) = (totals.Pending + change, totals.Bytes + bytes);
+        if (effect.IsByType)
+        {
+            if (totals.ByType.FirstOrDefault(counted => counted.Name == effect.Name) is not { } type)
+                totals.ByType.Add(type = new() { Name = effect.Name });
+            (type.Pending, type.Bytes) = (type.Pending + change, type.Bytes + bytes);
+            if (type.Pending == 0) totals.ByType.Remove(type);
+        }
+        Totals = totals;
+    }
+
+    // The entity's common queue is a prefix of its others, which follow it.
+    private StoredEffect? FirstInQueueOf(StoredEffect effect) =>
+        QueueOf(effect) is var queue && store.After(queue, queue) is { } row && Parse(row) is var first
+            && first.HasOwnQueue == effect.HasOwnQueue ? first : null;
+
+    private static StoredEffect Parse(Row row) => StoredEffect.Parser.ParseFrom(row.Value.Span);
+
+    private static byte[] QueueOf(StoredEffect effect) =>
+        Keys.Join(Keys.Effects, Keys.Text(effect.Entity), effect.HasOwnQueue ? Keys.Join("~"u8, Keys.Text(effect.Name)) : []);
+
+    private static byte[] EndOfQueue(StoredEffect effect) => Keys.Join(QueueOf(effect), Keys.Number(long.MaxValue));
+
+    private static byte[] KeyOf(StoredEffect effect) => Keys.Join(QueueOf(effect), Keys.Number(effect.Sequence));
+
+    private static byte[] IndexKeyOf(StoredEffect effect)
+    {
+        var type = effect.IsByType ? Keys.Text(effect.Name) : [];
+        return IsFailing(effect)
+            ? Keys.Join(effect.IsByType ? Keys.EffectRetriesByType : Keys.EffectsByRetryTime, type, Keys.Number(effect.RetryMs),
+                Keys.Number(effect.Sequence))
+            : Keys.Join(effect.IsByType ? Keys.NewEffectsByType : Keys.NewEffects, type, Keys.Number(effect.Sequence));
+    }
 }

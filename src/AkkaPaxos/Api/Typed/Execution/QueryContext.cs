@@ -25,5 +25,12 @@ public class QueryContext
     /// <summary>The id of the <see cref="ReplicatedEntity"/>; empty in any other state machine.</summary>
     public string EntityId => Transaction.Entity;
 
+    /// <summary>Whether a timer of this name has been started, and has neither fired nor been canceled.</summary>
+    public bool IsTimerPending(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return !Transaction.Find(Keys.Join(Keys.TimersByName, Transaction.EntityKey, Keys.Text(name))).IsEmpty;
+    }
+
     internal Transaction Transaction { get; }
 }

@@ -12,10 +12,32 @@ internal static class Replies
 
     private const string NotKept = "the command failed and had no effect; the details were not kept in a snapshot";
     private const int MaxTextLength = 4096; // sessions keep replies until they are acknowledged
+    private const int MaxReasonLength = 512;
 
     public static Proto.Reply Refusal(string why) => new() { Status = Proto.Status.Refused, Message = why };
 
     public static Proto.Reply OtherRelease(string why) => new() { Status = Proto.Status.Refused, Message = why, OtherRelease = true };
+
+    public static Proto.Reply Deferral(string why) => new() { Status = Proto.Status.Refused, Message = why, IsDeferred = true };
+
+    /// <summary>The result of accepted work, or in short why it has failed. It is empty if a duplicate's is no longer known.</summary>
+    public static Proto.Outcome OutcomeOf(Proto.Reply reply) => reply.Earlier ?? (reply.Status == Proto.Status.Ok
+        ? new() { Result = reply.Result } : new() { Failure = ReasonOf(reply.ExceptionType, reply.Message) });
+
+    /// <summary>Why accepted work has failed. It is empty if that is no longer known.</summary>
+    public static Proto.Failure ReasonOf(Proto.Reply reply) => OutcomeOf(reply).Failure ?? new();
+
+    public static Proto.Failure ReasonOf(string exceptionType, string message) => new()
+    {
+        ExceptionType = exceptionType.LastIndexOf(", ", StringComparison.Ordinal) is >= 0 and var end
+            ? exceptionType[..end] : exceptionType,
+        Message = message[..Math.Min(message.Length, MaxReasonLength)],
+    };
+
+    /// <summary>A reason as one line.</summary>
+    public static string Describe(Proto.Failure? reason) => (reason is null or { ExceptionType: "", Message: "" }
+        ? "the reason was not kept"
+        : reason.ExceptionType.Length == 0 ? reason.Message : $"{reason.ExceptionType}: {reason.Message}").ReplaceLineEndings(" ");
 
     public static Proto.Reply Failure(Exception thrown) => new()
     {
@@ -29,8 +51,9 @@ internal static class Replies
     public static ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer)
     {
         var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
-        if (reply.Status == Proto.Status.Ok) return answer;
-        (reply.Message, reply.StackTrace) = (NotKept, "");
+        if (reply.Earlier?.Failure is not null) reply.Earlier = new();
+        else if (reply.Status == Proto.Status.Ok) return answer;
+        else (reply.Message, reply.StackTrace) = (NotKept, "");
         return reply.ToByteArray();
     }
 

@@ -6,11 +6,11 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>The messages that a group has sent and not yet settled, numbered in one channel per receiving group.</summary>
 /// <remarks>
-/// Invariant (X1): a message stays until its receiver has executed it, or until it has failed and its onFailure command has run. While a
-/// backup holds the group, no message is offered or settled. So if all groups are captured during their holds, every message that was
-/// received was also sent, and every message that was settled was also received.
+/// Invariant (X1): a message stays until its receiver has executed it, or it has failed, and the command for that outcome has run. A failed
+/// message without such a command is parked (X2). While a backup holds the group, no message is offered or settled. So if all groups are
+/// captured during their holds, every message that was received was also sent, and every message that was settled was also received.
 /// </remarks>
-internal sealed class SentMessages(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
+internal sealed class SentMessages(Contract contract, StateStore store, Transaction transaction, StoredFormats formats, ParkedWork parked)
 {
     private const int Unrouted = -1;
     private const int MaxBatch = 256;
@@ -27,7 +27,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
 
     private bool IsHeld => Totals.Holds.Count > 0;
 
-    public void Send(Type receiver, string entity, ICommand command, ICommand? onFailure, Call? cause)
+    public void Send(Type receiver, string entity, ICommand command, ICommand? onReply, ICommand? onFailure, CommandContext context)
     {
         ArgumentNullException.ThrowIfNull(command);
         var at = transaction.At;
@@ -35,10 +35,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         if (type.IsToEntity != entity.Length > 0)
             throw new ArgumentException($"{receiver.Name} is {(type.IsToEntity ? "an entity; pass its id" : "not an entity; pass no id")}");
         Keys.Text(entity); // refuses an id that the wire format would change
-        // The last message of a chain can still be compensated.
-        if (cause?.Hops >= OutboxLimits.MaxHops + (cause?.FailureOf is null ? 0 : 1))
-            throw new InvalidOperationException($"message {type.Name} would extend a chain of {OutboxLimits.MaxHops} messages; check for "
-                + "handlers that answer each other without end, or continue from a timer");
+        if (onReply is not null) context.RequireLatestRevision("onReply");
+        var hops = context.Admission.ExtendChain(type.Name);
         var version = type.ReceiverVersion ?? at.Version;
         var rules = transaction.Rules with { Oldest = version, Version = version };
         var message = new StoredMessage
@@ -50,19 +48,21 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
                 Content = UnsafeByteOperations.UnsafeWrap(type.Encode(command, rules)),
                 Version = version,
                 Verify = rules.Verifies,
-                Hops = (cause?.Hops ?? 0) + 1,
-                TraceParent = cause?.TraceParent ?? "",
+                Hops = hops,
+                TraceParent = context.TraceParent,
+                Lineage = context.NextId($"message {type.Name} {type.ReceiverName} {entity}"),
             },
             OnFailure = onFailure is null ? null : Defer(onFailure),
+            OnReply = onReply is null ? null : Defer(onReply),
             Epoch = at.Epoch,
             SentMs = at.Time.ToUnixTimeMilliseconds(),
             Sender = transaction.Entity,
         };
-        OutboxLimits.RequireSmall("message", type.Name, message.CalculateSize());
-        var channel = ChannelTo(type.ReceiverName, entity);
+        OutboxLimits.RequireSmall("message", type.Name, message.CalculateSize() - Lineage.StoredSize(message.Call));
+        var group = GroupOf(type.ReceiverName, entity);
+        var channel = KeyOf(type.ReceiverName, group);
         var state = StateOf(channel);
-        if (OutboxLimits.IsFull(state.Sent - state.Settled, state.Bytes, cause))
-            throw OutboxLimits.Full($"messages to {type.ReceiverName}", state.Sent - state.Settled, state.Bytes);
+        context.Admission.Admit(new(type.ReceiverName, group, state.Sent - state.Settled, state.Bytes, state.WaitDepth));
         formats.Record(type.Format);
         Append(channel, state, message);
     }
@@ -77,7 +77,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         foreach (var row in store.Below(Keys.Join(Keys.Messages, waiting)))
         {
             var message = StoredMessage.Parser.ParseFrom(transaction.Replace(row.Key, default).Span);
-            var channel = ChannelTo(route.Receiver, message.Call.Entity);
+            var channel = KeyOf(route.Receiver, GroupOf(route.Receiver, message.Call.Entity));
             Append(channel, StateOf(channel), message);
         }
         transaction.Replace(Keys.Join(Keys.Channels, waiting), default);
@@ -98,7 +98,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         var bytes = 0;
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
         {
-            var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel) };
+            var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel), Sender = contract.Name };
             var limit = bytes + MaxBatchBytes;
             foreach (var row in batch.Route is null ? [] : store.Below(Keys.Join(Keys.Messages, channel)).Take(MaxBatch))
             {
@@ -110,18 +110,32 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         }
     }
 
-    /// <summary>Whether a call is the onFailure command that a message still has.</summary>
-    public bool AwaitsCompensation(Call call) => !IsHeld
-        && Find(call.FailureOf).Message.OnFailure is { } stored && stored.Name == call.Name && stored.Content == call.Content;
-
-    public void RecordCompensation(MessageId id, bool hasSucceeded)
+    /// <summary>Appends a message that was parked.</summary>
+    public void Requeue(string receiver, StoredMessage message)
     {
-        var (key, message) = Find(id);
-        (message.OnFailure, message.IsCompensated) = (null, hasSucceeded);
-        Rewrite(KeyOf(id.Channel), key, message);
+        (message.Epoch, message.SentMs) = (transaction.At.Epoch, transaction.At.Time.ToUnixTimeMilliseconds());
+        var channel = KeyOf(receiver, GroupOf(receiver, message.Call.Entity));
+        Append(channel, StateOf(channel), message);
     }
 
-    /// <summary>Deletes messages whose outcome is known, up to the first failed one whose onFailure command has not run.</summary>
+    /// <summary>Whether a call is the onReply or onFailure command that a message still has.</summary>
+    public bool Awaits(MessageId id, Call call) =>
+        !IsHeld && Find(id).Message is var message
+            && AcceptedCommands.IsSame(call.ReplyTo is null ? message.OnFailure : message.OnReply, call);
+
+    /// <summary>Records that a message's onReply or onFailure command has run.</summary>
+    public void Conclude(MessageId id, bool hasFailed, Reply outcome)
+    {
+        var (key, message) = Find(id);
+        (message.OnFailure, message.OnReply) = (null, null);
+        message.IsCompensated = hasFailed && (outcome.Receipt == Receipt.Done || outcome.IsParked);
+        Rewrite(KeyOf(id.Channel), key, message);
+        if (!hasFailed || !transaction.At.KeepsWork) return;
+        Totals = outcome.Receipt == Receipt.Done || outcome.IsPaused
+            ? new(Totals) { Compensated = Totals.Compensated + 1 } : new(Totals) { Failed = Totals.Failed + 1 };
+    }
+
+    /// <summary>Removes messages whose outcome is known, up to the first that must stay.</summary>
     public bool Settle(IEnumerable<Settlement> settlements)
     {
         if (IsHeld) return false;
@@ -129,16 +143,41 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         {
             var channel = KeyOf(settlement.Through.Channel);
             var state = StateOf(channel);
-            for (; state.Settled < Math.Min(settlement.Through.Sequence, state.Sent); state.Settled++)
-            {
-                var key = Keys.Join(Keys.Messages, channel, Keys.Number(state.Settled + 1));
-                var failed = settlement.Failed.Contains(state.Settled + 1) ? StoredMessage.Parser.ParseFrom(store.Find(key).Span) : null;
-                if (failed?.OnFailure is not null) break;
-                if (failed is { IsCompensated: false }) Totals = new(Totals) { Failed = Totals.Failed + 1 };
-                state.Bytes -= transaction.Replace(key, default).Length;
-            }
+            var before = state.Settled;
+            while (state.Settled < Math.Min(settlement.Through.Sequence, state.Sent) && TrySettleFirst(channel, state, settlement))
+                state.Settled++;
+            // It falls slowly, so that a cycle that still exists is found again at once.
+            if (transaction.At.KeepsWork)
+                state.WaitDepth = settlement.HasWaitDepth ? settlement.WaitDepth
+                    : Math.Max(0, state.WaitDepth - (state.Settled > before ? 1 : 0));
             Save(channel, state);
         }
+        return true;
+    }
+
+    private bool TrySettleFirst(byte[] channel, ChannelState state, Settlement settlement)
+    {
+        var sequence = state.Settled + 1;
+        var key = Keys.Join(Keys.Messages, channel, Keys.Number(sequence));
+        var message = StoredMessage.Parser.ParseFrom(store.Find(key).Span);
+        var item = new ParkedEntry { Kind = ParkedEntry.Types.Kind.Message, Message = message };
+        item.Receiver = settlement.Through.Channel.Receiver;
+        if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence))
+        {
+            if (state.IsBlocked = !parked.HasRoomForPaused(message.Call.Name)) return false;
+            parked.Add(item, message.Call.Name, reason: null);
+        }
+        else if (!settlement.Failed.Contains(sequence))
+        {
+            if (message.OnReply is not null) return false;
+        }
+        else if (message.OnFailure is not null) return false;
+        else if (!message.IsCompensated)
+        {
+            Totals = new(Totals) { Failed = Totals.Failed + 1 };
+            if (transaction.At.KeepsWork) parked.Add(item, message.Call.Name, settlement.Reasons.GetValueOrDefault(sequence) ?? new());
+        }
+        state.Bytes -= transaction.Replace(key, default).Length;
         return true;
     }
 
@@ -159,14 +198,12 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         return true;
     }
 
-    /// <summary>The onFailure commands that may still run, each with a function that replaces it.</summary>
-    public IEnumerable<(Call Call, Action<ICommand> Replace)> Compensations()
-    {
-        foreach (var (_, channel, _) in ChannelsInUse())
-            foreach (var row in store.Below(Keys.Join(Keys.Messages, channel)))
-                if (StoredMessage.Parser.ParseFrom(row.Value.Span) is { OnFailure: { } call } message)
-                    yield return (call, command => Rewrite(channel, row.Key, new(message) { OnFailure = Defer(command) }));
-    }
+    /// <summary>The pending messages, each with a function that stores its changes.</summary>
+    public IEnumerable<(StoredMessage Message, Action Save)> All() =>
+        from channel in ChannelsInUse()
+        from row in store.Below(Keys.Join(Keys.Messages, channel.Key))
+        let message = StoredMessage.Parser.ParseFrom(row.Value.Span)
+        select (message, (Action)(() => Rewrite(channel.Key, row.Key, message)));
 
     /// <summary>The subject of each pending message's format.</summary>
     public IEnumerable<string> Subjects() =>
@@ -175,10 +212,11 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         let call = StoredMessage.Parser.ParseFrom(row.Value.Span).Call
         select contract.Outbox.MessageSubject(call.Name, channel.Id.Receiver, call.Version);
 
-    private Call Defer(ICommand onFailure)
+    /// <summary>Encodes a command that this group stores for later.</summary>
+    public Call Defer(ICommand command)
     {
-        var call = contract.Deferred(onFailure, transaction.Entity, store.Groups, transaction.Rules);
-        formats.Record(contract.FormatOf(contract.HandlerOf(onFailure)));
+        var call = contract.Deferred(command, transaction.Entity, store.Groups, transaction.Rules);
+        formats.Record(contract.FormatOf(contract.HandlerOf(command)));
         return call;
     }
 
@@ -196,6 +234,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
 
     private void Append(byte[] channel, ChannelState state, StoredMessage message)
     {
+        if (transaction.At.KeepsWork)
+            message.Stamp = state.Stamp = Math.Max(Math.Max(1, state.Stamp), transaction.At.Time.ToUnixTimeMilliseconds());
         var bytes = message.ToByteArray();
         transaction.Replace(Keys.Join(Keys.Messages, channel, Keys.Number(++state.Sent)), bytes);
         state.Bytes += bytes.Length;
@@ -215,8 +255,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         return (key, StoredMessage.Parser.ParseFrom(store.Find(key).Span));
     }
 
-    private byte[] ChannelTo(string receiver, string entity) => KeyOf(receiver, RouteTo(receiver) is not { } route ? Unrouted
-        : PaxosEntities.GroupIndexOf(entity, Math.Max(1, route.Groups)));
+    private int GroupOf(string receiver, string entity) =>
+        RouteTo(receiver) is { } route ? PaxosEntities.GroupIndexOf(entity, Math.Max(1, route.Groups)) : Unrouted;
 
     private Route? RouteTo(string receiver) =>
         store.Find(Keys.Join(Keys.Routes, Keys.Text(receiver))) is { IsEmpty: false } row ? Route.Parser.ParseFrom(row.Span) : null;

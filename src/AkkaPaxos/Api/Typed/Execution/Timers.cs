@@ -21,16 +21,16 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private long _changes;
 
-    public void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs)
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs, ByteString lineage)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(command);
         var call = contract.Deferred(command, transaction.Entity, store.Groups, transaction.Rules);
-        (call.Timer, call.StartedMs) = (name, startedMs);
+        (call.Timer, call.StartedMs, call.Lineage) = (name, startedMs, lineage);
         // Rounded up, so that it is never early.
         call.DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1);
         var operation = call.ToByteArray();
-        if (operation.Length > MaxOperationBytes)
+        if (operation.Length - Lineage.StoredSize(call) > MaxOperationBytes)
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
         formats.Record(contract.FormatOf(contract.HandlerOf(command)));
@@ -138,8 +138,11 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 /// <summary>The query that lists a group's earliest timers. Submitting one of its calls fires that timer.</summary>
 internal static class DueTimers
 {
-    public static byte[] Query(DateTimeOffset dueBy) => new Proto.Call { DueMs = dueBy.ToUnixTimeMilliseconds() }.ToByteArray();
+    public static byte[] Query(DateTimeOffset dueBy) => new Proto.Call { OutboxQuery = By(dueBy) }.ToByteArray();
+
+    public static Proto.OutboxQuery By(DateTimeOffset time) =>
+        new() { Kind = Proto.OutboxQuery.Types.Kind.DueTimers, NowMs = time.ToUnixTimeMilliseconds() };
 
     public static IEnumerable<Proto.Call> Parse(ReadOnlyMemory<byte> reply) =>
-        Proto.Reply.Parser.ParseFrom(reply.Span).Timers.Select(Proto.Call.Parser.ParseFrom);
+        Proto.Reply.Parser.ParseFrom(reply.Span).Outbox.Timers.Select(Proto.Call.Parser.ParseFrom);
 }

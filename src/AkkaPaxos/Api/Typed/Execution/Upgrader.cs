@@ -43,21 +43,23 @@ internal sealed class Upgrader(
             var (command, due) = (affected[timer.Name], DateTimeOffset.FromUnixTimeMilliseconds(timer.DueMs));
             Transaction.Entity = timer.Entity;
             if (contract.TimerUpgradeTo(at.Version, command) is not { } convert) outdated.Add(timer);
-            else Run(_ => executor.Timers.Schedule(timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs));
+            else Run(_ => executor.Timers.Schedule(
+                timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs, timer.Lineage));
         }
-        if (affected.Count > 0) ConvertCompensations(affected, at);
+        if (affected.Count > 0) ConvertStoredCommands(affected, at);
         return outdated;
     }
 
-    private void ConvertCompensations(Dictionary<string, Handler> affected, AppliedAt at)
+    private void ConvertStoredCommands(Dictionary<string, Handler> affected, AppliedAt at)
     {
-        foreach (var (call, replace) in executor.Outbox.Messages.Compensations())
+        foreach (var (call, holder, replace) in executor.Outbox.StoredCommands())
         {
             if (!affected.TryGetValue(call.Name, out var command)) continue;
             Transaction.Entity = call.Entity;
-            Run(_ => replace(contract.TimerUpgradeTo(at.Version, command) is { } convert ? convert(command.DecodeCommand(call, at))
-                : throw new InvalidOperationException($"a pending message has the onFailure command {call.Name} with a property that "
-                    + $"this version replaces; convert it with OnUpgradeTimer<{call.Name}>({at.Version}, ...)")));
+            Run(_ => replace(contract.TimerUpgradeTo(at.Version, command) is { } convert
+                ? executor.Outbox.Messages.Defer(convert(command.DecodeCommand(call, at)))
+                : throw new InvalidOperationException($"the state has {holder}command {call.Name} with a property that this version "
+                    + $"replaces; convert it with OnUpgradeTimer<{call.Name}>({at.Version}, ...)")));
         }
     }
 
@@ -67,7 +69,7 @@ internal sealed class Upgrader(
     private void Run(Action<CommandContext> step)
     {
         var (version, entity) = (Transaction.At.Version, Transaction.Entity);
-        if (executor.Attempt(new CommandContext(executor, cause: null, default, ordinal: -version), step) is { } failure)
+        if (executor.Attempt(new CommandContext(executor, cause: null, origin: null, default, ordinal: -version), step) is { } failure)
             throw new UpgradeRolledBackException($"the upgrade to version {version} threw {failure.GetType().Name}"
                 + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
         executor.UnsavedChanges.Report($"the upgrade to version {version}");

@@ -37,6 +37,7 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
     private readonly List<Type> _enclosing = [];
     private readonly List<string> _lines = [];
     private List<string>? _details;
+    private List<string>? _optional;
 
     public static VersionRange VersionsOf(JsonPropertyInfo property) =>
         VersionRange.Of(property.AttributeProvider, property.AssociatedParameter?.AttributeProvider);
@@ -61,6 +62,16 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         Add("$", type);
         _details.Sort(StringComparer.Ordinal);
         return _details;
+    }
+
+    /// <summary>
+    /// The paths of the properties that are declared nullable. Releases may differ in that, so no state may depend on it.
+    /// </summary>
+    public List<string> OptionalPathsOf(Type type)
+    {
+        _optional = [];
+        Add("$", type);
+        return _optional;
     }
 
     private IEnumerable<string> Details(Type declared)
@@ -167,8 +178,16 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         foreach (var subtype in subtypes.Where(subtype => VersionRange.Of(subtype.DerivedType).Contains(version)))
             Add($"{path}({subtype.TypeDiscriminator})", subtype.DerivedType);
         foreach (var property in info.Properties.Where(property => property.Get is not null && VersionsOf(property).Contains(version)))
+        {
+            if (_optional is not null && IsDeclaredNullable(property)) _optional.Add($"{path}.{property.Name}");
             if (property.CustomConverter is null) Add($"{path}.{property.Name}", property.PropertyType);
             else _lines.Add($"{path}.{property.Name}: converted");
+        }
+
+        // Without nullable annotations, a reference type does not tell.
+        static bool IsDeclaredNullable(JsonPropertyInfo property) =>
+            property.AttributeProvider is PropertyInfo member
+                && new NullabilityInfoContext().Create(member).ReadState == NullabilityState.Nullable;
     }
 
     private void RequireRoundTrip(JsonTypeInfo info)

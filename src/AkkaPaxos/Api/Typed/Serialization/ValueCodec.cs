@@ -47,6 +47,9 @@ internal sealed class ValueCodec(IStateSerializer serializer)
     /// <inheritdoc cref="IStateSerializer.Describe"/>
     public IEnumerable<string> Describe(Type type, int version) => serializer.Describe(type, version);
 
+    /// <inheritdoc cref="JsonShape.OptionalPathsOf"/>
+    public IEnumerable<string> OptionalPaths(Type type, int version) => _json?.ShapeAt(version).OptionalPathsOf(type) ?? [];
+
     /// <inheritdoc cref="JsonShape.DetailsOf"/>
     public IEnumerable<string> Details(Type type, int version) => _json?.ShapeAt(version).DetailsOf(type) ?? [];
 }

@@ -20,13 +20,20 @@ namespace AkkaPaxos.Typed;
 /// o receiver group sequence   a message that is not settled
 /// p                           the totals of messages, and the holds of backups
 /// s source                    what was received from a group
-/// e entity sequence           a pending effect
-/// h sequence                  the key of an entity's first row in e, if it has not failed
-/// r retry sequence            the same if it has failed
+/// v source sequence           the result of a message, until its sender has settled it
+/// e entity [~ name] sequence  a pending effect; with its name if its type has its own queue
+/// H name sequence             the key of a queue's first row in e, if it has not failed
+/// R name retry sequence       the same if it has failed
+/// h, r                        the same without the name, for effects that were emitted before revision 2
 /// g                           the totals of effects
+/// k name list sequence        a parked item; list 0 has the failed ones, and list 1 those of a pause
+/// j name                      the totals of a type in k, and whether it is paused
+/// l                           the totals of parked work
 /// q, qq                       when and by which node the memory alarm, and the critical one, was last raised
 /// z last 1                    the first key of a range of deleted rows in c
 /// ~i entity key               the type of the exception in a row of i
+/// ~k name list sequence       why an item was parked
+/// ~v source sequence          why a message failed
 /// ~f subject                  the details of a format
 /// ~r subject                  the members that upgrades have removed from a format
 /// </code>
@@ -70,6 +77,18 @@ internal static class Keys
 
     public static ReadOnlySpan<byte> EffectsByRetryTime => "r"u8;
 
+    public static ReadOnlySpan<byte> NewEffectsByType => "H"u8;
+
+    public static ReadOnlySpan<byte> EffectRetriesByType => "R"u8;
+
+    public static ReadOnlySpan<byte> Results => "v"u8;
+
+    public static ReadOnlySpan<byte> Parked => "k"u8;
+
+    public static ReadOnlySpan<byte> ParkedTypes => "j"u8;
+
+    public static ReadOnlySpan<byte> ParkedTotals => "l"u8;
+
     public static ReadOnlySpan<byte> EffectTotals => "g"u8;
 
     public static ReadOnlySpan<byte> MemoryAlarm => "q"u8;
@@ -102,6 +121,19 @@ internal static class Keys
         var utf8 = bytes.AsSpan(0, StrictUtf8.GetBytes(text, bytes));
         bytes[^1] = EndOfText;
         return utf8.ContainsAnyInRange((byte)0, Escape) ? Escaped(utf8) : bytes;
+    }
+
+    /// <summary>Refuses a text with half a surrogate pair. Protobuf would replace that, so different texts would become one.</summary>
+    public static void RequireWellFormed(string text, string what)
+    {
+        try
+        {
+            StrictUtf8.GetByteCount(text);
+        }
+        catch (EncoderFallbackException e)
+        {
+            throw new ArgumentException($"the {what} has half a surrogate pair at index {e.Index}; check where it was cut off");
+        }
     }
 
     /// <summary>The bytes with which every text starts that has this prefix.</summary>

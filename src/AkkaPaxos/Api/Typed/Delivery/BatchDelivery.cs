@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using Akka.Event;
+using AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Submits a batch of messages, and then their senders' onReply and onFailure commands. It is thread-safe.</summary>
+internal sealed class BatchDelivery(IOutboxHost host)
+{
+    /// <summary>Two such settlements fit into the smallest request that takes a message.</summary>
+    public const int MaxSettlementBytes = 24 << 10;
+
+    private readonly FailureLog _failures = new(host);
+    private readonly FailureLog _compensated = new(host);
+    private readonly ConcurrentDictionary<(string Receiver, string Name, int Version), MessageVersions> _versions = [];
+
+    /// <summary>The settlement of a batch that has made no progress.</summary>
+    public static Settlement Waiting(Batch batch, int depth) =>
+        new() { Through = new() { Channel = batch.Channel, Sequence = batch.State.Settled }, WaitDepth = depth };
+
+    /// <returns>What the sender should record, if anything, and why the channel should pause, if it should.</returns>
+    public async Task<(Settlement? Settlement, string? Problem)> DeliverAsync(Batch batch, int count)
+    {
+        // The session puts concurrent calls into one request, and usually into one slot. Those that overtake others are sent again.
+        var replies = await Task.WhenAll(batch.Messages.Take(count).Select((message, index) =>
+            host.ExecuteAsync("message", Address(message, batch, index), batch.Channel))).ConfigureAwait(false);
+        if (replies[0].Receipt == Receipt.NotTaken) return Wait(batch, replies[0]);
+        if (replies[0].FollowsGap)
+            host.Log.Error("group {0} and {1} were restored from different moments, so messages between them were lost or repeated; "
+                + "delivery continues, but reconcile their data", host.Group, Describe(batch.Channel));
+
+        var settlement = new Settlement();
+        List<Task<Reply>> conclusions = [];
+        foreach (var (reply, message) in replies.TakeWhile(reply => reply.Receipt != Receipt.NotTaken).Zip(batch.Messages))
+        {
+            settlement.Through = new() { Channel = batch.Channel, Sequence = message.Call.Envelope.Sequence };
+            if (Conclude(message, reply, settlement) is { } conclusion) conclusions.Add(conclusion);
+            if (settlement.Reasons.Count > 0 && settlement.CalculateSize() >= MaxSettlementBytes) break;
+        }
+        var outcomes = await Task.WhenAll(conclusions).ConfigureAwait(false);
+        if (outcomes is [{ IsDeferred: true } first, ..] && CommandFor(batch.Messages[0], replies[0]) is not null)
+            return Wait(batch, first);
+        return (settlement, !batch.State.IsBlocked ? null
+            : $"{batch.Messages[0].Call.Name} is paused, and no more of them can be parked; resume or discard them");
+    }
+
+    public static string WhyNotTaken(Reply reply, Batch batch) =>
+        reply.Groups > 0 ? $"its entities are spread over {reply.Groups} groups, and no longer over {batch.Route.Groups}; restore its data"
+        : reply is { OtherRelease: true, IsDeferred: false }
+        ? $"{batch.Messages[0].Call.Name} needs version {batch.Messages[0].Call.Envelope.Version} of {batch.Channel.Receiver} and this "
+            + "release of AkkaPaxos on all its nodes; finish the deployment"
+        : reply.Message;
+
+    public static string Describe(ChannelId channel) =>
+        channel.Group < 0 ? channel.Receiver : $"group {channel.Group + 1} of {channel.Receiver}";
+
+    // While the depth grows, a cycle may be about to show, so there is no pause.
+    private static (Settlement?, string?) Wait(Batch batch, Reply reply)
+    {
+        var depth = Math.Min(reply.WaitDepth, Admission.MaxWaitDepth);
+        return (depth == batch.State.WaitDepth ? null : Waiting(batch, depth),
+            depth > batch.State.WaitDepth ? null : WhyNotTaken(reply, batch));
+    }
+
+    private Call Address(StoredMessage message, Batch batch, int index)
+    {
+        var (call, receiver) = (message.Call, batch.Channel.Receiver);
+        var versions = _versions.GetOrAdd((receiver, call.Name, call.Version), static (key, state) =>
+            MessageVersions.Of(state.host.ContractOf(key.Receiver), key.Name, key.Version, key.Receiver == state.Sender),
+                (host, batch.Sender));
+        (call.Groups, call.Sender) = (batch.Route.Groups, new() { Type = batch.Sender, Entity = message.Sender });
+        call.Envelope = new()
+        {
+            Source = batch.Route.Source,
+            Epoch = message.Epoch,
+            Sequence = batch.State.Settled + index + 1,
+            Settled = batch.State.Settled,
+            Stamp = message.Stamp,
+            WantsResult = message.OnReply is not null,
+            Version = call.Version,
+            OldestVersion = versions.Oldest,
+            KnownVersion = versions.Known,
+            IsReadable = versions.IsReadable,
+        };
+        if (call.Envelope.WantsResult) call.Version = int.MaxValue; // a group of release 9942fe50 would not keep the result
+        return call;
+    }
+
+    private static Call? CommandFor(StoredMessage message, Reply reply) =>
+        reply.IsPaused ? null : reply.Receipt == Receipt.Done ? message.OnReply : message.OnFailure;
+
+    /// <summary>Adds a message's outcome to a settlement, and starts the sender's command for it, if there is one.</summary>
+    private Task<Reply>? Conclude(StoredMessage message, Reply reply, Settlement settlement)
+    {
+        var id = settlement.Through;
+        if (reply.Receipt == Receipt.Failed) settlement.Failed.Add(id.Sequence);
+        if (reply.IsPaused) settlement.Paused.Add(id.Sequence);
+        if (CommandFor(message, reply) is { } command) return RunCommandAsync(command, message, reply, id);
+        if (reply is not { Receipt: Receipt.Failed, IsPaused: false } || message.IsCompensated) return null;
+        settlement.Reasons.Add(id.Sequence, Replies.ReasonOf(reply));
+        _failures.Error(Describe(message, id.Channel), message.Sender, reply, isParked: message.Stamp > 0);
+        return null;
+    }
+
+    private async Task<Reply> RunCommandAsync(Call stored, StoredMessage message, Reply received, MessageId id)
+    {
+        var call = new Call(stored) { Hops = message.Call.Hops, TraceParent = message.Call.TraceParent };
+        call.Sender = new() { Type = id.Channel.Receiver, Entity = message.Call.Entity };
+        if (!message.Call.Lineage.IsEmpty) call.Lineage = Lineage.Derive(message.Call.Lineage.Span, "outcome");
+        if (received.Receipt == Receipt.Done) (call.ReplyTo, call.Outcome) = (id, Replies.OutcomeOf(received));
+        else (call.FailureOf, call.Outcome) = (id, new() { Failure = Replies.ReasonOf(received) });
+        var kind = call.ReplyTo is null ? "onFailure" : "onReply";
+        var reply = await host.ExecuteAsync(kind, call).ConfigureAwait(false);
+        if (call.FailureOf is not null && reply.Receipt != Receipt.NotTaken)
+            _compensated.Warning(Describe(message, id.Channel), message.Sender, received, $"its sender executes {call.Name}");
+        if (reply is { Receipt: Receipt.Failed, IsPaused: false })
+            _failures.Error($"{kind} command {call.Name} for {Describe(message, id.Channel)}", message.Sender, reply, reply.IsParked);
+        return reply;
+    }
+
+    private static string Describe(StoredMessage message, ChannelId channel) =>
+        $"message {message.Call.Name} (to {channel.Receiver}{(message.Call.Entity.Length > 0 ? $" \"{message.Call.Entity}\"" : "")})";
+}

@@ -1,0 +1,69 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed.Proto;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>What an operation in the log is.</summary>
+internal enum OperationCase
+{
+    /// <summary>A caller's command. Whatever cannot be parsed is one too, and is refused.</summary>
+    Command,
+    Timer,
+    Message,
+    OnFailure,
+    OnReply,
+    Answer,
+
+    /// <summary>A parked command of this group.</summary>
+    Retry,
+    OutboxChange,
+    Maintenance,
+}
+
+/// <summary>What a read is.</summary>
+internal enum ReadCase
+{
+    Query,
+
+    /// <summary>A query that runs only if its entity has changed.</summary>
+    WatchedQuery,
+    Scan,
+
+    /// <summary>A long poll for a change of one entity.</summary>
+    EntityChange,
+
+    /// <summary>Which entities have changed.</summary>
+    Changes,
+    Outbox,
+
+    /// <summary>A long poll for deleted rows.</summary>
+    Sweep,
+}
+
+/// <summary>Decodes the case of a <see cref="Call"/>, whose stored format expresses it only by the fields that are set.</summary>
+internal static class CallCases
+{
+    /// <remarks>An earlier revision does not know the later fields, so to it such a call is a command.</remarks>
+    public static OperationCase OfOperation(Call call, AppliedAt at) => call switch
+    {
+        { OutboxChange: not null } when at.IsRevised => OperationCase.OutboxChange,
+        { Envelope: not null } when at.IsRevised => OperationCase.Message,
+        { FailureOf: not null } when at.IsRevised => OperationCase.OnFailure,
+        { OriginCase: Call.OriginOneofCase.AnswerTo } when at.IsRevised => OperationCase.Answer,
+        { ReplyTo: not null } when at.KeepsWork => OperationCase.OnReply,
+        { RetryOf: not null } when at.KeepsWork => OperationCase.Retry,
+        { Maintenance: not Maintenance.None } when at.Revision >= GroupVersion.MaintenanceRevision => OperationCase.Maintenance,
+        { Timer.Length: > 0 } => OperationCase.Timer,
+        _ => OperationCase.Command,
+    };
+
+    public static ReadCase OfRead(Call call) => call switch
+    {
+        { Changes: not null } => ReadCase.Changes,
+        { OutboxQuery: not null } => ReadCase.Outbox,
+        { Scan: not null } => ReadCase.Scan,
+        { Watch: not null } => call.Name.Length == 0 ? ReadCase.EntityChange : ReadCase.WatchedQuery,
+        { Maintenance: Maintenance.Sweep } => ReadCase.Sweep,
+        _ => ReadCase.Query,
+    };
+}

@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Text;
+using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>Derives the ids of a command's messages, timers and effects from the command's own.</summary>
+/// <remarks>
+/// Invariant: work that runs again after a restore gives the same ids, although its slot and time differ. Items are numbered per kind and
+/// target, so that one that is now left out does not pass its id on to another.
+/// </remarks>
+/// <param name="own">The command's id.</param>
+/// <param name="runner">The class and entity that execute it.</param>
+internal sealed class Lineage(ByteString own, string runner)
+{
+    private const int Size = 16;
+
+    private readonly Dictionary<string, int> _counts = [];
+
+    /// <summary>The id of accepted work; null for a caller's command, and for an onFailure command from revision 1.</summary>
+    public static ByteString? Of(Call call, ReadOnlySpan<byte> operation) => call switch
+    {
+        { Lineage.IsEmpty: false } => call.Lineage,
+        { Envelope: { } envelope } => Derive([], FormattableString.Invariant($"{envelope.Source} {envelope.Epoch} {envelope.Sequence}")),
+        { Timer.Length: > 0 } => Derive(operation, ""),
+        _ => null,
+    };
+
+    /// <summary>At most the bytes that an id adds to a call. They do not count towards its limit, which revision 1 has set.</summary>
+    public static int StoredSize(Call call) => call.Lineage.IsEmpty ? 0 : Size + 4;
+
+    public static ByteString Derive(ReadOnlySpan<byte> parent, string label) =>
+        Bytes(XxHash128.HashToUInt128([.. parent, .. Encoding.UTF8.GetBytes(label)]));
+
+    public static ByteString Bytes(UInt128 id)
+    {
+        Span<byte> bytes = stackalloc byte[Size];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, id);
+        return ByteString.CopyFrom(bytes);
+    }
+
+    /// <summary>An id as a version 8 GUID.</summary>
+    public static Guid AsGuid(ByteString id)
+    {
+        var bytes = id.ToByteArray();
+        (bytes[6], bytes[8]) = ((byte)(bytes[6] & 0x0F | 0x80), (byte)(bytes[8] & 0x3F | 0x80));
+        return new Guid(bytes, bigEndian: true);
+    }
+
+    /// <summary>The id of the next item with a label.</summary>
+    public ByteString Next(string label)
+    {
+        var number = _counts[label] = _counts.GetValueOrDefault(label) + 1;
+        return Derive(own.Span, FormattableString.Invariant($"{number} {runner.Length} {runner} {label}"));
+    }
+}

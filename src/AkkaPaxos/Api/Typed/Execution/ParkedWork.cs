@@ -1,0 +1,134 @@
+using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
+
+namespace AkkaPaxos.Typed;
+
+/// <summary>The work that a group has set aside for an operator, because it has failed or its type is paused.</summary>
+/// <remarks>
+/// Invariant (X2): an item leaves only through an operator, or is counted as expired. Each type has one list of failed items, and one of
+/// paused items. Only a new failure of the same type makes an item expire, and paused ones never do.
+/// </remarks>
+internal sealed class ParkedWork(Contract contract, StateStore store, Transaction transaction)
+{
+    // More than one, so that old items expire faster than new ones arrive.
+    private const int ExpiriesPerItem = 4;
+    private const int ItemsPerPage = 256;
+    private const int MaxViewBytes = 1 << 20;
+
+    private int _expired;
+
+    public ParkedTotals Totals
+    {
+        get => ParkedTotals.Parser.ParseFrom(store.Find(Keys.ParkedTotals).Span);
+        private set => transaction.Replace(Keys.ParkedTotals.ToArray(), value.ToByteArray());
+    }
+
+    /// <summary>The types that are paused or have items.</summary>
+    public IEnumerable<ParkedType> Types =>
+        store.Below(Keys.ParkedTypes.ToArray()).Select(row => ParkedType.Parser.ParseFrom(row.Value.Span));
+
+    public IEnumerable<ParkedEntry> Items => store.Below(Keys.Parked.ToArray()).Select(row => ParkedEntry.Parser.ParseFrom(row.Value.Span));
+
+    public bool IsPaused(string name) => TypeOf(name).IsPaused;
+
+    public bool HasRoomForPaused(string name) => TypeOf(name).HeldBytes < contract.Limits.ParkedBytes;
+
+    public bool SetPaused(string name, bool isPaused)
+    {
+        Save(new(TypeOf(name)) { IsPaused = isPaused });
+        return true;
+    }
+
+    /// <summary>The number of items that have expired since the last call.</summary>
+    public int TakeExpired()
+    {
+        (var expired, _expired) = (_expired, 0);
+        return expired;
+    }
+
+    /// <param name="item">The work and its kind.</param>
+    /// <param name="name">Its type.</param>
+    /// <param name="reason">Why it has failed; null if it is paused.</param>
+    public void Add(ParkedEntry item, string name, Failure? reason)
+    {
+        var totals = Totals;
+        item.Id = new() { Name = name, IsPaused = reason is null, Sequence = ++totals.Sequence };
+        item.ParkedMs = transaction.At.Time.ToUnixTimeMilliseconds();
+        Write(item.Id, item);
+        if (reason is not null)
+        {
+            transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
+            totals.Expired += Expire(item);
+        }
+        Totals = totals;
+    }
+
+    /// <summary>Null if the item is no longer parked.</summary>
+    public ParkedEntry? Find(ParkedId id) =>
+        store.Find(KeyOf(id)) is { IsEmpty: false } row ? ParkedEntry.Parser.ParseFrom(row.Span) : null;
+
+    /// <returns>The item; null if it is no longer parked.</returns>
+    public ParkedEntry? Remove(ParkedId id)
+    {
+        if (Find(id) is not { } item) return null;
+        Write(id, null);
+        transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(id)), default);
+        return item;
+    }
+
+    /// <summary>Replaces an item's content, in an upgrade.</summary>
+    public void Rewrite(ParkedEntry item) => Write(item.Id, item);
+
+    /// <summary>A page of the items with their reasons, by type and then by age.</summary>
+    public OutboxView Page(OutboxQuery query)
+    {
+        if (query.Item is { } id) return Find(id) is { } wanted ? new() { Parked = { wanted } } : new();
+        var prefix = Keys.Join(Keys.Parked, query.Name.Length > 0 ? Keys.Text(query.Name) : []);
+        var (page, bytes, bound) = (new OutboxView { ParkedTotals = Totals }, 0, query.Cursor.IsEmpty ? prefix : query.Cursor.Memory);
+        while (page.Parked.Count < ItemsPerPage && bytes < MaxViewBytes)
+        {
+            if (store.After(bound.Span, prefix) is not { } row) return page;
+            var item = ParkedEntry.Parser.ParseFrom(row.Value.Span);
+            item.Reason = Failure.Parser.ParseFrom(store.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span);
+            page.Parked.Add(item);
+            (bound, bytes) = (row.Key, bytes + item.CalculateSize());
+        }
+        page.Cursor = ByteString.CopyFrom(bound.Span);
+        return page;
+    }
+
+    private int Expire(ParkedEntry latest)
+    {
+        var count = 0;
+        foreach (var row in store.Below(ListOf(latest.Id)))
+        {
+            var oldest = ParkedEntry.Parser.ParseFrom(row.Value.Span);
+            var isOld = count < ExpiriesPerItem && latest.ParkedMs - oldest.ParkedMs > OutboxLimits.Retention.TotalMilliseconds;
+            if (oldest.Id.Equals(latest.Id) || !(isOld || TypeOf(latest.Id.Name).FailedBytes > contract.Limits.ParkedBytes)) break;
+            Remove(oldest.Id);
+            count++;
+        }
+        _expired += count;
+        return count;
+    }
+
+    private void Write(ParkedId id, ParkedEntry? item)
+    {
+        var bytes = item?.ToByteArray() ?? [];
+        var previous = transaction.Replace(KeyOf(id), bytes).Length;
+        var (type, count, size) = (TypeOf(id.Name), Math.Sign(bytes.Length) - Math.Sign(previous), bytes.Length - previous);
+        if (id.IsPaused) (type.Held, type.HeldBytes) = (type.Held + count, type.HeldBytes + size);
+        else (type.Failed, type.FailedBytes) = (type.Failed + count, type.FailedBytes + size);
+        Save(type);
+    }
+
+    private ParkedType TypeOf(string name) => store.Find(Keys.Join(Keys.ParkedTypes, Keys.Text(name))) is { IsEmpty: false } row
+        ? ParkedType.Parser.ParseFrom(row.Span) : new() { Name = name };
+
+    private void Save(ParkedType type) => transaction.Replace(Keys.Join(Keys.ParkedTypes, Keys.Text(type.Name)),
+        type is { IsPaused: false, Failed: 0, Held: 0 } ? default : type.ToByteArray());
+
+    private static byte[] ListOf(ParkedId id) => Keys.Join(Keys.Parked, Keys.Text(id.Name), Keys.Number(id.IsPaused ? 1 : 0));
+
+    private static byte[] KeyOf(ParkedId id) => Keys.Join(ListOf(id), Keys.Number(id.Sequence));
+}

@@ -1,0 +1,155 @@
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Typed;
+using static AkkaPaxos.Tests.Typed.Shop;
+using Kind = AkkaPaxos.Typed.Proto.ParkedEntry.Types.Kind;
+
+namespace AkkaPaxos.Tests.Typed;
+
+public sealed class ParkedWorkTests
+{
+    private Shop _shop = new();
+
+    [Theory]
+    [InlineData("Message")]
+    [InlineData("Timer")]
+    [InlineData("OnFailure")]
+    [InlineData("OnReply")]
+    [InlineData("Answer")]
+    public async Task Work_that_throws_is_parked_and_runs_once_after_the_fix(string kind)
+    {
+        await CauseAsync(Enum.Parse<Kind>(kind));
+        await _shop.A.RetryParkedAsync();
+        await _shop.DeliverAsync();
+        var item = Assert.Single(_shop.A.Parked);
+        Assert.Equal((kind, "System.FormatException: a bug", 0), ($"{item.Kind}", Replies.Describe(item.Reason), _shop.A.Backlog));
+
+        _shop.On.Remove("bug");
+        _shop.A.Driver = _shop.A.Driver.RestoredInto<ReplicatedStateMachine>(new Left(_shop));
+        await _shop.A.RetryParkedAsync();
+        Assert.False(await _shop.A.RetryAsync(item.Id, item.Command is not null));
+        await _shop.DeliverAsync();
+        Assert.Equal(1, _shop.Count("bug"));
+        Assert.Empty(_shop.A.Status.ParkedTypes);
+    }
+
+    [Theory]
+    [InlineData("Message")]
+    [InlineData("Timer")]
+    [InlineData("OnFailure")]
+    [InlineData("Answer")]
+    public async Task Revision_1_parks_nothing(string kind)
+    {
+        foreach (var group in new[] { _shop.A, _shop.B }) group.Driver.At = group.Driver.At with { Revision = 1 };
+        await CauseAsync(Enum.Parse<Kind>(kind));
+        Assert.Equal((0, 0), (_shop.A.Status.ParkedTotals.Sequence, _shop.A.Backlog));
+        await Assert.ThrowsAsync<CommandRefusedException>(() => _shop.A.ChangeAsync(new() { Pause = "Step" }));
+    }
+
+    [Theory]
+    [InlineData("Message")]
+    [InlineData("Timer")]
+    [InlineData("Answer")]
+    public async Task A_release_that_lacks_parked_work_is_refused_until_that_is_discarded(string kind)
+    {
+        await CauseAsync(Enum.Parse<Kind>(kind));
+        var release = Assert.Throws<UnsupportedVersionException>(() => _shop.A.Driver.RestoredInto(WithoutCommands()));
+        Assert.StartsWith("the state has a parked ", release.Message);
+        Assert.True(await _shop.A.ChangeAsync(new() { Discard = _shop.A.Parked[0].Id }));
+        _shop.A.Driver.RestoredInto(WithoutCommands());
+
+        static Open WithoutCommands()
+        {
+            var machine = new Open();
+            machine.Queue<string>("done");
+            return machine;
+        }
+    }
+
+    [Fact]
+    public void A_skipped_timer_is_parked_and_does_not_fire_again()
+    {
+        _shop.Call(context => context.Schedule("t", TimeSpan.Zero, new Then("endless")));
+        ((IHasContract)_shop.A.Driver.Machine).OnSkipped(_shop.A.Driver.TimersDueIn(TimeSpan.Zero)[0], _shop.A.Driver.At);
+        Assert.Empty(_shop.A.Driver.TimersDueIn(TimeSpan.FromDays(1)));
+        Assert.Equal("an operator has skipped it", Assert.Single(_shop.A.Parked).Reason.Message);
+    }
+
+    [Fact]
+    public async Task A_paused_type_is_parked_without_its_onFailure_and_keeps_its_onReply()
+    {
+        await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
+        _shop.Call(context => context.Send<Right>(new Step("work"), new Then("replied"), new Then("failed")));
+        _shop.B.Driver.Submit(new Step("caller"));
+        await _shop.DeliverAsync();
+        Assert.True(Assert.Single(_shop.A.Parked).Id.IsPaused);
+
+        await _shop.B.ChangeAsync(new() { Resume = nameof(Step) });
+        await _shop.A.RetryParkedAsync();
+        await _shop.DeliverAsync();
+        Assert.Equal([1, 1, 1, 0], new[] { "caller", "work", "replied", "failed" }.Select(_shop.Count));
+    }
+
+    [Fact]
+    public async Task A_paused_message_waits_if_its_sender_cannot_park_it()
+    {
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = 1 };
+        await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
+        _shop.Call(context => context.Send<Right>(new Step("work")));
+        await _shop.DeliverAsync();
+        Assert.Equal(1, _shop.A.Backlog);
+    }
+
+    [Fact]
+    public async Task Paused_work_that_finds_no_room_waits_and_never_expires()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 300 });
+        await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
+        for (var i = 0; i < 10; i++) _shop.Call(context => context.Send<Right>(new Step("work")));
+        await _shop.DeliverAsync();
+        Assert.InRange(_shop.A.Parked.Count, 1, 5);
+        Assert.Equal(10, _shop.A.Parked.Count + _shop.A.Backlog);
+
+        await _shop.B.ChangeAsync(new() { Resume = nameof(Step) });
+        for (var i = 0; i < 10; i++)
+        {
+            await _shop.A.RetryParkedAsync();
+            await _shop.DeliverAsync();
+        }
+        Assert.Equal((10, 0), (_shop.Count("work"), _shop.A.Status.ParkedTotals.Expired));
+    }
+
+    [Fact]
+    public async Task Only_failures_of_the_same_type_make_old_or_surplus_work_expire()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1000 });
+        await CauseAsync(Kind.Timer);
+        await CauseAsync(Kind.Message);
+        _shop.A.Driver.Wait(TimeSpan.FromDays(30));
+        await CauseAsync(Kind.Message);
+        Assert.Equal((3, 0), (_shop.A.Parked.Count, _shop.A.Status.ParkedTotals.Expired));
+        _shop.A.Driver.Wait(TimeSpan.FromSeconds(1));
+        await CauseAsync(Kind.Message);
+        Assert.Equal((3, 1), (_shop.A.Parked.Count, _shop.A.Status.ParkedTotals.Expired));
+
+        for (var i = 0; i < 20; i++) await CauseAsync(Kind.Message);
+        Assert.InRange(_shop.A.Status.ParkedTypes[0].FailedBytes, 800, 1000);
+        Assert.Equal(24, _shop.A.Parked.Count + _shop.A.Status.ParkedTotals.Expired);
+        Assert.Contains(_shop.A.Parked, item => item.Kind == Kind.Timer);
+    }
+
+    private async Task CauseAsync(Kind kind)
+    {
+        _shop.On["refuse"] = (_, _) => throw new InvalidOperationException();
+        _shop.Call(context =>
+        {
+            if (kind == Kind.Message) context.Send<Right>(new Step("bug"));
+            else if (kind == Kind.Timer) context.Schedule("t", TimeSpan.Zero, new Then("bug"));
+            else if (kind == Kind.OnFailure) context.Send<Right>(new Step("refuse"), onFailure: new Then("bug"));
+            else if (kind == Kind.OnReply) context.Send<Right>(new Step("work"), onReply: new Then("bug"));
+            else context.Emit(new Mail(1));
+        });
+        _shop.FireTimers();
+        await _shop.DeliverAsync();
+        await _shop.RunEffectsAsync((_, _) => Task.FromResult<ICommand?>(new Then("bug")));
+    }
+}
