@@ -3,10 +3,10 @@ using AkkaPaxos;
 public enum Stage { New, Placed, Reserved, Paying, Paid, SoldOut, Expired, Declined }
 public sealed record Status(Stage Stage, int Price, Guid? Receipt);
 public sealed record Place(string Customer, string Product, TimeSpan Hold) : ICommand<bool>;
-public sealed record Reserved(int Price) : ICommand;
+public sealed record Reserved : ICommand;
 public sealed record Pay : ICommand<bool>;
 public sealed record Charged : ICommand;
-public sealed record Cancel(Stage Reason) : ICommand;
+public sealed record Expire : ICommand;
 public sealed record SendReceipt(string Customer);
 public sealed record ReceiptSent(Guid Id) : ICommand;
 public sealed record GetStatus : IQuery<Status>;
@@ -21,37 +21,38 @@ public sealed class Order : ReplicatedEntity
         var receipt = Value<Guid>("receipt");
         Sends<Product, Reserve>();
         Sends<Product, Release>();
-        Sends<Wallet, Charge>();
+        Sends<Wallet, Transfer>();
         Emits<SendReceipt>();
 
         Command<Place, bool>((c, context) =>
         {
             if (stage.Value != Stage.New) return false;
             (stage.Value, placed.Value) = (Stage.Placed, c);
-            context.Send<Product>(c.Product, new Reserve(context.EntityId), onFailure: new Cancel(Stage.SoldOut));
+            context.Send<Product>(c.Product, new Reserve(), onReply: new Reserved());
             return true;
         });
-        Command<Reserved>((c, context) =>
+        Command<Reserved>((_, context) =>
         {
-            (stage.Value, price.Value) = (Stage.Reserved, c.Price);
-            context.Schedule("hold", placed.Value!.Hold, new Cancel(Stage.Expired));
+            (stage.Value, price.Value) = context.GetReply<int?>() is { } offered ? (Stage.Reserved, offered) : (Stage.SoldOut, 0);
+            if (stage.Value == Stage.Reserved) context.Schedule("hold", placed.Value!.Hold, new Expire());
         });
         Command<Pay, bool>((_, context) =>
         {
             if (!context.CancelTimer("hold")) return false;
             stage.Value = Stage.Paying;
-            context.Send<Wallet>(placed.Value!.Customer, new Charge(context.EntityId, price.Value), onFailure: new Cancel(Stage.Declined));
+            context.Send<Wallet>(placed.Value!.Customer, new Transfer("shop", price.Value), onReply: new Charged());
             return true;
         });
         Command<Charged>((_, context) =>
         {
-            stage.Value = Stage.Paid;
-            context.Emit(new SendReceipt(placed.Value!.Customer));
+            stage.Value = context.GetReply<bool>() ? Stage.Paid : Stage.Declined;
+            if (stage.Value == Stage.Paid) context.Emit(new SendReceipt(placed.Value!.Customer));
+            else context.Send<Product>(placed.Value!.Product, new Release());
         });
-        Command<Cancel>((c, context) =>
+        Command<Expire>((_, context) =>
         {
-            stage.Value = c.Reason;
-            if (c.Reason != Stage.SoldOut) context.Send<Product>(placed.Value!.Product, new Release());
+            stage.Value = Stage.Expired;
+            context.Send<Product>(placed.Value!.Product, new Release());
         });
         Command<ReceiptSent>((c, _) => receipt.Value = c.Id);
         Query<GetStatus, Status>(_ => new Status(stage.Value, price.Value, receipt.HasValue ? receipt.Value : null));
