@@ -73,19 +73,23 @@ public sealed class OutboxCommandTests
         Assert.Contains("2 parked", (await Cli("outbox status")).Output);
         Assert.Matches("message Decline of entity .ann. in .* to Guest .eve., .*: System.InvalidOperationException: busy",
             (await Cli("outbox parked --type Decline")).Output);
-        Assert.StartsWith("nothing is parked", (await Cli("outbox parked --type Other")).Output);
+        Assert.StartsWith("nothing is parked", (await Cli("outbox parked --type Letter")).Output);
+        Assert.Contains("no class has", (await Cli("outbox retry --type decline")).Error);
         Assert.Equal(0, (await Cli("outbox running")).Code);
         Assert.Contains("no class has", (await Cli("outbox pause Typo")).Error);
-        Assert.StartsWith("Decline is paused", (await Cli("outbox pause Decline")).Output);
         Assert.StartsWith("2 parked items are retried", (await Cli("outbox retry --type Decline")).Output);
-        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("2 parked; paused: Decline"));
-        Assert.StartsWith("Decline is resumed, and 2 parked items are retried", (await Cli("outbox resume Decline")).Output);
         await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("0 pending, 4 failed"));
+        Assert.StartsWith("Decline is paused", (await Cli("outbox pause Decline")).Output);
+        Assert.Contains("Decline is paused; first run", (await Cli("outbox retry --type Decline")).Error);
+        await guests["cid"].SubmitAsync(new Invite("eve"));
+        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("3 parked; paused: Decline"));
+        Assert.StartsWith("Decline is resumed, and 1 parked item is retried", (await Cli("outbox resume Decline")).Output);
+        await Eventually.Holds(async () => (await Cli("outbox status")).Output.Contains("0 pending, 5 failed"));
         var parked = JsonNode.Parse((await Cli("outbox parked --json")).Output)!["items"]![0]!;
         Assert.Equal(("Message", "{}"), ((string?)parked["kind"], (string?)parked["content"]));
         Assert.StartsWith("1 parked item is discarded", (await Cli($"outbox discard {parked["id"]}")).Output);
         Assert.Equal(2, (await Cli("outbox discard")).Code);
-        Assert.StartsWith("1 parked item is discarded", (await Cli("outbox discard --type Decline")).Output);
+        Assert.StartsWith("2 parked items are discarded", (await Cli("outbox discard --type Decline")).Output);
 
         await Assert.ThrowsAsync<ArgumentException>(() => guests["a\ud83d"].SubmitAsync(new Invite("eve")));
         await Assert.ThrowsAsync<ArgumentException>(() => guests["a"].SubmitAsync(new Invite("eve"), new() { IdempotencyKey = "\ude00" }));

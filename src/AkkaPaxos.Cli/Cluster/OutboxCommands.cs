@@ -27,7 +27,7 @@ internal static class OutboxCommands
             """)),
         SetPaused(terminal, (type, _) => $"{type} is paused", new("pause", """
             Pauses a type of command or effect in all groups.
-            Its effects stay pending, and its messages and timers are parked when they are due.
+            Its effects and timers stay pending, and its messages are parked.
             Callers' commands still run.
             """)),
         SetPaused(terminal, (type, count) => $"{type} is resumed, and {Count(count, "parked item")} retried",
@@ -43,6 +43,7 @@ internal static class OutboxCommands
             + $", {groups.Sum(group => group.FailedMessages)} failed; effects: {groups.Sum(group => group.PendingEffects)} pending, "
             + $"{groups.Sum(group => group.FailingEffects)} failing, {groups.Sum(group => group.FailedAnswers)} with a failed answer"
             + (groups.Sum(group => group.Parked.Sum(type => type.Count)) is > 0 and var parked ? $"; {parked} parked" : "")
+            + (groups.Sum(group => group.Expired) is > 0 and var expired ? $"; {expired} parked items were deleted at a limit" : "")
             + (groups.SelectMany(group => group.Parked).Where(type => type.IsPaused).Select(type => type.Name).Distinct().ToList()
                 is [_, ..] paused ? $"; paused: {string.Join(", ", paused)}" : "");
     }

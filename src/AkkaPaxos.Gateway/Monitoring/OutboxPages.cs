@@ -45,7 +45,10 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     public async Task Retry(HttpContext context)
     {
         var (outbox, cancel) = (await Open(context), context.RequestAborted);
-        var changed = TypeIn(context) is { } type ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.RetryAsync, cancel)
+        var type = TypeIn(context);
+        if (type is not null && (await outbox.GetStatusAsync(cancel)).Any(group => group.Parked.Any(p => p.Name == type && p.IsPaused)))
+            throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {type} is paused; first run `akkapaxos outbox resume {type}`");
+        var changed = type is not null ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.RetryAsync, cancel)
             : context.Request.Query["id"] == "all"
                 ? await ChangeAll(outbox.ListFailingEffectsAsync(cancel), outbox.RetryEffectAsync, cancel)
             : await ChangeOne(context, outbox, outbox.RetryEffectAsync, outbox.RetryAsync);
@@ -96,18 +99,8 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     private static async Task SetPaused(HttpContext context, Func<string, CancellationToken, Task> set)
     {
         var type = TypeIn(context) ?? throw Refusal.Invalid("akkapaxos: give the type: the wire name of a command or effect");
-        try
-        {
-            await set(type, context.RequestAborted);
-        }
-        catch (ArgumentException e)
-        {
-            throw Refusal.Invalid($"akkapaxos: {e.Message}");
-        }
-        catch (PaxosException e)
-        {
-            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: not all groups were changed, so repeat the command: {e.Message}");
-        }
+        if (await ProblemOf(() => set(type, context.RequestAborted)) is { } problem)
+            throw Refusal.Of(StatusCode.Unavailable, $"akkapaxos: not all groups were changed, so repeat the command: {problem}");
     }
 
     private static async Task<(List<T> Items, bool HasMore, string? Problem)> List<T>(
@@ -132,7 +125,7 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
         Func<FailingEffect, CancellationToken, Task<bool>> changeEffect, Func<ParkedItem, CancellationToken, Task<bool>> changeParked)
     {
         if (!Guid.TryParse((string?)context.Request.Query["id"], out var id))
-            throw Refusal.Invalid("akkapaxos: give the id of one effect or parked item, from `akkapaxos outbox effects` or `parked`");
+            throw Refusal.Invalid("akkapaxos: give the id of one effect or parked item, or select parked work with --type");
         var cancel = context.RequestAborted;
         var effects = await ChangeAll(outbox.ListFailingEffectsAsync(cancel).Where(effect => effect.Id == id).Take(1),
             changeEffect, cancel);
@@ -183,6 +176,10 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
         catch (PaxosException e)
         {
             return e.Message;
+        }
+        catch (ArgumentException e)
+        {
+            throw Refusal.Invalid($"akkapaxos: {e.Message}");
         }
     }
 }

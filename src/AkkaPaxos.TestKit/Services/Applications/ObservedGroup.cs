@@ -106,7 +106,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
         if (hasFailed && entry.At.KeepsWork && !added.Exists(item => item.Command?.Content == entry.Call!.Content))
             ledger.OnDropped(Name, $"{entry.Subject} has failed, but is not parked");
         var taken = entry.Call?.RetryOf ?? entry.Call?.OutboxChange?.Requeue;
-        if (_parked.Except(items.Select(item => item.Id)).Count(id => !id.Equals(taken)) > entry.Reply.Expired)
+        if (_parked.Except(items.Select(item => item.Id)).Count(id => !id.Equals(taken)) > entry.Reply.Expired.Count)
             ledger.OnDropped(Name, $"parked work has disappeared with {entry.Subject}");
         _parked = [.. items.Select(item => item.Id)];
         return added;

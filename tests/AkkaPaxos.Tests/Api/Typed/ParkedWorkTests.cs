@@ -104,18 +104,47 @@ public sealed class ParkedWorkTests
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 300 });
         await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
-        for (var i = 0; i < 10; i++) _shop.Call(context => context.Send<Right>(new Step("work")));
-        await _shop.DeliverAsync();
+        for (var i = 0; i < 10; i++)
+        {
+            _shop.Call(context => context.Send<Right>(new Step("work")));
+            await _shop.DeliverAsync();
+        }
         Assert.InRange(_shop.A.Parked.Count, 1, 5);
         Assert.Equal(10, _shop.A.Parked.Count + _shop.A.Backlog);
 
         await _shop.B.ChangeAsync(new() { Resume = nameof(Step) });
-        for (var i = 0; i < 10; i++)
-        {
-            await _shop.A.RetryParkedAsync();
-            await _shop.DeliverAsync();
-        }
+        await _shop.A.RetryParkedAsync();
+        await _shop.DeliverAsync();
         Assert.Equal((10, 0), (_shop.Count("work"), _shop.A.Status.ParkedTotals.Expired));
+    }
+
+    [Fact]
+    public async Task A_retry_that_fails_again_makes_nothing_expire()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1000 });
+        for (var i = 0; i < 8; i++) await CauseAsync(Kind.Message);
+        await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
+        for (var i = 0; i < 8; i++) await CauseAsync(Kind.Message);
+        await _shop.B.ChangeAsync(new() { Resume = nameof(Step) });
+        await _shop.A.RetryParkedAsync();
+        await _shop.DeliverAsync();
+        Assert.InRange(_shop.A.Status.ParkedTypes[0].FailedBytes, 1200, 2000);
+        Assert.Equal(16, _shop.A.Parked.Count);
+        await CauseAsync(Kind.Message);
+        Assert.Equal(1, _shop.A.Status.ParkedTotals.Expired);
+    }
+
+    [Fact]
+    public async Task A_paused_timer_stays_pending_and_can_be_canceled()
+    {
+        await _shop.A.ChangeAsync(new() { Pause = nameof(Then) });
+        foreach (var name in (string[])["kept", "canceled"]) _shop.Call(context => context.Schedule(name, TimeSpan.Zero, new Then(name)));
+        _shop.FireTimers();
+        _shop.Call(context => Assert.True(context.CancelTimer("canceled")));
+        await _shop.A.ChangeAsync(new() { Resume = nameof(Then) });
+        _shop.A.Driver.Wait(TimeSpan.FromSeconds(30));
+        _shop.FireTimers();
+        Assert.Equal((1, 0, 0), (_shop.Count("kept"), _shop.Count("canceled"), _shop.A.Parked.Count));
     }
 
     [Fact]

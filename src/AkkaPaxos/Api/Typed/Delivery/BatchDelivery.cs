@@ -40,8 +40,7 @@ internal sealed class BatchDelivery(IOutboxHost host)
         var outcomes = await Task.WhenAll(conclusions).ConfigureAwait(false);
         if (outcomes is [{ IsDeferred: true } first, ..] && CommandFor(batch.Messages[0], replies[0]) is not null)
             return Wait(batch, first);
-        return (settlement, !batch.State.IsBlocked ? null
-            : $"{batch.Messages[0].Call.Name} is paused, and no more of them can be parked; resume or discard them");
+        return (settlement, null);
     }
 
     public static string WhyNotTaken(Reply reply, Batch batch) =>
@@ -49,6 +48,7 @@ internal sealed class BatchDelivery(IOutboxHost host)
         : reply is { OtherRelease: true, IsDeferred: false }
         ? $"{batch.Messages[0].Call.Name} needs version {batch.Messages[0].Call.Envelope.Version} of {batch.Channel.Receiver} and this "
             + "release of AkkaPaxos on all its nodes; finish the deployment"
+        : reply.IsPaused ? $"{reply.Message}, and no more of them can be parked; resume or discard them"
         : reply.Message;
 
     public static string Describe(ChannelId channel) =>
@@ -76,6 +76,7 @@ internal sealed class BatchDelivery(IOutboxHost host)
             Sequence = batch.State.Settled + index + 1,
             Settled = batch.State.Settled,
             Stamp = message.Stamp,
+            CanPark = message.Stamp > 0 && !batch.FullTypes.Contains(call.Name),
             WantsResult = message.OnReply is not null,
             Version = call.Version,
             OldestVersion = versions.Oldest,

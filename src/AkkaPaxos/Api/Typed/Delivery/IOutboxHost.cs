@@ -55,9 +55,9 @@ internal static class OutboxHosts
     public static async Task<Reply> SubmitAndReportAsync(this IOutboxHost host, Call call, ChannelId? to = null)
     {
         var reply = await host.SubmitAsync(call, to).ConfigureAwait(false);
-        if (reply.Expired > 0)
-            host.Log.Error("in group {0}, {1} parked items were deleted, because they were older than {2} days or their type has too "
-                + "many; retry or discard the others with `akkapaxos outbox`", host.Group, reply.Expired, OutboxLimits.Retention.Days);
+        foreach (var (name, count) in reply.Expired.CountBy(name => name))
+            host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size; retry or discard the others, or "
+                + "stop further failures with `akkapaxos outbox pause {2}`", host.Group, count, name);
         if (reply.IsRunaway)
             host.Log.Error("{0} has paused {1}, whose handlers keep adding to a full backlog in a loop, and parks them; fix the loop, and "
                 + "run `akkapaxos outbox resume {1}`", to is null ? $"group {host.Group}" : BatchDelivery.Describe(to), call.Name);
@@ -75,7 +75,7 @@ internal static class OutboxHosts
     }
 
     /// <inheritdoc cref="PaxosOutbox.RetryAsync"/>
-    public static async Task<bool> RetryAsync(this IOutboxHost host, ParkedId id, bool isCommand)
+    public static async Task<bool> RetryAsync(this IOutboxHost host, ParkedId id, bool isCommand, FailureLog? failures = null)
     {
         if (!isCommand) return await host.ChangeAsync(new() { Requeue = id }).ConfigureAwait(false);
         var view = await host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Item = id }, isLocal: false).ConfigureAwait(false);
@@ -83,6 +83,8 @@ internal static class OutboxHosts
         call.RetryOf = id;
         var reply = await host.ExecuteAsync("retry", call).ConfigureAwait(false);
         if (reply.IsDeferred) throw new CommandRefusedException($"{host.Describe(call.Name, call.Entity)} stays parked: {reply.Message}");
+        if (reply is { Receipt: Receipt.Failed, IsPaused: false })
+            failures?.Error($"the retry of {call.Name}", call.Entity, reply, isParked: true);
         return reply.Receipt != Receipt.NotTaken;
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Unicode;
 using Akka.Actor;
@@ -14,6 +15,7 @@ public sealed class PaxosOutbox
 {
     private readonly NodeOutboxes _outboxes;
     private readonly PaxosNode _node;
+    private readonly ConcurrentDictionary<IOutboxHost, FailureLog> _logs = [];
 
     private PaxosOutbox(NodeExtension node) =>
         (_outboxes, _node) = (node.Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], node.Entities), node.Node);
@@ -71,7 +73,8 @@ public sealed class PaxosOutbox
     /// <summary>Lists the parked work by group, type and age, page by page. It omits what a group parks while it is listed.</summary>
     /// <param name="name">The wire name of a command or effect; null for all types.</param>
     /// <param name="cancellationToken">Ends the listing.</param>
-    /// <inheritdoc cref="ListFailingEffectsAsync" path="/exception"/>
+    /// <exception cref="ArgumentException">No class has such a command or effect.</exception>
+    /// <exception cref="DeadlineExceededException">A group is unavailable. The items of the available ones are listed first.</exception>
     public IAsyncEnumerable<ParkedItem> ListParkedAsync(string? name = null, CancellationToken cancellationToken = default) =>
         ListAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Name = name ?? "" },
             group => group.Parked.Any(type => type.Count > 0 && type.Name == (name ?? type.Name)),
@@ -90,7 +93,8 @@ public sealed class PaxosOutbox
     {
         ArgumentNullException.ThrowIfNull(item);
         cancellationToken.ThrowIfCancellationRequested();
-        return await HostOf(item.Group).RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect))
+        var host = HostOf(item.Group);
+        return await host.RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect), LogOf(host))
             .WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -103,13 +107,13 @@ public sealed class PaxosOutbox
         cancellationToken.ThrowIfCancellationRequested();
         var host = HostOf(item.Group);
         var isDone = await host.ChangeAsync(new() { Discard = item.Key }).WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (isDone) host.Log.Warning("{0} was discarded by an operator", host.Describe($"the parked {item.Name} {item.Id}", item.EntityId));
+        if (isDone) LogOf(host).Discarded($"the parked {item.Name} {item.Id}", item.EntityId);
         return isDone;
     }
 
     /// <summary>
-    /// Pauses a type in all groups. Its effects stay pending. Its messages, timers and other commands without a caller are parked when they
-    /// are due, so later work overtakes them.
+    /// Pauses a type in all groups. Its effects and timers stay pending. Its messages and other commands without a caller are parked, so
+    /// later work overtakes them.
     /// </summary>
     /// <param name="name">The wire name of a command or effect.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
@@ -127,11 +131,7 @@ public sealed class PaxosOutbox
     private async Task SetPausedAsync(string name, bool isPaused, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        // A pause may outlive its type.
-        var groups = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
-        var hosts = groups.Where(group => _outboxes.Knows(group.Group, name) || group.Parked.Any(type => type.Name == name))
-            .Select(group => HostOf(group.Group)).ToList();
-        if (hosts.Count == 0) throw new ArgumentException($"no class has a command or effect with the wire name \"{name}\"");
+        var hosts = GroupsWith(name, await ReadAllAsync(cancellationToken).ConfigureAwait(false)).ConvertAll(group => HostOf(group.Group));
         await Task.WhenAll(hosts.Select(async host =>
         {
             // Release 9942fe50 would take the change for an empty settlement.
@@ -140,6 +140,11 @@ public sealed class PaxosOutbox
         })).WaitAsync(cancellationToken).ConfigureAwait(false);
         hosts[0].Log.Warning("{0} was {1} by an operator", name, isPaused ? "paused" : "resumed");
     }
+
+    // A pause may outlive its type.
+    private List<OutboxStatus> GroupsWith(string name, OutboxStatus[] groups) =>
+        groups.Where(group => _outboxes.Knows(group.Group, name) || group.Parked.Any(type => type.Name == name)).ToList() is [_, ..] found
+            ? found : throw new ArgumentException($"no class has a command or effect with the wire name \"{name}\"");
 
     private Task<OutboxStatus[]> ReadAllAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(_outboxes.Hosts.Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken);
@@ -152,6 +157,7 @@ public sealed class PaxosOutbox
         Func<IOutboxHost, OutboxView, OutboxView, IEnumerable<T>> itemsOf, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var groups = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
+        if (query.Name.Length > 0) groups = [.. GroupsWith(query.Name, groups)];
         foreach (var host in groups.Where(hasAny).Select(group => HostOf(group.Group)))
         {
             var next = new OutboxQuery(query);
@@ -193,6 +199,8 @@ public sealed class PaxosOutbox
             host.Log.Warning("{0} was discarded by an operator", host.Describe($"effect {effect.Name} {effect.Id}", effect.EntityId));
         return isDone;
     }
+
+    private FailureLog LogOf(IOutboxHost host) => _logs.GetOrAdd(host, _ => new(host));
 
     private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms);
 

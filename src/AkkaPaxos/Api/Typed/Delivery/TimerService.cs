@@ -60,6 +60,6 @@ internal sealed class TimerService(IOutboxHost host, BackgroundLoops loops)
         var reply = await host.SubmitAndReportAsync(timer).ConfigureAwait(false);
         if (reply.Status == Proto.Status.Threw)
             _failures.Error($"command {timer.Name} of timer \"{timer.Timer}\"", timer.Entity, reply, reply.IsParked);
-        return reply is { Status: not Proto.Status.Refused, Groups: 0 } or { IsParked: true };
+        return reply is { Status: not Proto.Status.Refused, Groups: 0 } or { IsPaused: true };
     }
 }

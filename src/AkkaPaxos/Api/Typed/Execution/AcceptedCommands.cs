@@ -9,6 +9,8 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transaction transaction, StoredFormats formats)
 {
+    private static readonly TimeSpan PausedTimerDelay = TimeSpan.FromSeconds(30);
+
     /// <param name="origin">The case of the call.</param>
     /// <param name="call">The call.</param>
     /// <param name="operation">Its bytes in the log.</param>
@@ -30,7 +32,7 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         transaction.Commit(); // a timer that throws has still fired
         if (transaction.At.KeepsWork && contract.Outbox.IsUsedAt(transaction.At.Version)) timer.Lineage = Lineage.Of(timer, operation);
         var reply = RunOrPark(timer, ParkedEntry.Types.Kind.Timer, runHandler);
-        if (reply.IsDeferred) outbox.Timers.Postpone(timer, MemoryAlarm.Interval);
+        if (reply.IsDeferred) outbox.Timers.Postpone(timer, reply.IsPaused ? PausedTimerDelay : MemoryAlarm.Interval);
         reply.Receipt = Receipt.NotTaken;
         return reply;
     }
@@ -44,7 +46,7 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         if ((at.KeepsWork && envelope.OldestVersion > 0 ? envelope.OldestVersion : message.Version) is var needed && needed > at.Version)
             return Replies.OtherRelease(Contract.WhyUnavailable(message.Name, new(needed), at.Version)!);
         var reply = Run(message, runHandler);
-        if (reply.IsPaused && envelope.Stamp == 0) Defer(reply); // its sender would drop it
+        if (reply.IsPaused && !envelope.CanPark) Defer(reply);
         if (!reply.IsDeferred) inbox.Record(envelope, reply);
         return reply;
     }
@@ -85,7 +87,8 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
     {
         var reply = Run(call, runHandler);
         if (reply.Receipt != Receipt.Failed || !transaction.At.KeepsWork) return reply;
-        if (reply.IsPaused && !outbox.Parked.HasRoomForPaused(call.Name)) return Defer(reply);
+        // A paused timer stays pending, so that its entity can still cancel or replace it.
+        if (reply.IsPaused && (kind == ParkedEntry.Types.Kind.Timer || !outbox.Parked.HasRoomForPaused(call.Name))) return Defer(reply);
         // Without a version it keeps the properties that later ones remove, as a timer does.
         var parked = new Call(call) { Version = 0, Since = 0 };
         parked.ClearOrigin();

@@ -112,7 +112,7 @@ internal sealed class Executor
                 OperationCase.OutboxChange => Outbox.Apply(call.OutboxChange, at),
                 _ => ExecuteAccepted(operation),
             };
-            reply.Expired = Outbox.Parked.TakeExpired();
+            Outbox.Parked.ReportExpired(reply);
             return reply;
         }
         finally

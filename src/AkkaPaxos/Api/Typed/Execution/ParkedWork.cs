@@ -6,7 +6,7 @@ namespace AkkaPaxos.Typed;
 /// <summary>The work that a group has set aside for an operator, because it has failed or its type is paused.</summary>
 /// <remarks>
 /// Invariant (X2): an item leaves only through an operator, or is counted as expired. Each type has one list of failed items, and one of
-/// paused items. Only a new failure of the same type makes an item expire, and paused ones never do.
+/// paused items. Only the first failure of other work of the same type makes an item expire, and paused ones never do.
 /// </remarks>
 internal sealed class ParkedWork(Contract contract, StateStore store, Transaction transaction)
 {
@@ -15,7 +15,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     private const int ItemsPerPage = 256;
     private const int MaxViewBytes = 1 << 20;
 
-    private int _expired;
+    private readonly List<string> _expired = [];
 
     public ParkedTotals Totals
     {
@@ -39,11 +39,12 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         return true;
     }
 
-    /// <summary>The number of items that have expired since the last call.</summary>
-    public int TakeExpired()
+    /// <summary>Adds the items that have expired since the last call to a reply.</summary>
+    public void ReportExpired(Reply reply)
     {
-        (var expired, _expired) = (_expired, 0);
-        return expired;
+        if (_expired.Count == 0) return;
+        reply.Expired.Add(_expired);
+        _expired.Clear();
     }
 
     /// <param name="item">The work and its kind.</param>
@@ -54,11 +55,14 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         var totals = Totals;
         item.Id = new() { Name = name, IsPaused = reason is null, Sequence = ++totals.Sequence };
         item.ParkedMs = transaction.At.Time.ToUnixTimeMilliseconds();
+        var call = item.Command ?? item.Message?.Call;
+        var wasParked = call?.WasParked ?? item.Effect.FirstSequence > 0;
+        call?.WasParked = true;
         Write(item.Id, item);
         if (reason is not null)
         {
             transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
-            totals.Expired += Expire(item);
+            if (!wasParked) totals.Expired += Expire(item);
         }
         Totals = totals;
     }
@@ -97,18 +101,20 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         return page;
     }
 
+    // Retries may have taken the list beyond its limit. It then only stops growing.
     private int Expire(ParkedEntry latest)
     {
         var count = 0;
+        var maxBytes = Math.Max(contract.Limits.ParkedBytes, TypeOf(latest.Id.Name).FailedBytes - latest.CalculateSize());
         foreach (var row in store.Below(ListOf(latest.Id)))
         {
             var oldest = ParkedEntry.Parser.ParseFrom(row.Value.Span);
             var isOld = count < ExpiriesPerItem && latest.ParkedMs - oldest.ParkedMs > OutboxLimits.Retention.TotalMilliseconds;
-            if (oldest.Id.Equals(latest.Id) || !(isOld || TypeOf(latest.Id.Name).FailedBytes > contract.Limits.ParkedBytes)) break;
+            if (oldest.Id.Equals(latest.Id) || !(isOld || TypeOf(latest.Id.Name).FailedBytes > maxBytes)) break;
             Remove(oldest.Id);
+            _expired.Add(oldest.Id.Name);
             count++;
         }
-        _expired += count;
         return count;
     }
 

@@ -96,9 +96,11 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     {
         if (IsHeld) yield break;
         var bytes = 0;
+        var fullTypes = parked.Types.Select(type => type.Name).Where(name => !parked.HasRoomForPaused(name)).ToList();
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
         {
             var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel), Sender = contract.Name };
+            batch.FullTypes.Add(fullTypes);
             var limit = bytes + MaxBatchBytes;
             foreach (var row in batch.Route is null ? [] : store.Below(Keys.Join(Keys.Messages, channel)).Take(MaxBatch))
             {
@@ -162,11 +164,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         var message = StoredMessage.Parser.ParseFrom(store.Find(key).Span);
         var item = new ParkedEntry { Kind = ParkedEntry.Types.Kind.Message, Message = message };
         item.Receiver = settlement.Through.Channel.Receiver;
-        if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence))
-        {
-            if (state.IsBlocked = !parked.HasRoomForPaused(message.Call.Name)) return false;
-            parked.Add(item, message.Call.Name, reason: null);
-        }
+        if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence)) parked.Add(item, message.Call.Name, reason: null);
         else if (!settlement.Failed.Contains(sequence))
         {
             if (message.OnReply is not null) return false;
