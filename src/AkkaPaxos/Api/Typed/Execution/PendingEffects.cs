@@ -117,7 +117,11 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
             case EffectChange.Types.Kind.Fail:
                 Update(effect, new(effect)
                 {
-                    Failures = effect.Failures + 1, Error = change.Error, RetryMs = change.RetryMs, Interruptions = 0, Runner = 0,
+                    Failures = effect.Failures + 1,
+                    Error = change.Error,
+                    RetryMs = change.RetryMs,
+                    Interruptions = 0,
+                    Runner = 0,
                 });
                 break;
             case EffectChange.Types.Kind.Park when transaction.At.KeepsWork:
@@ -203,7 +207,10 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
         pauseMs = Math.Min(pauseMs, (long)EffectPolicy.Default.MaxBackoff.TotalMilliseconds) * (512 - effect.Id.Span[^1]) / 512;
         Update(effect, new(effect)
         {
-            Interruptions = effect.Interruptions + 1, Error = Interrupted, RetryMs = nowMs + pauseMs, Runner = 0,
+            Interruptions = effect.Interruptions + 1,
+            Error = Interrupted,
+            RetryMs = nowMs + pauseMs,
+            Runner = 0,
         });
     }
 
