@@ -6,7 +6,7 @@
 records=$PWD/.run/parts
 copy=$PWD/.build/full-suite
 # These parts run in virtual time, so --all gives them the CPU time that the others leave over while they wait for nodes.
-idle_parts=' seeds variants simulation messages '
+idle_parts=' seeds variants simulation messages parking '
 
 require_git() {
   git rev-parse --verify --quiet HEAD >/dev/null 2>&1 || fail "the full suite records its results by git content: run it in a git clone"

@@ -4,27 +4,9 @@ namespace AkkaPaxos.TestKit.Tests.Applications;
 
 public sealed class ApplicationSeedTests
 {
-    private const int SeedsPerRow = 50;
+    public const int SeedsPerRow = 50;
 
     public static TheoryData<int> FirstSeeds => [.. Enumerable.Range(0, 500 / SeedsPerRow).Select(row => 1 + row * SeedsPerRow)];
-
-    [Theory]
-    [Trait("Circle", "outer")]
-    [MemberData(nameof(FirstSeeds))]
-    public void Seeds_with_tiny_limits_and_throwing_handlers_keep_X2(int first)
-    {
-        var (parked, deferrals) = (0L, 0);
-
-        Parallel.For(first, first + SeedsPerRow, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
-        {
-            using var run = new ApplicationRun(seed, Trader.Application, Trader.OptionsOf(seed)) { HasOperator = true };
-            run.Execute(Trader.AnyTrade);
-            Interlocked.Add(ref parked, run.ParkedCount);
-            Interlocked.Add(ref deferrals, run.Deferrals);
-        });
-
-        Assert.True(parked > SeedsPerRow && deferrals > SeedsPerRow, $"only {parked} items were parked, and {deferrals} waited");
-    }
 
     [Theory]
     [Trait("Circle", "outer")]
