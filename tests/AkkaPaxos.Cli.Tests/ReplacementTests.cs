@@ -65,6 +65,8 @@ public sealed class ReplacementTests : WebServiceTestBase, IProgress<Replacement
 
         await Start(4, members: 4);
         Assert.Equal(AllGroups, (await PaxosMembers.ReplaceAsync(SystemOf(1), 3, 4, Address(4), this)).Order());
+        Assert.All(await Task.WhenAll(AllGroups.Select(group => Paxos.Get(SystemOf(1), group).Status())),
+            status => Assert.False(status.IsReconfiguring, "the former voters are still needed"));
         Assert.Equal(AllGroups, Reached(ReplacementStage.Replaced));
         await AssertNode4KeepsTheMajority();
     }

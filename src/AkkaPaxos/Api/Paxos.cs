@@ -189,7 +189,10 @@ public sealed class Paxos : IExtension
     /// Stops waiting; the change may still be made. Only this ends the call without a majority, or while a quorum has not stored everything
     /// from before the last change of voters.
     /// </param>
-    /// <returns>The new configuration. It takes effect one window later, and the cluster fills those slots itself.</returns>
+    /// <returns>
+    /// The new configuration. It takes effect one window later, and the cluster fills those slots itself. An unforced change of voters
+    /// waits up to 5 s for that.
+    /// </returns>
     /// <exception cref="ReconfigurationRefusedException">The change was refused. The message has the reason.</exception>
     /// <exception cref="ArgumentException">An address is not valid for this cluster; nothing was changed.</exception>
     public Task<Configuration> Reconfigure(IReadOnlyList<MemberChange> changes, bool force = false,

@@ -32,8 +32,23 @@ internal static partial class MemberChanges
         CancellationToken cancellation) => group.Settings.Placed?.View.Record is { Stage: not GroupStage.Unplaced }
         ? Task.FromException<Configuration>(new ReconfigurationRefusedException(
             $"the placement chooses the members of group {group.Settings.Group}; to remove a node, drain it"))
-        : Make(group, () => group.Replica,
-            new([.. changes.Select(change => WithPlainAddress(change, group.Settings.Address))], force), cancellation);
+        : MakeAndAwaitEffect(group, new([.. changes.Select(change => WithPlainAddress(change, group.Settings.Address))], force),
+            cancellation);
+
+    // The former voters decide one more window, so a caller that stopped one of them at once could leave them without a majority.
+    // The wait is bounded because this node may be far behind, and it never fails because the change is made.
+    private static async Task<Configuration> MakeAndAwaitEffect(GroupRuntime group, Reconfigure request, CancellationToken cancellation)
+    {
+        var made = await Make(group, () => group.Replica, request, cancellation).ConfigureAwait(false);
+        if (request.Force || !request.Changes.Any(c => c.Kind is MemberChangeKind.Promote or MemberChangeKind.Remove)) return made;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(AnswerTimeout);
+        while (!timeout.IsCancellationRequested && await group.AskReplica(default).ConfigureAwait(false) is { } replica
+            && group.Settings.Membership.History is var history
+            && (history.Latest.Version < made.Version || replica.SlotOut < history.QuorumsFrom))
+            await Task.Delay(PollInterval, CancellationToken.None).ConfigureAwait(false);
+        return made;
+    }
 
     public static async Task<Configuration> Make(GroupRuntime group, Func<IActorRef> replica, Reconfigure request,
         CancellationToken cancellation)
