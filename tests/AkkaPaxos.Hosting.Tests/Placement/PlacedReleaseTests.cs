@@ -35,6 +35,41 @@ public class PlacedReleaseTests
     }
 
     [Fact]
+    public async Task Renamed_entity_type_does_not_start_empty_until_its_data_is_dropped()
+    {
+        var load = new DepositLoad<AccountOnDisk>();
+        await using var cluster = new PlacedCluster();
+        await Deploy("files");
+        await load.Round(cluster[1]);
+
+        await Deploy("folders");
+        await cluster.Logged("the entity type folders would start empty, while files has the data of its class");
+        Assert.NotNull((await cluster.Placement(1).Readiness.ExamineAsync(default)).NotReady);
+        var account = cluster[1].Services.GetRequiredService<IReplicatedEntities<AccountOnDisk>>()["account-1"];
+        await Assert.ThrowsAnyAsync<PaxosException>(() => account.SubmitAsync(new Deposit(1), new() { Timeout = TimeSpan.FromSeconds(2) }));
+        await Deploy("files");
+        await load.Verify(cluster[2]);
+
+        await Deploy(name: null);
+        await Eventually.Holds(async () => (await cluster.Placement(1).GetStatusAsync()).Warnings.Any(line => line.Contains("drop files")));
+        await cluster.Placement(1).DropEntitiesAsync("files");
+        await Deploy("folders");
+        await (load = new()).Round(cluster[3]);
+        await load.Verify(cluster[1]);
+
+        async Task Deploy(string? name)
+        {
+            await cluster.Stop([.. cluster.Running]);
+            cluster.Declare = paxos =>
+            {
+                paxos.AddEntities<Account>(options => (options.Name, options.Groups) = ("accounts", 1));
+                if (name is not null) paxos.AddEntities<AccountOnDisk>(options => (options.Name, options.Groups) = (name, 1));
+            };
+            await cluster.StartAll(1, 2, 3);
+        }
+    }
+
+    [Fact]
     public async Task Removed_entity_type_keeps_its_data_until_it_is_dropped()
     {
         var load = new DepositLoad<AccountOnDisk>();

@@ -48,7 +48,7 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
     /// <summary>Whether this node plans the moves.</summary>
     public bool IsMaster { get; init; }
 
-    /// <summary>See <see cref="RouteScreening.Refusal"/>.</summary>
+    /// <summary>See <see cref="RouteScreening.Refusal"/> and <see cref="ClusterMap.WhyRenamed"/>.</summary>
     public string? Refusal { get; init; }
 
     /// <summary>Problems of the cluster that other nodes may not know of.</summary>

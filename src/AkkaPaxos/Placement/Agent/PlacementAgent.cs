@@ -330,7 +330,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
         (_isChanging, _plannedAt) = (_map?.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging) == true, null);
         var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.SupersededBy);
-        _refusal = screening.Refusal;
+        _refusal = screening.Refusal ?? _map?.WhyRenamed(_self.Id, _sets);
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
         var mayAdopt = _confirmedVersion is not null || context.Members.Count > 1;
         foreach (var group in context.Groups)
@@ -370,7 +370,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         if (_isSubmitting || _map is null) return;
         var changes = new Proto.Changes { Cluster = _map.Cluster };
         if (_map.Version == 0) changes.Changes_.Add(new Proto.Change { Initialize = _map.ToProto() });
-        if (Registration() is { } register && WhyRegistrationWaits() is null)
+        // A registration would create the renamed set's groups.
+        if (Registration() is { } register && WhyRegistrationWaits() is null && _map.WhyRenamed(_self.Id, _sets) is null)
             changes.Changes_.Add(new Proto.Change { Register = register });
         changes.Changes_.Add(_reports.Values.Select(report => new Proto.Change { Report = report }));
         changes.Changes_.Add(context.Held.Erased.Select(erased => new Proto.Change { Erased = erased }));

@@ -30,8 +30,19 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
         Sets.Values.Where(set => set.Name == PlacementGroup || Nodes.Values.Any(node => node.Sets.Contains(set.Name)));
 
     /// <summary>The sets that still have data, although no node can run them.</summary>
-    public IEnumerable<GroupSet> AbandonedSets =>
-        Sets.Values.Except(UsedSets).Where(set => GroupsOf(set).Any(group => !group.Members.IsEmpty));
+    public IEnumerable<GroupSet> AbandonedSets => Sets.Values.Except(UsedSets).Where(HasData);
+
+    /// <summary>Reports a node's new set if another one has data of its class, and the node has left that out or no node has it.</summary>
+    public string? WhyRenamed(NodeId node, IReadOnlyCollection<GroupSet> own) => (
+        from after in own
+        where !Sets.ContainsKey(after.Name)
+        from before in Sets.Values
+        where before.StateMachine == after.StateMachine && own.All(set => set.Name != before.Name) && HasData(before)
+            && (Nodes.GetValueOrDefault(node)?.Sets.Contains(before.Name) == true || !UsedSets.Contains(before))
+        select $"the entity type {after.Name} would start empty, while {before.Name} has the data of its class; restore that name, or "
+            + $"deploy a release with neither and delete the data with `akkapaxos placement drop {before.Name}`").FirstOrDefault();
+
+    private bool HasData(GroupSet set) => GroupsOf(set).Any(group => !group.Members.IsEmpty);
 
     public ClusterMap With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Id, node) };
 
