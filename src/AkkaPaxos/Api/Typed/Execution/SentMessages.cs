@@ -162,9 +162,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         var sequence = state.Settled + 1;
         var key = Keys.Join(Keys.Messages, channel, Keys.Number(sequence));
         var message = StoredMessage.Parser.ParseFrom(store.Find(key).Span);
-        var item = new ParkedEntry { Kind = ParkedEntry.Types.Kind.Message, Message = message };
-        item.Receiver = settlement.Through.Channel.Receiver;
-        if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence)) parked.Add(item, message.Call.Name, reason: null);
+        if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence)) Park(reason: null);
         else if (!settlement.Failed.Contains(sequence))
         {
             if (message.OnReply is not null) return false;
@@ -173,10 +171,14 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         else if (!message.IsCompensated)
         {
             Totals = new(Totals) { Failed = Totals.Failed + 1 };
-            if (transaction.At.KeepsWork) parked.Add(item, message.Call.Name, settlement.Reasons.GetValueOrDefault(sequence) ?? new());
+            if (transaction.At.KeepsWork) Park(settlement.Reasons.GetValueOrDefault(sequence) ?? new());
         }
         state.Bytes -= transaction.Replace(key, default).Length;
         return true;
+
+        void Park(Failure? reason) => parked.Add(
+            new() { Kind = ParkedEntry.Types.Kind.Message, Message = message, Receiver = settlement.Through.Channel.Receiver },
+            message.Call.Name, reason);
     }
 
     /// <remarks>Submit an id only once: a second hold would hide from <see cref="Release"/> that the first has expired.</remarks>
