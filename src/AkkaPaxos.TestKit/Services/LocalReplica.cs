@@ -29,7 +29,13 @@ internal sealed class LocalReplica : IDisposable
     public AppliedAt At => _last is null ? new AppliedAt(0, 0, DateTimeOffset.UnixEpoch) : _last.At with { Version = _last.Version };
 
     /// <summary>Executes what an entry executed, at the same position.</summary>
-    public RecordedEntry Repeat(RecordedEntry entry) => entry.Call is { } call ? Apply(call, entry.At) : Upgrade(entry.At);
+    public RecordedEntry Repeat(RecordedEntry entry)
+    {
+        if (entry.Call is not { } call) return Upgrade(entry.At);
+        if (!entry.IsSkipped) return Apply(call, entry.At);
+        _machine.OnSkipped(call.ToByteArray(), entry.At);
+        return _last!;
+    }
 
     /// <exception cref="NotSupportedException">The release has no handler for the command.</exception>
     public RecordedEntry Apply(Call call, AppliedAt at)

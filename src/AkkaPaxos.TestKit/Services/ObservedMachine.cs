@@ -22,6 +22,9 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ReplicatedStateMachine Machine => machine;
 
+    /// <summary>Runs before each operation. An exception stops the replica.</summary>
+    public Action<ReadOnlyMemory<byte>, AppliedAt>? Applying { get; init; }
+
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
@@ -32,7 +35,11 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public void OnTimeReset(AppliedAt at) => Inner.OnTimeReset(at);
 
-    public void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at) => Inner.OnSkipped(operation, at);
+    public void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at)
+    {
+        if (machine.Executor.Skip(operation, at) is { } reply)
+            Report(new RecordedEntry(at, Call.Parser.ParseFrom(operation.Span), reply, Checksum) { IsSkipped = true });
+    }
 
     public string? WhyUnreadable() => Inner.WhyUnreadable();
 
@@ -40,6 +47,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
+        Applying?.Invoke(operation, at);
         var reply = Inner.Apply(operation, at);
         Report(new RecordedEntry(at, Call.Parser.ParseFrom(operation.Span), Reply.Parser.ParseFrom(reply.Span), Checksum));
         return reply;
@@ -77,7 +85,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     private void Report(RecordedEntry entry)
     {
         (_slot, _index) = (entry.At.Slot, entry.At.Slot == _slot ? _index + 1 : 0);
-        executed(entry with { Index = _index, HasSucceeded = entry.Call is not null && !WasLastRejected });
+        executed(entry with { Index = _index, HasSucceeded = entry is { Call: not null, IsSkipped: false } && !WasLastRejected });
     }
 }
 

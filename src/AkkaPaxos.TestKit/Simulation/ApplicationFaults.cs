@@ -29,9 +29,9 @@ internal sealed class PoisonedEntry
 
     public bool Contains(ulong entry) => entry == _entry;
 
-    public void ThrowIfPoisoned(ulong entry, long slot, ExecutionObserver executions)
+    public void ThrowIfPoisoned(ulong entry, long slot, bool isFirstExecution)
     {
-        if (IsArmed && !HasStruck && executions.FirstExecution(entry) is null) (_entry, Slot) = (entry, slot);
+        if (IsArmed && !HasStruck && isFirstExecution) (_entry, Slot) = (entry, slot);
         if (Contains(entry)) throw new PoisonException();
     }
 }

@@ -57,7 +57,7 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
         var (entry, call) = SimulatedCalls.DecodeWrite(operation.Span);
         (_values, var result) = Model.Step(_values, call);
         Inject(StoreCall.Apply); // in the middle of the operation
-        faults.Poison?.ThrowIfPoisoned(entry, at.Slot, _executions);
+        faults.Poison?.ThrowIfPoisoned(entry, at.Slot, _executions.FirstExecution(entry) is null);
         var after = _executions.SequencesOf(call).Select(name => (name, State: _sequences.GetValueOrDefault(name).After(entry))).ToArray();
         if (faults.Running is ApplicationFaults.Changed release && at.Slot < release.BelowSlot)
         {

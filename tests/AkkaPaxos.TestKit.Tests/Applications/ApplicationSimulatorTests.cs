@@ -24,7 +24,7 @@ public sealed class ApplicationSimulatorTests
     {
         using var run = new ApplicationRun(2, Trader.Application, Trader.OptionsOf(2)) { HasOperator = true };
         Economy.SaveAndLoad(run.Execute(Trader.AnyTrade)[typeof(Trader)]).Replay(() => new Trader());
-        Assert.True(run is { ParkedCount: > 0, Deferrals: > 0 });
+        Assert.True(run is { ParkedCount: > 0, Deferrals: > 0, Skips: > 0 });
     }
 
     [Fact]

@@ -1,6 +1,8 @@
+using System.IO.Hashing;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.TestKit.Simulation;
 using AkkaPaxos.Typed;
@@ -71,8 +73,8 @@ internal sealed partial class ApplicationRun : IDisposable
     public Func<GroupRuntime, Action<Exception>, BackgroundLoops> NewLoops { get; init; } = (group, failed) => new(group, failed);
 
     /// <summary>
-    /// Whether an operator pauses types, retries parked work until none is left, and rolls a restored group back. Invariants then wait for
-    /// parked work too.
+    /// Whether an operator pauses types, skips an operation, retries parked work until none is left, and rolls a restored group back.
+    /// Invariants then wait for parked work too.
     /// </summary>
     public bool HasOperator { get; init; }
 
@@ -81,6 +83,9 @@ internal sealed partial class ApplicationRun : IDisposable
 
     /// <summary>The number of commands that had to wait for room.</summary>
     public int Deferrals { get; private set; }
+
+    /// <summary>The number of timers, messages and other commands without a caller that were skipped.</summary>
+    public int Skips { get; private set; }
 
     private bool NeedsOperator => HasOperator && _groups.Exists(group => group.Replica.Parked.Types.Any());
 
@@ -98,6 +103,7 @@ internal sealed partial class ApplicationRun : IDisposable
         for (var i = 0; i < _options.Commands; i++)
         {
             if (i == _options.Commands / 2) ReportVersion(int.MaxValue);
+            if (HasOperator && i == Cluster.Seed % _options.Commands) Cluster.Poison(_placedNames[Cluster.Seed % _placedNames.Count]);
             Submit(generate(commands, _state));
             if (i % CommandsPerBackup == Math.Min(_options.Commands, CommandsPerBackup) / 2 && AnyNode() is { } node)
                 Watch(BackUpAsync(node, $"backup-{i}"));
@@ -202,9 +208,22 @@ internal sealed partial class ApplicationRun : IDisposable
 
     private ScratchMachine NewMachine(int index)
     {
-        var machine = new ScratchMachine(_groups[index].Replica.Release.Create(), entry => Observe(_groups[index], _checks[index], entry));
+        var machine = new ScratchMachine(_groups[index].Replica.Release.Create(), entry => Observe(_groups[index], _checks[index], entry))
+        {
+            Applying = (operation, at) => ThrowIfPoisoned(index, operation, at),
+        };
         _machines.Add(machine);
         return machine;
+    }
+
+    // Poison strikes accepted work that is first in a new slot. A later copy in that slot is poisoned too, and an earlier one has run.
+    private void ThrowIfPoisoned(int index, ReadOnlyMemory<byte> operation, AppliedAt at)
+    {
+        if (Cluster.PoisonOf(_placedNames[index]) is not { IsArmed: true } poison) return;
+        var isAccepted = CallCases.OfOperation(Typed.Proto.Call.Parser.ParseFrom(operation.Span), at)
+            is not (OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance);
+        poison.ThrowIfPoisoned(XxHash3.HashToUInt64(operation.Span, seed: at.Slot), at.Slot,
+            isAccepted && at.KeepsWork && at.Slot > _checks[index].Log.Last?.At.Slot);
     }
 
     // The first executions of all groups arrive in causal order, so the latest states are always a consistent cut.
@@ -218,6 +237,7 @@ internal sealed partial class ApplicationRun : IDisposable
         group.Report(entry, _ledger);
         if (entry.HasTakenTimer || entry is { Call.Timer.Length: > 0, Reply.IsDeferred: true }) _firedTimers++;
         if (entry.Reply.WaitDepth > 0) Deferrals++;
+        if (entry.IsSkipped) Skips++;
         if (_hasBegun && _ledger is { Problem: null, PendingCount: 0 } && !NeedsOperator
             && _application.BrokenInvariant(_state) is { } broken)
             _problem = $"{broken} after {entry.Subject} of group {group.Name}";

@@ -88,6 +88,7 @@ internal static class LogFile
         }
         if (entry.At.IsRevised) json.WriteNumber("revision", entry.At.Revision);
         if (entry.Call?.Verify ?? entry.At.VerifiesUpgrade) json.WriteBoolean("verified", true);
+        if (entry.IsSkipped) json.WriteBoolean("skipped", true);
         WriteBytes(json, "result", entry.Reply.Result);
         if (entry.Reply.Status == Status.Threw) json.WriteString("threw", entry.Reply.ExceptionType.Split(',')[0]);
         if (entry.Reply.Status == Status.Refused) json.WriteString("refused", entry.Reply.Message);
@@ -204,7 +205,7 @@ internal static class LogFile
             (call.IdempotencyKey, call.KeyLifetimeMs) = (line.Text("idempotencyKey"), line.Number("keyLifetimeMs"));
         if (line.Has("timer")) (call.Timer, call.DueMs) = (line.Text("timer"), line.Time("due").ToUnixTimeMilliseconds());
         call.MergeFrom(line.Bytes("otherFields"));
-        return new RecordedEntry(at, call, reply, line.Hash("checksum"));
+        return new RecordedEntry(at, call, reply, line.Hash("checksum")) { IsSkipped = line.Has("skipped") };
     }
 
     /// <summary>The properties of one line. A missing or invalid one throws <see cref="FormatException"/>.</summary>

@@ -27,6 +27,9 @@ internal sealed record RecordedEntry(AppliedAt At, Call? Call, Reply Reply, ulon
     /// <summary>Whether a command's handler ran and did not throw. Files do not keep this.</summary>
     public bool HasSucceeded { get; init; }
 
+    /// <summary>Whether an operator has skipped this timer, message or other command without a caller.</summary>
+    public bool IsSkipped { get; init; }
+
     public bool IsRejected => Reply.Status != Status.Ok;
 
     /// <summary>Whether a timer has fired, so that its command has run or is parked.</summary>

@@ -149,7 +149,7 @@ public sealed class RecordedLog
         foreach (var recorded in _entries.Where(entry => entry is not { Call: null, IsRejected: true }))
         {
             // A message without a handler is refused, which may be what was recorded.
-            var difference = recorded.Call is { Name: not "", Envelope: null } call
+            var difference = recorded is { IsSkipped: false, Call: { Name: not "", Envelope: null } call }
                 && replica.Release.Contract.Find(call.Name) is not { IsCommand: true }
                 ? $"{recorded.Subject} has no handler in this release (if its class was renamed, mark it [WireName(\"{call.Name}\")])"
                 : recorded.DifferenceTo(recordedWhen, replica.Repeat(recorded), repeatedWhen);

@@ -89,12 +89,14 @@ internal sealed class Executor
     }
 
     /// <inheritdoc cref="IHasContract.OnSkipped"/>
-    public void Skip(ReadOnlyMemory<byte> operation, AppliedAt at)
+    /// <returns>The outcome, which no caller gets; null if the skip changes nothing.</returns>
+    public Proto.Reply? Skip(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
         var call = Parse(operation);
         var origin = CallCases.OfOperation(call, at);
-        if (origin is OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance) return;
-        if (origin != OperationCase.Timer || at.KeepsWork) Apply(new Operation(origin, call, operation) { IsSkipped = true }, at);
+        if (origin is OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance) return null;
+        if (origin == OperationCase.Timer && !at.KeepsWork) return null;
+        return Apply(new Operation(origin, call, operation) { IsSkipped = true }, at);
     }
 
     private Proto.Reply Apply(Operation operation, AppliedAt at)
