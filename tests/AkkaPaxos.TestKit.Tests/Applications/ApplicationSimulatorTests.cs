@@ -148,7 +148,7 @@ public sealed class ApplicationSimulatorTests
             // A retry looks like a new message.
             if (flaw == "repeated" && call.Envelope is { } envelope) envelope.Epoch = host.Waiter.Now.Ticks;
             // Only its epoch and number tell a message from a duplicate.
-            if (flaw == "unstamped" && call.Envelope is { Stamp: > 0 }) call.Envelope.Stamp = 1;
+            if (flaw == "unstamped" && call.Envelope is { Stamp: > 0 }) (call.Envelope.Stamp, call.Envelope.PreviousStamp) = (1, 0);
             if (flaw is "dropped" or "deadlocked")
             {
                 var outcome = await host.SubmitAsync(call, to).ConfigureAwait(false);

@@ -267,6 +267,24 @@ public sealed class MessageDeliveryTests
         Assert.Equal([1, 2, 3, 4, 5], _received);
     }
 
+    [Theory]
+    [InlineData(1, 60)]
+    [InlineData(1000, 0)]
+    public async Task After_a_roll_back_a_message_does_not_overtake_because_its_number_follows_the_inbox(long epoch, int seconds)
+    {
+        Send(1);
+        await _sender.DeliverAsync();
+        var earlier = _sender.Driver.RestoredInto<ReplicatedStateMachine>(new Sender(_undone));
+        Send(2);
+        await _sender.DeliverAsync();
+        (_sender.Driver, earlier.At) = (earlier, earlier.At with { Epoch = epoch });
+        earlier.Wait(TimeSpan.FromSeconds(seconds));
+        Send(3, 4);
+        _box.Driver.Apply((await InterceptAsync())[1].ToByteArray());
+        await _sender.DeliverAsync();
+        Assert.Equal([1, 2, 3, 4], _received);
+    }
+
     [Fact]
     public async Task A_reset_of_the_time_does_not_make_a_duplicate_look_new()
     {

@@ -83,6 +83,8 @@ internal sealed class BatchDelivery(IOutboxHost host)
             KnownVersion = versions.Known,
             IsReadable = versions.IsReadable,
         };
+        if (index > 0 && batch.Messages[index - 1] is var previous)
+            (call.Envelope.PreviousEpoch, call.Envelope.PreviousStamp) = (previous.Epoch, previous.Stamp);
         if (call.Envelope.WantsResult) call.Version = int.MaxValue; // a group of release 9942fe50 would not keep the result
         return call;
     }
