@@ -35,20 +35,24 @@ internal static partial class MemberChanges
         : MakeAndAwaitEffect(group, new([.. changes.Select(change => WithPlainAddress(change, group.Settings.Address))], force),
             cancellation);
 
-    // The former voters decide one more window, so a caller that stopped one of them at once could leave them without a majority.
-    // The wait is bounded because this node may be far behind, and it never fails because the change is made.
     private static async Task<Configuration> MakeAndAwaitEffect(GroupRuntime group, Reconfigure request, CancellationToken cancellation)
     {
         var made = await Make(group, () => group.Replica, request, cancellation).ConfigureAwait(false);
-        if (request.Force || !request.Changes.Any(c => c.Kind is MemberChangeKind.Promote or MemberChangeKind.Remove)) return made;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(AnswerTimeout);
-        while (!timeout.IsCancellationRequested && await group.AskReplica(default).ConfigureAwait(false) is { } replica
-            && group.Settings.Membership.History is var history
-            && (history.Latest.Version < made.Version || replica.SlotOut < history.QuorumsFrom))
-            await Task.Delay(PollInterval, CancellationToken.None).ConfigureAwait(false);
+        await AwaitEffect(group, request, made, cancellation).ConfigureAwait(false);
         return made;
     }
+
+    /// <summary>Waits until the former voters have decided their last window, so that the caller can stop one of them.</summary>
+    /// <remarks>The wait is bounded because this node may be far behind, and it never fails because the change is made.</remarks>
+    public static Task AwaitEffect(GroupRuntime group, Reconfigure request, Configuration made, CancellationToken cancellation) =>
+        request.Force || !request.Changes.Any(c => c.Kind is MemberChangeKind.Promote or MemberChangeKind.Remove) ? Task.CompletedTask
+        : Deadline.TryAsync(async timeout =>
+        {
+            while (!cancellation.IsCancellationRequested && await group.AskReplica(timeout).ConfigureAwait(false) is { } replica
+                && group.Settings.Membership.History is var history
+                && (history.Latest.Version < made.Version || replica.SlotOut < history.QuorumsFrom))
+                await Task.Delay(PollInterval, timeout).ConfigureAwait(false);
+        }, AnswerTimeout, CancellationToken.None);
 
     public static async Task<Configuration> Make(GroupRuntime group, Func<IActorRef> replica, Reconfigure request,
         CancellationToken cancellation)

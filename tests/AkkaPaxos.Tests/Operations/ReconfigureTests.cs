@@ -58,6 +58,25 @@ public sealed class ReconfigureTests : IAsyncLifetime
         Assert.Equal("a membership change has not taken effect yet", (await _paxos.Status() with { Problem = null }).NotReady);
     }
 
+    [Fact]
+    public async Task Only_an_unforced_change_of_voters_waits_for_its_effect()
+    {
+        await _paxos.Until(status => status.NotReady is null);
+        MemberChange[] promotion = [Add(2), new(MemberChangeKind.Promote, new NodeId(2))];
+        var next = Next(promotion);
+        _paxos.Settings.Membership.Learn(_paxos.Settings.Membership.History.Decided(1_000_000, next));
+        using var caller = new CancellationTokenSource();
+
+        Assert.True(MemberChanges.AwaitEffect(_paxos.Runtime, new(promotion, true), next, caller.Token).IsCompletedSuccessfully);
+        Assert.True(MemberChanges.AwaitEffect(_paxos.Runtime, new([Add(2)], false), next, caller.Token).IsCompletedSuccessfully);
+        var waiting = MemberChanges.AwaitEffect(_paxos.Runtime, new(promotion, false), next, caller.Token);
+        await _paxos.Status(); // the replica has answered the first poll by now
+        Assert.False(waiting.IsCompleted);
+
+        await caller.CancelAsync();
+        await waiting; // it does not throw, because the change is made
+    }
+
     private Task<Configuration> Ask(IReadOnlyList<MemberChange> changes, params Reconfigured[] answers)
     {
         var left = new Queue<Reconfigured>(answers);
