@@ -33,8 +33,9 @@ internal sealed class LocalReplica : IDisposable
     {
         if (entry.Call is not { } call) return Upgrade(entry.At);
         if (!entry.IsSkipped) return Apply(call, entry.At);
+        _last = entry with { Checksum = _machine.Checksum }; // a skip that changes nothing is not reported
         _machine.OnSkipped(call.ToByteArray(), entry.At);
-        return _last!;
+        return _last;
     }
 
     /// <exception cref="NotSupportedException">The release has no handler for the command.</exception>

@@ -220,8 +220,7 @@ internal sealed partial class ApplicationRun : IDisposable
     private void ThrowIfPoisoned(int index, ReadOnlyMemory<byte> operation, AppliedAt at)
     {
         if (Cluster.PoisonOf(_placedNames[index]) is not { IsArmed: true } poison) return;
-        var isAccepted = CallCases.OfOperation(Typed.Proto.Call.Parser.ParseFrom(operation.Span), at)
-            is not (OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance);
+        var isAccepted = CallCases.OfOperation(Typed.Proto.Call.Parser.ParseFrom(operation.Span), at).IsAcceptedWork();
         poison.ThrowIfPoisoned(XxHash3.HashToUInt64(operation.Span, seed: at.Slot), at.Slot,
             isAccepted && at.KeepsWork && at.Slot > _checks[index].Log.Last?.At.Slot);
     }

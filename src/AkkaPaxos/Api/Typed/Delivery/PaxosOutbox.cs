@@ -195,8 +195,7 @@ public sealed class PaxosOutbox
         var now = host.Now.ToUnixTimeMilliseconds();
         var change = new EffectChange { Kind = kind, Entity = effect.EntityId, Sequence = effect.Sequence, RetryMs = now };
         var isDone = await host.ChangeAsync(new() { Effect = change }).WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (isDone && kind == EffectChange.Types.Kind.Remove)
-            host.Log.Warning("{0} was discarded by an operator", host.Describe($"effect {effect.Name} {effect.Id}", effect.EntityId));
+        if (isDone && kind == EffectChange.Types.Kind.Remove) LogOf(host).Discarded($"effect {effect.Name} {effect.Id}", effect.EntityId);
         return isDone;
     }
 

@@ -57,6 +57,10 @@ internal static class CallCases
         _ => OperationCase.Command,
     };
 
+    /// <summary>Whether the operation executes work that a group has stored, and that has no caller (X2).</summary>
+    public static bool IsAcceptedWork(this OperationCase origin) =>
+        origin is not (OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance);
+
     public static ReadCase OfRead(Call call) => call switch
     {
         { Changes: not null } => ReadCase.Changes,

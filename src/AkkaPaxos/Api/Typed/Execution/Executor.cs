@@ -94,8 +94,7 @@ internal sealed class Executor
     {
         var call = Parse(operation);
         var origin = CallCases.OfOperation(call, at);
-        if (origin is OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance) return null;
-        if (origin == OperationCase.Timer && !at.KeepsWork) return null;
+        if (!origin.IsAcceptedWork() || (origin == OperationCase.Timer && !at.KeepsWork)) return null;
         return Apply(new Operation(origin, call, operation) { IsSkipped = true }, at);
     }
 

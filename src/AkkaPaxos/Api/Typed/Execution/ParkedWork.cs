@@ -31,7 +31,10 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
 
     public bool IsPaused(string name) => TypeOf(name).IsPaused;
 
-    public bool HasRoomForPaused(string name) => TypeOf(name).HeldBytes < contract.Limits.ParkedBytes;
+    /// <summary>The types whose paused items fill their limit.</summary>
+    public IEnumerable<string> FullTypes => Types.Where(type => !HasRoomForPaused(type)).Select(type => type.Name);
+
+    public bool HasRoomForPaused(string name) => HasRoomForPaused(TypeOf(name));
 
     public bool SetPaused(string name, bool isPaused)
     {
@@ -127,6 +130,8 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         else (type.Failed, type.FailedBytes) = (type.Failed + count, type.FailedBytes + size);
         Save(type);
     }
+
+    private bool HasRoomForPaused(ParkedType type) => type.HeldBytes < contract.Limits.ParkedBytes;
 
     private ParkedType TypeOf(string name) => store.Find(Keys.Join(Keys.ParkedTypes, Keys.Text(name))) is { IsEmpty: false } row
         ? ParkedType.Parser.ParseFrom(row.Span) : new() { Name = name };

@@ -96,7 +96,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     {
         if (IsHeld) yield break;
         var bytes = 0;
-        var fullTypes = parked.Types.Select(type => type.Name).Where(name => !parked.HasRoomForPaused(name)).ToList();
+        var fullTypes = parked.FullTypes.ToList();
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
         {
             var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel), Sender = contract.Name };
