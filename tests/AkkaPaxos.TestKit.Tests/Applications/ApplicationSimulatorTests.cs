@@ -167,7 +167,7 @@ public sealed class ApplicationSimulatorTests
         {
             var view = await host.QueryAsync(query, isLocal).ConfigureAwait(false);
             // The first two messages of a batch change places.
-            foreach (var messages in view.Batches.Select(batch => batch.Messages))
+            foreach (var messages in view.Batches.Select(batch => batch.Rows))
                 if (flaw == "reordered" && messages.Count > 1) (messages[0], messages[1]) = (messages[1], messages[0]);
             return view;
         }

@@ -38,7 +38,9 @@ internal sealed class Admission(OutboxLimits limits, OperationCase? origin, int 
     // In percent of the limits.
     private const int Full = 100, FullForNewcomers = 200, MessagesWait = 200, EffectsWait = 500, Overflow = 1000;
 
-    private readonly HashSet<(string Name, int? Group)> _judged = [];
+    // The backlogs that were judged. Most commands add to one, and need no set.
+    private (string Name, int? Group)? _first;
+    private HashSet<(string Name, int? Group)>? _others;
     private int _added;
     private bool _overflows;
 
@@ -72,10 +74,12 @@ internal sealed class Admission(OutboxLimits limits, OperationCase? origin, int 
             return;
         }
         _added++;
-        if (origin is null || _judged.Contains((backlog.Name, backlog.Group))) return;
+        var key = (backlog.Name, backlog.Group);
+        if (origin is null || _first == key || _others?.Contains(key) == true) return;
         if (origin != OperationCase.Command) JudgeAcceptedWork(backlog);
         else if (Reaches(backlog, Full) && (Reaches(backlog, FullForNewcomers) || isNewcomer?.Invoke() != true)) throw Refusal(backlog);
-        _judged.Add((backlog.Name, backlog.Group));
+        if (_first is null) _first = key;
+        else (_others ??= []).Add(key);
     }
 
     private void JudgeAcceptedWork(Backlog backlog)

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
 using System.Text;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
@@ -16,8 +18,12 @@ namespace AkkaPaxos.Typed;
 internal sealed class Lineage(ByteString own, string runner)
 {
     private const int Size = 16;
+    private const int MaxOnStack = 256;
 
-    private readonly Dictionary<string, int> _counts = [];
+    // Most commands use one label, and need no dictionary.
+    private string? _firstLabel;
+    private int _firstCount;
+    private Dictionary<string, int>? _otherCounts;
 
     /// <summary>The id of accepted work; null for a caller's command, and for an onFailure command from revision 1.</summary>
     public static ByteString? Of(Call call, ReadOnlySpan<byte> operation) => call switch
@@ -31,8 +37,14 @@ internal sealed class Lineage(ByteString own, string runner)
     /// <summary>At most the bytes that an id adds to a call. They do not count towards its limit, which revision 1 has set.</summary>
     public static int StoredSize(Call call) => call.Lineage.IsEmpty ? 0 : Size + 4;
 
-    public static ByteString Derive(ReadOnlySpan<byte> parent, string label) =>
-        Bytes(XxHash128.HashToUInt128([.. parent, .. Encoding.UTF8.GetBytes(label)]));
+    public static ByteString Derive(ReadOnlySpan<byte> parent, string label)
+    {
+        var length = parent.Length + Encoding.UTF8.GetByteCount(label);
+        var input = length <= MaxOnStack ? stackalloc byte[length] : new byte[length];
+        parent.CopyTo(input);
+        Encoding.UTF8.GetBytes(label, input[parent.Length..]);
+        return Bytes(XxHash128.HashToUInt128(input));
+    }
 
     public static ByteString Bytes(UInt128 id)
     {
@@ -52,7 +64,9 @@ internal sealed class Lineage(ByteString own, string runner)
     /// <summary>The id of the next item with a label.</summary>
     public ByteString Next(string label)
     {
-        var number = _counts[label] = _counts.GetValueOrDefault(label) + 1;
-        return Derive(own.Span, FormattableString.Invariant($"{number} {runner.Length} {runner} {label}"));
+        var number = label == (_firstLabel ??= label) ? ++_firstCount
+            : ++CollectionsMarshal.GetValueRefOrAddDefault(_otherCounts ??= [], label, out _);
+        return Derive(own.Span,
+            string.Create(CultureInfo.InvariantCulture, stackalloc char[MaxOnStack], $"{number} {runner.Length} {runner} {label}"));
     }
 }

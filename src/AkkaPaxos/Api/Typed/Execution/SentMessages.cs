@@ -16,6 +16,9 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     private const int MaxBatch = 256;
     private const int MaxBatchBytes = 128 << 10;
     private const int MaxViewBytes = 1 << 20;
+    private static readonly MessageParser<StoredReply> ReplyParser = StoredReply.Parser.WithDiscardUnknownFields(true);
+
+    private (ReadOnlyMemory<byte> Row, Route? Route) _lastRoute; // saves decoding it for each message
 
     public MessageTotals Totals
     {
@@ -104,7 +107,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
             var limit = bytes + MaxBatchBytes;
             foreach (var row in batch.Route is null ? [] : store.Below(Keys.Join(Keys.Messages, channel)).Take(MaxBatch))
             {
-                batch.Messages.Add(StoredMessage.Parser.ParseFrom(row.Value.Span));
+                batch.Rows.Add(UnsafeByteOperations.UnsafeWrap(row.Value));
                 if ((bytes += row.Value.Length) >= limit) break;
             }
             yield return batch;
@@ -161,14 +164,14 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     {
         var sequence = state.Settled + 1;
         var key = Keys.Join(Keys.Messages, channel, Keys.Number(sequence));
-        var message = StoredMessage.Parser.ParseFrom(store.Find(key).Span);
+        var row = store.Find(key);
         if (transaction.At.KeepsWork && settlement.Paused.Contains(sequence)) Park(reason: null);
         else if (!settlement.Failed.Contains(sequence))
         {
-            if (message.OnReply is not null) return false;
+            if (ReplyParser.ParseFrom(row.Span).HasOnReply) return false;
         }
-        else if (message.OnFailure is not null) return false;
-        else if (!message.IsCompensated)
+        else if (StoredMessage.Parser.ParseFrom(row.Span) is var failed && failed.OnFailure is not null) return false;
+        else if (!failed.IsCompensated)
         {
             Totals = new(Totals) { Failed = Totals.Failed + 1 };
             if (transaction.At.KeepsWork) Park(settlement.Reasons.GetValueOrDefault(sequence) ?? new());
@@ -176,9 +179,11 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         state.Bytes -= transaction.Replace(key, default).Length;
         return true;
 
-        void Park(Failure? reason) => parked.Add(
-            new() { Kind = ParkedEntry.Types.Kind.Message, Message = message, Receiver = settlement.Through.Channel.Receiver },
-            message.Call.Name, reason);
+        void Park(Failure? reason)
+        {
+            var (message, receiver) = (StoredMessage.Parser.ParseFrom(row.Span), settlement.Through.Channel.Receiver);
+            parked.Add(new() { Kind = ParkedEntry.Types.Kind.Message, Message = message, Receiver = receiver }, message.Call.Name, reason);
+        }
     }
 
     /// <remarks>Submit an id only once: a second hold would hide from <see cref="Release"/> that the first has expired.</remarks>
@@ -258,8 +263,12 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     private int GroupOf(string receiver, string entity) =>
         RouteTo(receiver) is { } route ? PaxosEntities.GroupIndexOf(entity, Math.Max(1, route.Groups)) : Unrouted;
 
-    private Route? RouteTo(string receiver) =>
-        store.Find(Keys.Join(Keys.Routes, Keys.Text(receiver))) is { IsEmpty: false } row ? Route.Parser.ParseFrom(row.Span) : null;
+    private Route? RouteTo(string receiver)
+    {
+        var row = store.Find(Keys.Join(Keys.Routes, Keys.Text(receiver)));
+        if (!row.Span.SequenceEqual(_lastRoute.Row.Span)) _lastRoute = (row, row.IsEmpty ? null : Route.Parser.ParseFrom(row.Span));
+        return _lastRoute.Route;
+    }
 
     private ChannelState StateOf(byte[] channel) => ChannelState.Parser.ParseFrom(store.Find(Keys.Join(Keys.Channels, channel)).Span);
 

@@ -159,8 +159,8 @@ internal static class Keys
 
     public static byte[] Number(long number)
     {
-        var bytes = new byte[NumberLength];
-        (number ^ long.MinValue).TryFormat(bytes, out _, "x16", CultureInfo.InvariantCulture);
+        var (bytes, rest) = (new byte[NumberLength], number ^ long.MinValue);
+        for (var i = NumberLength - 1; i >= 0; i--, rest >>= 4) bytes[i] = "0123456789abcdef"u8[(int)rest & 15];
         return bytes;
     }
 
