@@ -82,8 +82,11 @@ public class PlacedReleaseTests
         await Deploy(withFiles: false);
         Assert.Contains((await cluster.Placement(1).GetStatusAsync()).Warnings,
             line => line.StartsWith("no node has the entity type files"));
-        var backup = await PaxosBackup.SaveAsync(cluster[1].Services.GetRequiredService<Akka.Actor.ActorSystem>(), Stream.Null);
-        Assert.Equal("accounts-1", Assert.Single(backup.Groups).Name);
+        var system = cluster[1].Services.GetRequiredService<Akka.Actor.ActorSystem>();
+        Assert.Equal("accounts-1", Assert.Single((await PaxosBackup.SaveAsync(system, Stream.Null)).Groups).Name);
+        var unlisted = await Assert.ThrowsAsync<DeadlineExceededException>(
+            async () => await PaxosOutbox.Get(system).ListParkedAsync().GetAsyncEnumerator().MoveNextAsync());
+        Assert.StartsWith("files cannot be read: no node has the entity type files", unlisted.Message);
         await Deploy(withFiles: true);
         await load.Verify(cluster[2]);
 

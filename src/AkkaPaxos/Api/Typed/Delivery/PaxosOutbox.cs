@@ -31,17 +31,13 @@ public sealed class PaxosOutbox
     [
         .. (await ReadAllAsync(cancellationToken).ConfigureAwait(false))
             .Where(group => _outboxes.HasOutbox(group.Group) || group is not { Problem: null, Parked: [], Expired: 0 }),
-        .. (_node.Placement?.State.Map?.AbandonedSets ?? []).Select(set => new OutboxStatus(set.Name, [], 0, 0, 0, 0)
-        {
-            Problem = $"no node has the entity type {set.Name}, so its timers, messages and effects are neither executed nor counted; "
-                + "deploy a release that has it under that name",
-        }),
+        .. AbandonedTypes(),
     ];
 
     // ---- effects ----
 
     /// <summary>Lists the failing effects by group and entity, page by page.</summary>
-    /// <exception cref="DeadlineExceededException">A group is unavailable. The items of the available ones are listed first.</exception>
+    /// <exception cref="DeadlineExceededException">A group is unavailable, or no node runs it. The others are listed first.</exception>
     public IAsyncEnumerable<FailingEffect> ListFailingEffectsAsync(CancellationToken cancellationToken = default) =>
         ListAsync(new() { Kind = OutboxQuery.Types.Kind.FailingEffects }, group => group.FailingEffects > 0,
             (host, page, _) => page.Effects.Select(effect => new FailingEffect(new Guid(effect.Id.Span), host.Group, effect.Entity,
@@ -74,7 +70,7 @@ public sealed class PaxosOutbox
     /// <param name="name">The wire name of a command or effect; null for all types.</param>
     /// <param name="cancellationToken">Ends the listing.</param>
     /// <exception cref="ArgumentException">No class has such a command or effect.</exception>
-    /// <exception cref="DeadlineExceededException">A group is unavailable. The items of the available ones are listed first.</exception>
+    /// <exception cref="DeadlineExceededException">A group is unavailable, or no node runs it. The others are listed first.</exception>
     public IAsyncEnumerable<ParkedItem> ListParkedAsync(string? name = null, CancellationToken cancellationToken = default) =>
         ListAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Name = name ?? "" },
             group => group.Parked.Any(type => type.Count > 0 && type.Name == (name ?? type.Name)),
@@ -149,6 +145,13 @@ public sealed class PaxosOutbox
     private Task<OutboxStatus[]> ReadAllAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(_outboxes.Hosts.Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken);
 
+    private IEnumerable<OutboxStatus> AbandonedTypes() =>
+        (_node.Placement?.State.Map?.AbandonedSets ?? []).Select(set => new OutboxStatus(set.Name, [], 0, 0, 0, 0)
+        {
+            Problem = $"no node has the entity type {set.Name}, so its timers, messages and effects are neither executed nor counted; "
+                + "deploy a release that has it under that name",
+        });
+
     /// <param name="query">The query of a first page.</param>
     /// <param name="hasAny">Whether a group must be read.</param>
     /// <param name="itemsOf">The items of a group's page. It also gets the group's first page.</param>
@@ -157,7 +160,7 @@ public sealed class PaxosOutbox
         Func<IOutboxHost, OutboxView, OutboxView, IEnumerable<T>> itemsOf, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var groups = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
-        if (query.Name.Length > 0) groups = [.. GroupsWith(query.Name, groups)];
+        groups = query.Name.Length > 0 ? [.. GroupsWith(query.Name, groups)] : [.. groups, .. AbandonedTypes()];
         foreach (var host in groups.Where(hasAny).Select(group => HostOf(group.Group)))
         {
             var next = new OutboxQuery(query);
