@@ -32,15 +32,23 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The sets that still have data, although no node can run them.</summary>
     public IEnumerable<GroupSet> AbandonedSets => Sets.Values.Except(UsedSets).Where(HasData);
 
-    /// <summary>Reports a node's new set if another one has data of its class, and the node has left that out or no node has it.</summary>
+    /// <summary>
+    /// Reports a node's new set if it may be another one, which has data, under a new name: the node has left that one out in the same
+    /// release, or it has the same class and no node runs it.
+    /// </summary>
     public string? WhyRenamed(NodeId node, IReadOnlyCollection<GroupSet> own) => (
         from after in own
         where !Sets.ContainsKey(after.Name)
         from before in Sets.Values
-        where before.StateMachine == after.StateMachine && own.All(set => set.Name != before.Name) && HasData(before)
-            && (Nodes.GetValueOrDefault(node)?.Sets.Contains(before.Name) == true || !UsedSets.Contains(before))
-        select $"the entity type {after.Name} would start empty, while {before.Name} has the data of its class; restore that name, or "
-            + $"deploy a release with neither and delete the data with `akkapaxos placement drop {before.Name}`").FirstOrDefault();
+        where own.All(set => set.Name != before.Name) && HasData(before)
+        let isSameClass = before.StateMachine == after.StateMachine
+        where Nodes.GetValueOrDefault(node)?.Sets.Contains(before.Name) == true || (isSameClass && !UsedSets.Contains(before))
+        orderby !isSameClass
+        select $"the entity type {after.Name} would start empty, while " + (isSameClass
+            ? $"{before.Name} has the data of its class; restore that name, or deploy a release with neither and delete the data with "
+                + $"`akkapaxos placement drop {before.Name}`"
+            : $"this release removes {before.Name}, which has data; if the class was renamed, set its Name to {before.Name} and mark it "
+                + $"[WireName(\"{before.StateMachine}\")], and otherwise add {after.Name} in an earlier release")).FirstOrDefault();
 
     private bool HasData(GroupSet set) => GroupsOf(set).Any(group => !group.Members.IsEmpty);
 
@@ -104,9 +112,9 @@ internal sealed record GroupSet(string Name, int Count, int Replicas, string Sta
     {
         var path = $"akkapaxos.{(Name == ClusterMap.PlacementGroup ? "placement" : $"groups.{Name}")}";
         return Compare("count", own.Count, Count) ?? (IsResized ? null : Compare("replicas", own.Replicas, Replicas))
-            ?? Compare("state-machine", own.StateMachine, StateMachine);
+            ?? Compare("state-machine", own.StateMachine, StateMachine, $", for a typed class with [WireName(\"{StateMachine}\")]");
 
-        string? Compare<T>(string key, T here, T agreed) => Equals(here, agreed) ? null
-            : $"{path}.{key} is {here} on this node, but {agreed} in the cluster; set it to {agreed}";
+        string? Compare<T>(string key, T here, T agreed, string how = "") => Equals(here, agreed) ? null
+            : $"{path}.{key} is {here} on this node, but {agreed} in the cluster; set it to {agreed}{how}";
     }
 }

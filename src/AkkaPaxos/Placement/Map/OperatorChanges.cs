@@ -20,7 +20,8 @@ internal static class OperatorChanges
         !map.Sets.ContainsKey(set) ? Unknown(map, set)
         : set == ClusterMap.PlacementGroup ? "the placement group cannot be dropped"
         : map.Nodes.Values.FirstOrDefault(node => node.Sets.Contains(set) && !node.IsDraining) is { } user
-        ? $"{user} still has the entity type {set}; first deploy a release without it on every node, and drain those that are lost"
+        ? $"{user} still has the entity type {set}; first deploy a release without it and without new types on every node, and "
+            + "drain those that are lost"
         : null;
 
     // The records stay, so that a node that returns with old data erases it instead of having it adopted.
