@@ -344,6 +344,7 @@ public sealed class HttpGateway : IAsyncDisposable
         }
         catch (Exception e)
         {
+            ClientConnection.ResetIfOutOfMemory(e, context);
             _log(e, context.Request.Path);
             await _answers.Refuse(context, Refusal.Of(StatusCode.Internal, $"akkapaxos: {e.Message}"));
         }

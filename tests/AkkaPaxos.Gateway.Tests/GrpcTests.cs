@@ -94,6 +94,29 @@ public sealed class GrpcTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_a_call_that_runs_out_of_memory_resets_its_connection()
+    {
+        using var watch = new Kv.Services.Watch.WatchClient(_channel).Watch();
+        Assert.True(await CreateWatch());
+        _node.Failure = new InvalidOperationException("out of paper");
+        Assert.Equal(StatusCode.Internal, (await Refused(() => _kv.PutAsync(new PutRequest { Key = Foo }))).Code);
+        _node.Failure = null;
+        Assert.True(await CreateWatch());
+
+        _node.Failure = new InsufficientMemoryException();
+        await Refused(() => _kv.PutAsync(new PutRequest { Key = Foo }));
+        await Assert.ThrowsAsync<RpcException>(() => watch.ResponseStream.MoveNext(default).WaitAsync(TimeSpan.FromSeconds(30)));
+        _node.Failure = null;
+        Assert.Equal(2, (await _kv.PutAsync(new PutRequest { Key = Foo })).Header.Revision);
+
+        async Task<bool> CreateWatch()
+        {
+            await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new() { Key = Bar } });
+            return await watch.ResponseStream.MoveNext(default) && watch.ResponseStream.Current.Created;
+        }
+    }
+
+    [Fact]
     public async Task Calls_that_time_out_release_their_budget()
     {
         _node.Stalled = true;

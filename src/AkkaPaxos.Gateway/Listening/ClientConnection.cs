@@ -80,6 +80,16 @@ internal sealed class ClientConnection : DefaultConnectionContext
         _ => false,
     };
 
+    /// <summary>
+    /// Resets the HTTP/2 connection of a request that has run out of memory. Kestrel sends window updates while a request reads its body,
+    /// and never repeats one that has failed, so all later uploads on the connection could stall.
+    /// </summary>
+    public static void ResetIfOutOfMemory(Exception failure, HttpContext request)
+    {
+        if (failure is OutOfMemoryException && HttpProtocol.IsHttp2(request.Request.Protocol))
+            request.Features.Get<ClientConnection>()?.Reset(new(failure.Message, failure));
+    }
+
     private async Task Receive()
     {
         Exception? failure = null;

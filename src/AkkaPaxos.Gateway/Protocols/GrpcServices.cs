@@ -145,6 +145,7 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
         }
         catch (Exception e) when (!context.CancellationToken.IsCancellationRequested)
         {
+            ClientConnection.ResetIfOutOfMemory(e, context.GetHttpContext());
             var refusal = e as RpcException ?? Refusal.OfAny(e, context.Method, _log);
             code = refusal.StatusCode;
             throw refusal;

@@ -123,6 +123,7 @@ internal sealed class UnaryCalls
         catch (Exception e)
         {
             if (http.RequestAborted.IsCancellationRequested) return; // the client has left, and nobody waits for an answer
+            ClientConnection.ResetIfOutOfMemory(e, http);
             if (http.Response.HasStarted)
             {
                 if (e is not OperationCanceledException) _log(e, name);
