@@ -67,6 +67,7 @@
       items:
         - { name: The akkapaxos program, href: program.md }
         - { name: Placement, href: placement.md }
+        - { name: Cluster names and lineage, href: clusters.md }
         - { name: Membership rules, href: membership.md }
         - { name: Network, href: network.md }
         - { name: Storage, href: storage.md }

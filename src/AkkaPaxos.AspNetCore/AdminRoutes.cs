@@ -79,6 +79,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Change("/placement/moves", context => Placement.SetMoves(context));
         Change("/placement/replicas", context => Placement.SetReplicas(context));
         Change("/placement/drop", context => Placement.Drop(context));
+        Change("/placement/recover", context => Placement.Recover(context));
+        Change("/placement/discard", context => Placement.Discard(context));
         Etcd<MemberAddRequest>("/v3/cluster/member/add", async (request, call) => await Cluster.MemberAdd(request, call));
         Etcd<MemberPromoteRequest>("/v3/cluster/member/promote", async (request, call) => await Cluster.MemberPromote(request, call));
         Etcd<MemberUpdateRequest>("/v3/cluster/member/update", async (request, call) => await Cluster.MemberUpdate(request, call));

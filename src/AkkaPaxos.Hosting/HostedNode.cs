@@ -50,6 +50,10 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         akka.AddSetup(setup);
     }
 
+    public static NodeHost HostOf(IServiceProvider services) => new(StateMachineFactory.For(services),
+        services.GetService<IHostEnvironment>() is { EnvironmentName.Length: > 0 } host
+            ? Placement.ClusterName.DefaultFor(host.ApplicationName, host.EnvironmentName) : null);
+
     // NodeService starts and stops this system. A later AddAkka must not find its hosted service taken, or its health checks doubled.
     private static void AddActorSystem(IServiceCollection services)
     {
@@ -151,7 +155,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
                 throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
                     + "move its options to the configuration section AkkaPaxos");
             _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
-            AddSetup(akka, new NodeHostSetup(_ => StateMachineFactory.For(services)));
+            AddSetup(akka, new NodeHostSetup(_ => HostOf(services)));
             if (builder.EffectHandlers.Any()) akka.AddSetup(builder.EffectSetupFor(services));
             HostLogger.AddTo(akka, services);
             return akka;

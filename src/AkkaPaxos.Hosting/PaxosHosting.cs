@@ -61,7 +61,7 @@ public static class PaxosHosting
         HostedNode.AddSetup(akka, new NodeHostSetup(system =>
         {
             HostKeys.Refuse(system.Settings.Config, HostKeys.Policy.AllowOwnSections); // HOCON may have been added since
-            return StateMachineFactory.For(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
+            return HostedNode.HostOf(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
         }));
         // The braces keep the tasks from the host, whose start would wait for them.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>

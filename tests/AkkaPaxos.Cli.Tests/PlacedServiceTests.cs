@@ -185,6 +185,13 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         var partial = await PaxosBackup.InspectAsync($"{file}.partial");
         Assert.Equal(lost, partial.MissingGroups);
         Assert.Equal(4 - lost.Count, partial.Groups.Count);
+
+        await Until(1, now => now.Groups.Count(group => group.State == PlacedGroupState.NoMajority) == lost.Count);
+        Assert.Contains($"no reachable node has a replica of group {lost[0]}; add a backup", await Fails(1, "placement recover --yes"));
+        Assert.Matches($"^group {lost[0]}: from the backup, (.|\n)*this was a dry run",
+            await Succeeds(1, $"placement recover --backup {file}"));
+        await Succeeds(1, $"placement recover --backup {file} --yes");
+        await Succeeds(2, $"snapshot save {file}");
     }
 
     [FactWithBrowser]

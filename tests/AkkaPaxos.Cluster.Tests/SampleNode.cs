@@ -10,7 +10,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     private const int AkkaPort = 4053;
     private const int HttpPort = 8080;
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(15) };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     private LocalNodeProcess? _child;
 
     public LocalNode Local { get; private set; } = At(number, host, Directory.CreateDirectory(folder).FullName);
@@ -63,7 +63,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     }
 
     /// <summary>Sends one request with the admin token. If it gets no response, the body is the reason.</summary>
-    public async Task<(bool IsSuccess, string Body)> SendAsync(HttpMethod method, string path)
+    public async Task<(bool IsSuccess, string Body)> SendAsync(HttpMethod method, string path, TimeSpan? timeout = null)
     {
         try
         {
@@ -71,7 +71,8 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
             using var request = new HttpRequestMessage(method, $"http://{Local.Endpoint}{path}") { Headers = { ConnectionClose = true } };
             if (method == HttpMethod.Post) request.Content = new StringContent("");
             request.Headers.Authorization = new("Bearer", await File.ReadAllTextAsync(TokenFile));
-            using var response = await _http.SendAsync(request);
+            using var deadline = new CancellationTokenSource(timeout ?? TimeSpan.FromSeconds(15));
+            using var response = await _http.SendAsync(request, deadline.Token);
             return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException or IOException or SocketException)

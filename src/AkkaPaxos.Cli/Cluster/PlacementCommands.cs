@@ -16,9 +16,10 @@ internal static class PlacementCommands
     {
         var name = new Argument<string>("name") { Description = "The entity type's name, without a group's number.", HelpName = "NAME" };
         var count = new Argument<int>("count") { Description = "The number of replicas of each group.", HelpName = "N" };
+        var node = new Argument<string>("node") { Description = "The node's ID, or its Akka address as host:port.", HelpName = "NODE" };
         var cancel = new Option<bool>("--cancel") { Description = "Also cancel the moves in progress." };
         string NameIn(ParseResult parsed) => Uri.EscapeDataString(parsed.GetRequiredValue(name));
-        return new Command("placement", "Pauses moves, changes replicas and drops entity types.")
+        return new Command("placement", "Pauses moves, changes replicas, drops entity types and recovers groups.")
         {
             Posting(terminal, parsed => $"moves?action={(parsed.GetValue(cancel) ? "cancel" : "pause")}",
                 new("pause", "Starts no more moves, including repairs and drains.") { cancel }),
@@ -33,6 +34,12 @@ internal static class PlacementCommands
                 That includes its pending timers, messages and effects. First let those drain,
                 and then deploy a release without that type on every node.
                 """) { name }),
+            RecoverGroupsCommand.Create(terminal),
+            Posting(terminal, parsed => $"discard?node={Uri.EscapeDataString(parsed.GetRequiredValue(node))}", new("discard", """
+                Permanently deletes the fenced replicas of a node.
+                A lost node that returns after `placement recover` keeps them, because they may
+                have the writes that the recovery lacks.
+                """) { node }),
         };
     }
 

@@ -23,18 +23,20 @@ internal static class PlacementTables
         }));
         nodes.Columns[0].Alignment = nodes.Columns[4].Alignment = nodes.Columns[5].Alignment = Justify.Right;
         terminal.Write(nodes);
+        if (status.Cluster is { } cluster) terminal.Text.WriteLine($"cluster: {Program.OneLine($"{cluster}, {cluster.Lineage}")}");
         terminal.Text.WriteLine($"master: {(status.Groups[^1].Leader is > 0 and var master ? $"node {master}" : "none")}");
         foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(warning)}");
         if (status.Routers.Count > 0) terminal.Text.WriteLine($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
 
         var listed = status.Groups.Where(group => listsHealthyGroups || group.IsMoving || group.State != PlacedGroupState.Healthy).ToList();
         if (listed.Count > 0)
-            terminal.Write(NewTable(["group", "state", "leader", "replicas"], listed.Select(group => new[]
+            terminal.Write(NewTable(["group", "state", "leader", "replicas", "version"], listed.Select(group => new[]
             {
                 group.Name,
                 Word(group.State) + (group.IsMoving ? ", moving" : ""),
                 group.Leader == 0 ? "none" : $"{group.Leader}",
                 string.Join(", ", group.Replicas.Select(replica => Describe(group, replica)).DefaultIfEmpty("none")),
+                group.Version == 0 ? "-" : $"{group.Version}",
             })));
         var counts = status.Groups.CountBy(group => group.State).OrderBy(count => count.Key).Select(c => $"{c.Value} {Word(c.Key)}");
         terminal.Text.WriteLine($"{status.Groups.Count} groups: {string.Join(", ", counts)}; {status.Groups.Count(g => g.IsMoving)} moving"

@@ -14,7 +14,7 @@ internal sealed class NewNodeOptions
         "Only this group; the others start empty. May be repeated. Default: all groups.");
 
     private readonly Option<string> _backup = CliOption.Of<string>("--backup", "FILE",
-        "An earlier backup, for the groups that the source lacks.");
+        "A backup of the same cluster, for the groups that the source lacks, or of which the disks have only an older state.");
 
     private readonly Option<string[]> _rolledBack = CliOption.Of<string[]>("--roll-back", "NAME",
         "Take this group from --backup even if the source has it. May be repeated.");

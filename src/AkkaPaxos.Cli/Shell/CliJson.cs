@@ -11,6 +11,7 @@ namespace AkkaPaxos.Cli;
 [JsonSerializable(typeof(PlacementStatus))]
 [JsonSerializable(typeof(DrainRecorded))]
 [JsonSerializable(typeof(PlacementChanged))]
+[JsonSerializable(typeof(GroupRecoveryPlan))]
 [JsonSerializable(typeof(OutboxReport))]
 [JsonSerializable(typeof(EffectsReport))]
 [JsonSerializable(typeof(RunningReport))]

@@ -32,6 +32,7 @@ internal sealed class Endpoints : IDisposable
     private readonly TimeSpan _timeoutOfAll;
     private readonly TimeSpan _timeoutOfBulk;
     private string? _lastAnswered;
+    private string? _upload;
 
     private Endpoints(IReadOnlyList<string> all, TimeSpan? timeout, AuthenticateRequest? user, SocketsHttpHandler handler)
     {
@@ -80,6 +81,14 @@ internal sealed class Endpoints : IDisposable
     {
         var view = Only(endpoints);
         view._timeout = _timeoutOfBulk;
+        return view;
+    }
+
+    /// <summary>The same endpoints for one request that may take this long, and whose body is a file if there is one.</summary>
+    public Endpoints ForLongRequest(TimeSpan timeout, string? upload)
+    {
+        var view = Only(All);
+        (view._timeout, view._upload) = (timeout, upload);
         return view;
     }
 
@@ -273,6 +282,8 @@ internal sealed class Endpoints : IDisposable
         try
         {
             using var post = JsonPost(endpoint, path, body);
+            // The file is sent only once the gateway has accepted the credentials.
+            if (_upload is not null) (post.Content, post.Headers.ExpectContinue) = (new StreamContent(File.OpenRead(_upload)), true);
             if (group is not null) post.Headers.Add("akkapaxos-group", group);
             using var response = await _http.SendAsync(post, patience);
             var text = await response.Content.ReadAsStringAsync(patience);

@@ -40,6 +40,8 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/placement/moves"] = (HttpMethods.Post, _placement.SetMoves),
         ["/placement/replicas"] = (HttpMethods.Post, _placement.SetReplicas),
         ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
+        ["/placement/recover"] = (HttpMethods.Post, _placement.Recover),
+        ["/placement/discard"] = (HttpMethods.Post, _placement.Discard),
         ["/outbox"] = (HttpMethods.Get, _outbox.Status),
         ["/outbox/effects"] = (HttpMethods.Get, _outbox.Effects),
         ["/outbox/running"] = (HttpMethods.Get, _outbox.Running),

@@ -1,6 +1,8 @@
 using AkkaPaxos.Node;
+using AkkaPaxos.Storage;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace AkkaPaxos.Gateway.Monitoring;
 
@@ -53,6 +55,66 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
         await Placement.DropEntitiesAsync(name, cancel);
         return $"{name} is dropped, and the nodes are deleting its data, with its pending timers, messages and effects";
     });
+
+    /// <summary><c>POST /placement/discard?node=NODE</c>.</summary>
+    public Task Discard(HttpContext context) => Operate(context, async cancel =>
+    {
+        var name = Parameter(context, "node");
+        await Placement.DiscardFencedReplicasAsync(name, cancel);
+        return $"node {name} is deleting any fenced replicas, and can then hold their groups again";
+    });
+
+    /// <summary>
+    /// <c>POST /placement/recover?action=plan</c> or <c>apply</c>, with any <c>group=NAME</c>. With <c>backup=fill</c> or
+    /// <c>backup=roll-back</c>, the body is a backup.
+    /// </summary>
+    public async Task Recover(HttpContext context)
+    {
+        var (query, cancel) = (context.Request.Query, context.RequestAborted);
+        if (Parameter(context, "action") is not ("plan" or "apply")) throw Refusal.Invalid("akkapaxos: action must be plan or apply");
+        if (query["backup"] is not ([] or ["fill" or "roll-back"])) throw Refusal.Invalid("akkapaxos: backup must be fill or roll-back");
+        await node.RequireRoot(new JsonCallContext(context), cancel);
+        var options = new GroupRecoveryOptions
+        {
+            Groups = [.. query["group"].OfType<string>()],
+            Backup = query.ContainsKey("backup") ? Path.GetFullPath(PreparedStates.NewPath(Placement.Node.Settings)) : null,
+            RollsBack = query["backup"] == "roll-back",
+        };
+        try
+        {
+            if (options.Backup is not null) await Receive(context, options.Backup);
+            var plan = await (query["action"] == "plan"
+                ? Placement.PlanRecoveryAsync(options, cancel) : Placement.RecoverGroupsAsync(options, cancel));
+            plan = plan with { Warnings = [.. plan.Warnings.Select(WithoutPath)] };
+            await answers.Answer(context, plan, GatewayJson.Default.GroupRecoveryPlan);
+        }
+        catch (Exception e) when (e is PlacementRefusedException or OutcomeUnknownException)
+        {
+            throw Refusal.Of(e is OutcomeUnknownException ? StatusCode.DeadlineExceeded : StatusCode.FailedPrecondition,
+                $"akkapaxos: {WithoutPath(e.Message)}");
+        }
+        finally
+        {
+            if (File.Exists(options.Backup)) File.Delete(options.Backup);
+        }
+
+        string WithoutPath(string text) =>
+            options.Backup is null ? text : text.Replace(options.Backup, "the backup", StringComparison.Ordinal);
+    }
+
+    private static async Task Receive(HttpContext context, string path)
+    {
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit) limit.MaxRequestBodySize = null;
+        try
+        {
+            await using var file = PrivateFiles.CreateNew(path);
+            await context.Request.Body.CopyToAsync(file, context.RequestAborted);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new PlacementRefusedException($"the node cannot store the backup in its data directory: {e.Message}");
+        }
+    }
 
     private static string Parameter(HttpContext context, string name) => context.Request.Query[name] is [{ Length: > 0 } value] ? value
         : throw Refusal.Invalid($"akkapaxos: give the query parameter {name} once");

@@ -163,6 +163,7 @@ internal sealed record OutboxChanged(int Count, string? Problem, bool AreParked 
 [JsonSerializable(typeof(PlacementStatus))]
 [JsonSerializable(typeof(DrainRecorded))]
 [JsonSerializable(typeof(PlacementChanged))]
+[JsonSerializable(typeof(GroupRecoveryPlan))]
 [JsonSerializable(typeof(OutboxReport))]
 [JsonSerializable(typeof(EffectsReport))]
 [JsonSerializable(typeof(RunningReport))]

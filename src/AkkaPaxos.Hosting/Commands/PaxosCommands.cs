@@ -18,7 +18,7 @@ public static class PaxosCommands
         Commands, to run while this instance is stopped:
           restore FILE        Fills this node's empty data directory from a backup. Run it for every
                               node of the new cluster, with the same file and options. Entities with
-                              replicas are spread over AkkaPaxos:Members.
+                              replicas are spread over AkkaPaxos:Members, or else over the seed nodes.
           recover --from DIR  Fills this node's empty data directory from the one that survived the
                               permanent loss of a majority. Stop all old nodes, run it as the node that
                               owned DIR, and start the others with empty directories. DIR is only read.
@@ -27,13 +27,15 @@ public static class PaxosCommands
 
         Options of restore and recover:
           --group NAME        Only this group; the others start empty. May be repeated.
-          --backup FILE       An earlier backup, for the groups that the source lacks.
+          --backup FILE       A backup of the same cluster, for the groups that the source lacks,
+                              or of which the disks have only an older state.
           --roll-back NAME    Takes this group from --backup even if the source has it. May be repeated.
           --bump-epoch N      Skips the epochs of N elections (default 1000000). Use a larger N if a
                               cluster has already been started from the same state.
           --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).
 
         To save a backup, run `akkapaxos snapshot save FILE --endpoints URL` against MapPaxos.
+        To recover entities with replicas without a full stop, run `akkapaxos placement recover`.
         """;
 
     /// <summary>

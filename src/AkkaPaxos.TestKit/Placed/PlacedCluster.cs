@@ -8,11 +8,17 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.TestKit.Placed;
 
 /// <summary>One machine of a <see cref="PlacedCluster"/>, which outlives its processes.</summary>
-internal sealed class Machine(NodeId id, SimulatedNode node)
+internal sealed class Machine(NodeId id, SimulatedNode node, Site site)
 {
     public NodeId Id => id;
 
     public SimulatedNode Node => node;
+
+    /// <summary>The deployment that it belongs to. Set it before the machine first starts.</summary>
+    public Site Site { get; set; } = site;
+
+    /// <summary>The file next to its map.</summary>
+    public Placement.Proto.Successors Successors { get; set; } = new();
 
     /// <summary>Its Akka address, which changes only while it is down.</summary>
     public string Address { get; set; } = $"akka://{node.Name}";
@@ -61,9 +67,9 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
         (Shape, Mutant, Protocol) = (shape, mutant, MultiPaxosNode.Settings(shape.Protocol) with { MayIdle = true });
         GroupNames.AddRange(shape.Entities.GroupNames);
         AkkaCluster = new SimulatedAkkaCluster(this);
-        Observer = new PlacementObserver(this);
-        Clients = new PlacedClients(Observer);
-        Machines = [.. shape.Ids.Select(id => new Machine(id, AddMember(id.Value, life => new PlacedNode(this, this[id], life).Start())))];
+        Site = new Site(new PlacementObserver(this));
+        Machines = [.. shape.Ids.Select(id =>
+            new Machine(id, AddMember(id.Value, life => new PlacedNode(this, this[id], life).Start()), Site))];
         _byName = Machines.ToDictionary(machine => machine.Node.Name);
         _scope = Driver.Enter();
     }
@@ -84,9 +90,12 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     public SimulatedAkkaCluster AkkaCluster { get; }
 
-    public PlacementObserver Observer { get; }
+    /// <summary>The deployment of all machines, unless a run has given some to another one.</summary>
+    public Site Site { get; }
 
-    public PlacedClients Clients { get; }
+    public PlacementObserver Observer => Site.Observer;
+
+    public PlacedClients Clients => Site.Clients;
 
     /// <summary>The faults, the changes of the map and the nodes' warnings, one line each.</summary>
     public List<string> Notes { get; } = [];
@@ -190,7 +199,7 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
     {
         Note($"{node.Name} loses its disk");
         base.ReplaceDisk(node);
-        Observer.OnDiskLost(this[node.Name]);
+        this[node.Name].Site.Observer.OnDiskLost(this[node.Name]);
     }
 
     /// <summary>Cuts the links from one node to another for which a condition holds.</summary>
@@ -203,7 +212,7 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
     }
 
     /// <summary>Whether every group can do without a machine's disk.</summary>
-    public bool IsExpendable(Machine machine) => !IsOtherDamaged(machine.Node.Name) && !Observer.GroupsThatNeed(machine).Any();
+    public bool IsExpendable(Machine machine) => !IsOtherDamaged(machine.Node.Name) && !machine.Site.Observer.GroupsThatNeed(machine).Any();
 
     protected override bool MayDamage(string node) => IsExpendable(this[node]);
 
@@ -216,7 +225,7 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     // ---- what the nodes do ----
 
-    protected override ClusterObserver? ObserverOf(string node, string? group) => Observer.LogOn(this[node], group);
+    protected override ClusterObserver? ObserverOf(string node, string? group) => this[node].Site.Observer.LogOn(this[node], group);
 
     public override void Send(Frame frame)
     {
@@ -231,10 +240,11 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     public override void OnSynced(SimulatedNode node, IReadOnlyList<IDiskOperation> operations)
     {
+        var machine = this[node.Name];
         foreach (var operation in operations)
         {
-            if (operation is DeleteEvents deletion) Observer.OnDeleted(this[node.Name], deletion.PersistenceId);
-            foreach (var (id, payload) in RecordsOf([operation])) Observer.OnSynced(this[node.Name], id, payload);
+            if (operation is DeleteEvents deletion) machine.Site.Observer.OnDeleted(machine, deletion.PersistenceId);
+            foreach (var (id, payload) in RecordsOf([operation])) machine.Site.Observer.OnSynced(machine, id, payload);
         }
     }
 

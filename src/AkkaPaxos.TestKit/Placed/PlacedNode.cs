@@ -22,6 +22,8 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public bool HasChangedContract { get; } = machine.HasChangedContract;
 
+    private Site Site => Machine.Site;
+
     private bool IsDiskFull => Cluster.Now < Machine.DiskFullUntil;
 
     /// <summary>The names of the groups that it runs now.</summary>
@@ -41,21 +43,29 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public void Start()
     {
         var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
-        var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)]);
+        var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)])
+        {
+            ClusterName = Site.Name,
+        };
         var settings = new PlacementSettings("", self.Zone, shape.PlacementReplicas, shape.RepairAfter, shape.MaxMoves,
             Cluster.MayBootstrap);
         var held = Cluster.Mutant?.Held?.Invoke(self, groups, this) ?? new HeldGroups(self, groups, this);
-        _agent = System.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, shape.IsHost(Id), settings, groups, [],
+        var context = new AgentContext(self, shape.IsHost(Id), settings, groups, [.. Site.Origin?.Members ?? []],
             SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)
         {
-            Seeds = [.. Cluster.Seeds.Select(seed => seed.Address)],
+            Seeds = Site.Seeds ?? [.. Cluster.Seeds.Select(seed => seed.Address)],
+            Origin = Site.Origin,
             QuiescentSlot = this[ClusterMap.PlacementGroup].QuiescentSlot,
             Releases = new Dictionary<string, Release>
             {
                 [shape.Entities.Name] = HasChangedContract ? new(1, [2]) : Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]),
                 [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
             },
-        }), "agent");
+        };
+        var now = System.Scheduler.MonotonicClock;
+        _agent = System.ActorOf(Props.Create(typeof(PlacementAgent), context,
+            Cluster.Mutant?.Joining?.Invoke(context, now) ?? new(context, now),
+            Cluster.Mutant?.Successors?.Invoke(context) ?? new(context)), "agent");
         System.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.ConvertAll(group => group.Name), Id, _agent), "scan");
         StartMonitor(Life.Number);
     }
@@ -102,7 +112,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     private void OnPublished(AgentState state)
     {
-        if (state.Map is { } map && !ReferenceEquals(map, Map)) Cluster.Observer.OnMap(Machine, Map = map);
+        if (state.Map is { } map && !ReferenceEquals(map, Map)) Site.Observer.OnMap(Machine, Map = map);
+        if (Site is { Neighbor: not null, IsReplaced: false })
+            Site.Observer.Check("P3", state.Refusal is null, () => $"the other cluster has stopped {Machine}: {state.Refusal}");
     }
 
     // ---- what the agent asks for ----
@@ -112,9 +124,16 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public void Save(ClusterMap map)
     {
         if (!IsAlive) return;
-        Cluster.Observer.OnMap(Machine, Map = map);
+        Site.Observer.OnMap(Machine, Map = map);
         if (IsDiskFull) throw new IOException("No space left on device");
         Machine.SavedMaps.Add(map);
+    }
+
+    public Placement.Proto.Successors LoadSuccessors() => Machine.Successors.Clone();
+
+    public void Save(Placement.Proto.Successors successors)
+    {
+        if (IsAlive) Machine.Successors = successors.Clone();
     }
 
     public void Start(PlacedGroup group, IReadOnlyList<Member>? members) => Supervisor.Tell(new HoldGroup(group.Name, members));
@@ -123,9 +142,12 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public void Erase(string group, IActorRef replyTo)
     {
-        if (IsAlive) Cluster.Observer.OnErasing(Machine, group);
+        if (IsAlive) Site.Observer.OnErasing(Machine, group);
         Supervisor.Tell(new ReleaseGroup(group, replyTo));
     }
+
+    public void Replace(string group, GroupRecovery recovery, IActorRef replyTo) =>
+        throw new NotSupportedException("no simulated operator recovers single groups");
 
     public IActorRef AgentAt(string address) => LinkTo(address, "/user/agent");
 
@@ -134,7 +156,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     // Without its map, a node that the cluster has forgotten cannot prove where its data comes from. An operator deletes that data.
     public void Refuse(string reason)
     {
-        Cluster.Observer.Check("P2", Machine.HasLostMap && reason.Contains("did not give it", StringComparison.Ordinal),
+        Site.Observer.Check("P2", Machine.HasLostMap && reason.Contains("did not give it", StringComparison.Ordinal),
             () => $"the cluster refused {Machine}: {reason}");
         Cluster.Note($"the cluster refuses {Machine}: {reason}");
         Cluster.Faults.After(TimeSpan.Zero, () =>

@@ -20,7 +20,8 @@ internal sealed record PlacementOutcome(PlacementCase Case, ClusterShape Shape, 
 
 /// <summary>
 /// One seeded run of a <see cref="PlacedCluster"/>. A few nodes bootstrap it, and the others join while clients call entities and faults
-/// happen. Then the faults end, the placement must converge, and every acknowledged write must still be there.
+/// happen. Then the faults end, the placement must converge, and every acknowledged write must still be there. Every fourth seed runs
+/// <see cref="TwoClusters"/> instead.
 /// </summary>
 /// <param name="Seed">Determines the whole run, and whatever is not set here.</param>
 internal sealed record PlacementCase(int Seed)
@@ -58,6 +59,7 @@ internal sealed record PlacementCase(int Seed)
     public PlacementOutcome Run()
     {
         var random = PlacedCluster.RandomFor(Seed, "case");
+        if (Seed % 4 == 0 && !Without.Contains(TwoClusters.Name)) return RunTwoClusters(random);
         var (shape, time) = (DrawShape(random), Time ?? DefaultTime);
         using var cluster = new PlacedCluster(Seed, shape, DrawFaults(random), Mutant);
         var faults = new PlacementFaults(cluster);
@@ -75,9 +77,29 @@ internal sealed record PlacementCase(int Seed)
         // These faults need groups that have moved away from the first nodes, and back.
         if (cluster.Observer is { Violation: null, Destroyed.Count: 0 } && faults.InjectLast(random)) CheckEnd(cluster, faults, random);
         if (cluster.Observer.Violation is null) cluster.Clients.CheckHistories();
-        return new(this, shape, cluster.Observer.Violation, cluster.Notes, cluster.Faults.Counts, cluster.Observer.Checks,
-            cluster.Clients.Answered, cluster.Now, cluster.Driver.Trace.Value);
+        return OutcomeOf(cluster);
     }
+
+    // Only messages fail, because no fault ends in such a run.
+    private PlacementOutcome RunTwoClusters(Random random)
+    {
+        var lossy = random.Next(2) * 0.02;
+        var settings = new SimulationSettings
+        {
+            Without = Without.ToHashSet(),
+            Drop = lossy,
+            Duplicate = lossy,
+            Delay = lossy,
+            Reorder = lossy > 0,
+            TornWrites = 0.5,
+        };
+        using var cluster = new PlacedCluster(Seed, new(TwoClusters.Machines, Groups ?? random.Next(2, 5), Protocol), settings, Mutant);
+        new TwoClusters(cluster, random).Run();
+        return OutcomeOf(cluster);
+    }
+
+    private PlacementOutcome OutcomeOf(PlacedCluster cluster) => new(this, cluster.Shape, cluster.Observer.Violation, cluster.Notes,
+        cluster.Faults.Counts, cluster.Observer.Checks, cluster.Clients.Answered, cluster.Now, cluster.Driver.Trace.Value);
 
     /// <summary>The command that replays the run.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"akkapaxos simulate --placement --seed {Seed}")

@@ -39,7 +39,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
 
     /// <summary>The names that <c>--without</c> takes.</summary>
     public static IEnumerable<string> Kinds =>
-        All.Select(fault => fault.Kind).Append("wiped-seeds").Union(Runner.SimulationCase.FaultKinds.Except(OfMemberLists));
+        All.Select(fault => fault.Kind).Append("wiped-seeds").Append(TwoClusters.Name)
+            .Union(Runner.SimulationCase.FaultKinds.Except(OfMemberLists));
 
     private ClusterMap Map => cluster.Observer.Map;
 

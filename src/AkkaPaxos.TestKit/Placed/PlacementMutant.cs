@@ -17,11 +17,17 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         {
             IgnoresProbe = (node, caller) => node.Map is not null && !node.HasAkkaMember(caller),
         },
+        new("joins-whoever-expects-it", "P3") { Joining = (context, now) => new JoinsWhoeverExpectsIt(context, now) },
+        new("ignores-recovery", "P3") { Successors = context => new IgnoresRecovery(context) },
     ];
 
     public Func<NodeRecord, IReadOnlyList<PlacedGroup>, IPlacementHost, HeldGroups>? Held { get; private init; }
 
     public Func<string, GroupSet, PlacedGroup>? Group { get; private init; }
+
+    public Func<AgentContext, TimeSpan, JoinGuard>? Joining { get; private init; }
+
+    public Func<AgentContext, SuccessorWatch>? Successors { get; private init; }
 
     public Func<PlacedNode, Machine, bool>? IgnoresProbe { get; private init; }
 
@@ -45,5 +51,17 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     private sealed class RecreatesGroup(string name, GroupSet set) : PlacedGroup(name, set)
     {
         public override bool MayBootstrap => View.Record is not null && Local.Identity is null;
+    }
+
+    /// <summary>Takes the map of any cluster of its name that has probed its address.</summary>
+    private sealed class JoinsWhoeverExpectsIt(AgentContext context, TimeSpan startedAt) : JoinGuard(context, startedAt)
+    {
+        protected override string? WhyUnproven(Located offer, bool isMember, IReadOnlyList<Located> answers) => null;
+    }
+
+    /// <summary>Keeps serving although a recovered cluster has replaced its own.</summary>
+    private sealed class IgnoresRecovery(AgentContext context) : SuccessorWatch(context)
+    {
+        protected override bool IsValid(Placement.Proto.Predecessor claim, Located successor, ClusterMap map) => false;
     }
 }

@@ -12,7 +12,7 @@ namespace AkkaPaxos.TestKit.Placed;
 /// Checks the invariants of a <see cref="PlacedCluster"/>. Each log has a <see cref="ClusterObserver"/>, and a group has one log for each
 /// attempt to create it. A node's disk records show which log its messages and writes belong to.
 /// </summary>
-internal sealed partial class PlacementObserver(PlacedCluster cluster)
+internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterObserver? all = null)
 {
     // A leader counts on a silent member for five seconds, and may meanwhile promote it or remove another voter.
     private static readonly TimeSpan TimeBetweenLosses = TimeSpan.FromSeconds(6);
@@ -24,9 +24,9 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
     private readonly Dictionary<long, ulong> _mapHashes = []; // by version
     private readonly Dictionary<string, TimeSpan> _lastLoss = [];
 
-    /// <summary>Collects the violations and the counts of all logs.</summary>
+    /// <summary>Collects the violations and the counts of all logs, also of another deployment.</summary>
     public ClusterObserver All { get; } =
-        new(() => cluster.Now, MultiPaxosNode.Founding(1), _ => DiskId.None, false, null) { RunsChangedRelease = _ => false };
+        all ?? new(() => cluster.Now, MultiPaxosNode.Founding(1), _ => DiskId.None, false, null) { RunsChangedRelease = _ => false };
 
     /// <summary>The first violation; null if every invariant has held.</summary>
     public Violation? Violation => All.Violations.Count > 0 ? All.Violations[0] : null;
@@ -103,6 +103,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster)
 
     public void OnMap(Machine machine, ClusterMap map)
     {
+        if (machine.Site.Neighbor is { } neighbor)
+            Check("P3", map.Cluster != neighbor.Observer.Map.Cluster, () => $"{machine} has joined the other cluster");
         Check("P1", Map.Cluster == 0 || map.Cluster == Map.Cluster, () => $"{machine} belongs to a second cluster");
         if (map.Version == 0) return;
         var hash = XxHash3.HashToUInt64(map.ToProto().ToByteArray());

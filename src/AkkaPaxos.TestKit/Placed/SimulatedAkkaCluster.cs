@@ -66,9 +66,9 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
         _outdated.Remove(viewer);
         if (!_members.Contains((viewer, viewer.Node.Starts))) return;
         var side = _sides.GetValueOrDefault((viewer, viewer.Node.Starts));
-        var members = _members.Where(member => _sides.GetValueOrDefault(member) == side).Select(member => new ClusterMember(
-            member.Machine.Address,
-            cluster.Shape.IsHost(member.Machine.Id), member.Machine == viewer || (IsRunning(member) && Reaches(viewer, member.Machine))));
+        var members = _members.Where(member => member.Machine.Site == viewer.Site && _sides.GetValueOrDefault(member) == side)
+            .Select(member => new ClusterMember(member.Machine.Address, cluster.Shape.IsHost(member.Machine.Id),
+                member.Machine == viewer || (IsRunning(member) && Reaches(viewer, member.Machine))));
         viewer.Process?.See(new ClusterMembers([.. members]));
     }
 

@@ -7,12 +7,16 @@ using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>Supplies the state machine factory of a host whose services are reachable only through the running actor system.</summary>
+/// <summary>Supplies what a node needs from a host whose services are reachable only through the running actor system.</summary>
 /// <param name="prepare">Called before the node reads its settings. An exception prevents the node's start.</param>
-internal sealed class NodeHostSetup(Func<ActorSystem, StateMachineSetup> prepare) : Setup
+internal sealed class NodeHostSetup(Func<ActorSystem, NodeHost> prepare) : Setup
 {
-    public StateMachineSetup Prepare(ActorSystem system) => prepare(system);
+    public NodeHost Prepare(ActorSystem system) => prepare(system);
 }
+
+/// <param name="StateMachines">The host's factory.</param>
+/// <param name="DefaultName">The cluster's name unless one is set; null if the host has no environment.</param>
+internal sealed record NodeHost(StateMachineSetup StateMachines, Placement.ClusterName? DefaultName);
 
 /// <summary>The background work of a group that calls other groups of its node.</summary>
 internal interface IConnectsGroups
@@ -36,7 +40,8 @@ internal sealed class NodeExtension : IExtension
         system.Settings.InjectTopLevelFallback(PaxosSettings.DefaultConfig());
         var config = PlacedIdentity.WithIdentity(system.Settings.Config, system.Provider.DefaultAddress);
         var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
-        var settings = new NodeSettings(PaxosSettings.OfGroups(config, system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts!)));
+        var factory = system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts?.StateMachines!);
+        var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory));
         Dictionary<PaxosSettings, IStateMachine> machines = [];
         Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
             Logging.GetLogger(system, typeof(Paxos)));
@@ -48,7 +53,7 @@ internal sealed class NodeExtension : IExtension
         system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
         if (NodeTls.Of(system) is { } tls)
             system.RegisterOnTermination(new CertificateMeter(MeterOwner.Of(Node), "peer", () => tls.Files.Current.Expiries).Dispose);
-        Node.Start();
+        Node.Start(hosts?.DefaultName);
         if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
     }
 

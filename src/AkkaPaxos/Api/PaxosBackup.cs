@@ -58,7 +58,7 @@ public static class PaxosBackup
 
     /// <summary>
     /// Saves a backup to a file that only its owner can read. An existing file is replaced once the new one is synced and verified; if
-    /// it has groups that the new one lacks, it is kept with the suffix <c>.previous</c>.
+    /// it has groups that the new one lacks, or is of an unrelated cluster, it is kept with the suffix <c>.previous</c>.
     /// </summary>
     /// <param name="system">The actor system of a running node.</param>
     /// <param name="path">The file.</param>
@@ -84,7 +84,7 @@ public static class PaxosBackup
     /// <summary>
     /// Fills the empty data directory of one node of a new cluster from a backup. Call it for every node, with the same file and options,
     /// before the node starts. If it fails or is interrupted, nodes refuse the directory until a later call succeeds. Groups with
-    /// <c>replicas</c> are spread over <c>akkapaxos.members</c>, and each node gets only its share.
+    /// <c>replicas</c> are spread over <c>akkapaxos.members</c>, or else over the seed nodes, and each node gets only its share.
     /// </summary>
     /// <param name="path">A backup, a snapshot of the key-value store, or the bytes of <see cref="Paxos.Snapshot"/>.</param>
     /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
@@ -96,7 +96,7 @@ public static class PaxosBackup
     public static Task<RestoreResult> RestoreAsync(string path, Config config, RestoreOptions? options = null,
         CancellationToken cancellationToken = default) => OnOwnThread(() =>
     {
-        var restorer = new Restorer(config, options ?? new RestoreOptions(), cancellationToken);
+        var restorer = new Restorer(InitialPlacement.WithSeedsAsMembers(config), options ?? new RestoreOptions(), cancellationToken);
         using var file = BackupFile.Open(path, cancellationToken);
         return restorer.Run(file);
     }, cancellationToken);

@@ -28,7 +28,8 @@ public sealed class PaxosPlacement
         (_system, Node, _placement, _session) = (system, node, placement, node[ClusterMap.PlacementGroup].Session);
         _inspector = system.ActorOf(Props.Create(typeof(ReplicaInspector), node), ReplicaInspector.Name);
         system.ActorOf(BackupSource.Props(node), BackupSource.Name);
-        Readiness = new PlacementReadiness(node, placement);
+        placement.Replacer.SetResult(system.ActorOf(Props.Create(typeof(RecoveryWorker), node), RecoveryWorker.Name));
+        Readiness = new PlacementReadiness(node, placement, SurveyAsync);
         system.RegisterOnTermination(new PlacementMeter(MeterOwner.Of(node), GetStatusAsync).Dispose);
     }
 
@@ -51,15 +52,20 @@ public sealed class PaxosPlacement
     {
         if (Node.Stopped.IsCompletedSuccessfully) throw new NodeFailedException(Node.Stopped.Result.Message);
         if (_system.WhenTerminated.IsCompleted) throw new NodeFailedException("the node's actor system has terminated");
+        return (await SurveyAsync(cancellationToken).ConfigureAwait(false)).ToStatus(Node.Settings.NodeId);
+    }
+
+    private async Task<PlacementSurvey> SurveyAsync(CancellationToken cancellationToken)
+    {
         var (state, self) = (_placement.State, Node.Settings.NodeId);
         bool IsExpected(NodeRecord node) => node.Id == self || state.Locations.Answers.ContainsKey(node.Id);
         // An unregistered node may run a release that lacks the message.
         var answers = await Task.WhenAll(state.Locations.Nodes.Values.Where(node => IsExpected(node) || node.IsRegistered)
+            .Where(node => !state.Foreign.Contains(node.Address))
             .Select(async node => (node.Id, Replicas:
                 await InspectAsync(node, IsExpected(node) ? AnswerTimeout : AbsentTimeout, cancellationToken).ConfigureAwait(false))))
             .ConfigureAwait(false);
-        return new PlacementSurvey(state, answers.Where(a => a.Replicas is not null).ToDictionary(a => a.Id, a => a.Replicas!))
-            .ToStatus(self);
+        return new PlacementSurvey(state, answers.Where(a => a.Replicas is not null).ToDictionary(a => a.Id, a => a.Replicas!));
     }
 
     /// <summary>
@@ -103,7 +109,7 @@ public sealed class PaxosPlacement
         for (var polls = 0; polls * PollInterval < BootstrapTimeout; polls++)
         {
             if (_placement.State.Map is not null) return polls > 0;
-            _placement.AllowBootstrap();
+            _placement.Tell(new AllowBootstrap());
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
         throw new OutcomeUnknownException($"there is no cluster after {BootstrapTimeout.TotalSeconds} s: {_placement.State.Problem}");
@@ -144,10 +150,52 @@ public sealed class PaxosPlacement
     public Task DropEntitiesAsync(string name, CancellationToken cancellationToken = default) =>
         OperateAsync(new() { Drop = name }, cancellationToken);
 
+    /// <summary>Shows what <see cref="RecoverGroupsAsync"/> would take each group from, and what may be lost. It changes nothing.</summary>
+    /// <param name="options">Null for all groups that have no majority, from their surviving replicas.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="PlacementRefusedException">The groups cannot be recovered. The message has the reason.</exception>
+    public async Task<GroupRecoveryPlan> PlanRecoveryAsync(GroupRecoveryOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        using var recovery = new RecoveryCoordinator(Node, options ?? new(), GetStatusAsync, cancellationToken);
+        return await recovery.PlanAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Starts groups again that have permanently lost their majority, each from its most recent surviving replica or from a backup, while
+    /// the other groups keep serving. Acknowledged writes may be lost. Replicas on nodes that return are fenced.
+    /// </summary>
+    /// <param name="options">Null for all groups that have no majority, from their surviving replicas.</param>
+    /// <param name="cancellationToken">Stops waiting. The groups may still be recovered.</param>
+    /// <returns>What was done, once each group serves. It has one replica then, and gets the others in the background.</returns>
+    /// <exception cref="PlacementRefusedException">No group of entities was changed. The message has the reason.</exception>
+    /// <exception cref="OutcomeUnknownException">A group has not started in ten minutes, or the placement group has failed.</exception>
+    public async Task<GroupRecoveryPlan> RecoverGroupsAsync(GroupRecoveryOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        using var recovery = new RecoveryCoordinator(Node, options ?? new(), GetStatusAsync, cancellationToken);
+        await recovery.PlanAsync().ConfigureAwait(false);
+        return await recovery.RecoverAsync(changes => ChangeAsync(_placement.State.Map!, changes, Refuse, cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Permanently deletes the fenced replicas of a node that has returned after a recovery, with any writes that only they have. The node
+    /// does so in the background, and can then hold those groups again.
+    /// </summary>
+    /// <param name="node">The node's ID, or its Akka address as <c>host:port</c>.</param>
+    /// <param name="cancellationToken">Stops waiting. The replicas may still be deleted.</param>
+    /// <inheritdoc cref="PauseMovesAsync" path="/exception"/>
+    public async Task DiscardFencedReplicasAsync(string node, CancellationToken cancellationToken = default)
+    {
+        var (map, id) = await FindAsync(node, Refuse, cancellationToken).ConfigureAwait(false);
+        await ChangeAsync(map, [new() { Discard = id.Value }], Refuse, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>The first step of <see cref="DrainAsync"/>, which does not wait for any move.</summary>
     internal async Task<DrainRecorded> StartDrainAsync(string node, CancellationToken cancellationToken)
     {
-        var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
+        var (map, id) = await FindAsync(node, RefuseDrain, cancellationToken).ConfigureAwait(false);
         if (map.IsPaused) throw new DrainRefusedException($"node {id} cannot be drained: {PlacementReadiness.Paused}");
         if (map.Sets.Values.Except(map.UsedSets).FirstOrDefault(set => map.GroupsOf(set).Any(group => group.HasMember(id))) is { } unused)
             throw new DrainRefusedException($"node {id} cannot be drained: it has data of {unused.Name}, which no node runs; deploy a "
@@ -156,7 +204,8 @@ public sealed class PaxosPlacement
         var reachable = _placement.State.Locations.Answers.Keys.ToHashSet();
         if (new Capacity(map, other => reachable.Contains(other) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyNotDrained(id)
             is not { } refusal)
-            return new(id.Value, await ChangeAsync(map, new() { Drain = id.Value }, RefuseDrain, cancellationToken).ConfigureAwait(false));
+            return new(id.Value,
+                await ChangeAsync(map, [new() { Drain = id.Value }], RefuseDrain, cancellationToken).ConfigureAwait(false));
         var down = map.Nodes.Values.Where(other => other.Id != id && !other.IsDraining && !reachable.Contains(other.Id)).ToList();
         throw new DrainRefusedException(down.Count == 0 ? refusal : $"{refusal} (unreachable: {string.Join(", ", down)})");
     }
@@ -164,8 +213,8 @@ public sealed class PaxosPlacement
     /// <inheritdoc cref="UndrainAsync"/>
     internal async Task<DrainRecorded> UndoDrainAsync(string node, CancellationToken cancellationToken)
     {
-        var (map, id) = await FindAsync(node, cancellationToken).ConfigureAwait(false);
-        return new(id.Value, await ChangeAsync(map, new() { Undrain = id.Value }, RefuseDrain, cancellationToken).ConfigureAwait(false));
+        var (map, id) = await FindAsync(node, RefuseDrain, cancellationToken).ConfigureAwait(false);
+        return new(id.Value, await ChangeAsync(map, [new() { Undrain = id.Value }], RefuseDrain, cancellationToken).ConfigureAwait(false));
     }
 
     private static DrainRefusedException RefuseDrain(string reason) => new(reason);
@@ -184,7 +233,7 @@ public sealed class PaxosPlacement
         if (change.HasDrop && map.GroupsOf(map.Sets[change.Drop])
             .FirstOrDefault(group => 2 * group.Voters.Count(state.Locations.Unreachable.Contains) > group.Voters.Count) is { } absent)
             throw Refuse($"most nodes of group {absent.Name} are unreachable; start them first, with empty disks if theirs are lost");
-        await ChangeAsync(map, change, Refuse, cancellationToken).ConfigureAwait(false);
+        await ChangeAsync(map, [change], Refuse, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<LiveReplicas?> InspectAsync(NodeRecord node, TimeSpan timeout, CancellationToken cancellationToken)
@@ -204,15 +253,16 @@ public sealed class PaxosPlacement
         }
     }
 
-    private async Task<(ClusterMap Map, NodeId Node)> FindAsync(string node, CancellationToken cancellationToken)
+    private async Task<(ClusterMap Map, NodeId Node)> FindAsync(string node, Func<string, Exception> refuse,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var map = await ReadForChangeAsync(RefuseDrain, cancellationToken).ConfigureAwait(false);
+        var map = await ReadForChangeAsync(refuse, cancellationToken).ConfigureAwait(false);
         var matches = map.Nodes.Values.Where(host => node == $"{host.Id}" || Is(host.Address) || Is(HostAndPort(host))).ToList();
         if (matches.Count > 1)
-            throw RefuseDrain($"nodes {string.Join(" and ", matches.Select(host => host.Id))} were both last at {node}; use an ID");
+            throw refuse($"nodes {string.Join(" and ", matches.Select(host => host.Id))} were both last at {node}; use an ID");
         var found = matches.FirstOrDefault();
-        return found is not null ? (map, found.Id) : throw new DrainRefusedException($"\"{node}\" is not the ID or host:port of a node "
+        return found is not null ? (map, found.Id) : throw refuse($"\"{node}\" is not the ID or host:port of a node "
             + $"that hosts groups; those are {string.Join(", ", map.Nodes.Values.Select(host => $"{host.Id} ({HostAndPort(host)})"))}");
 
         bool Is(string name) => node.Equals(name, StringComparison.OrdinalIgnoreCase);
@@ -229,14 +279,17 @@ public sealed class PaxosPlacement
     }
 
     /// <returns>A version of the map that includes the change.</returns>
-    private async Task<long> ChangeAsync(ClusterMap map, Placement.Proto.Change change, Func<string, Exception> refuse,
+    private async Task<long> ChangeAsync(ClusterMap map, IReadOnlyList<Placement.Proto.Change> all, Func<string, Exception> refuse,
         CancellationToken cancellationToken)
     {
         var changed = await Deadline.RunAsync<ClusterMap?>(async cancel =>
         {
-            var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { change } };
+            var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { all } };
             var outcome = await _session.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
-            if (Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals is [{ Length: > 0 } refusal]) throw refuse(refusal);
+            var refusals = Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals.Where(refusal => refusal != "").ToList();
+            if (refusals.Count > 0)
+                throw refusals.Count == all.Count ? refuse(refusals[0])
+                    : new OutcomeUnknownException($"some changes were made, but {refusals[0]}");
             return await ReadAsync(cancel).ConfigureAwait(false);
         }, ChangeTimeout, () => null, cancellationToken).ConfigureAwait(false);
         return changed?.Version ?? throw new OutcomeUnknownException($"the placement group {ClusterMap.PlacementGroup} stopped answering, "

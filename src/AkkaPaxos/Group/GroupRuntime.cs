@@ -95,6 +95,7 @@ internal sealed class GroupRuntime
             var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);
             Session = PaxosSession.Open(Node.System, route, settings, name, draw, Memory.Calls);
             route.Changed += Session.Reroute;
+            placed.Recovered += Session.Renew;
             Peers.ReplicaStarted += Session.Reroute;
             Peers.ReplicaStopped += Session.Reroute;
             Peers.PeerLost += route.OnPeerLost;

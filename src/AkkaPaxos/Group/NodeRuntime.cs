@@ -38,7 +38,7 @@ internal abstract class NodeRuntime : IMonitoredGroups
     public MemoryBudget Memory { get; }
 
     /// <summary>The parent of all groups.</summary>
-    protected IActorRef Supervisor { get; set; } = ActorRefs.Nobody;
+    public IActorRef Supervisor { get; protected set; } = ActorRefs.Nobody;
 
     /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
     public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;

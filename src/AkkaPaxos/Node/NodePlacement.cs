@@ -5,6 +5,7 @@ using AkkaPaxos.Hocon;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
 using Member = AkkaPaxos.Consensus.Member;
+using Proto = AkkaPaxos.Placement.Proto;
 
 namespace AkkaPaxos.Node;
 
@@ -21,7 +22,7 @@ internal sealed class NodePlacement : IPlacementHost
     private readonly DiskSample _freeBytes = new();
     private volatile AgentState _state = Starting;
 
-    public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor)
+    public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor, ClusterName? defaultName)
     {
         (_system, _node, _supervisor, Settings) = (system, node, supervisor, PlacementSettings.Read(system.Settings.Config));
         var (group, cluster) = (node[ClusterMap.PlacementGroup], Cluster.Get(system));
@@ -29,7 +30,11 @@ internal sealed class NodePlacement : IPlacementHost
         PlacedGroup[] groups = [.. node.Settings.Groups.Select(settings => settings.Placed).OfType<PlacedGroup>()];
         string[] members = [.. node.Settings.Members.Select(member => member.Address)];
         var self = new NodeRecord(group.Settings.NodeId, group.Settings.Address, Settings.Zone,
-            [.. groups.Select(g => g.Set.Name).Distinct()]);
+            [.. groups.Select(g => g.Set.Name).Distinct()])
+        {
+            ClusterName = Name = Settings.Name ?? defaultName,
+        };
+        var origin = TryLoad(file => file.LoadOrigin(), "ignores where its data was restored from");
         IsHost = Settings.Role == "" || cluster.SelfRoles.Contains(Settings.Role);
 
         var config = system.Settings.Config;
@@ -37,14 +42,18 @@ internal sealed class NodePlacement : IPlacementHost
         var seeds = joinsMembers ? members : AkkaMembership.SeedsIn(config);
         var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address)
             && string.IsNullOrEmpty(config.GetString("akkapaxos.data-directory"));
-        _agent = system.ActorOf(Props.Create(typeof(PlacementAgent), new AgentContext(self, IsHost, Settings, groups, members,
+        var context = new AgentContext(self, IsHost, Settings, groups, members.Length > 1 || origin is null ? members : origin.Members,
             group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)
         {
             Seeds = seeds,
+            Origin = origin,
+            Environment = defaultName?.Environment ?? "",
             QuiescentSlot = group.QuiescentSlot,
             Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
             UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(NodeIdentity.DefaultParent, self.Id, self.Sets) : null,
-        }), PlacementAgent.Name);
+        };
+        _agent = system.ActorOf(Props.Create(typeof(PlacementAgent), context, new JoinGuard(context, system.Scheduler.MonotonicClock),
+            new SuccessorWatch(context)), PlacementAgent.Name);
         node.Direct?.PeerLost += address => _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
         system.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
         system.ActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
@@ -53,6 +62,12 @@ internal sealed class NodePlacement : IPlacementHost
     }
 
     public PlacementSettings Settings { get; }
+
+    /// <summary>The name that this node gives its cluster; null if it gives none.</summary>
+    public ClusterName? Name { get; }
+
+    /// <summary>The actor that takes <see cref="ReplaceGroup"/>. It is created right after the node has started.</summary>
+    public TaskCompletionSource<IActorRef> Replacer { get; } = new();
 
     /// <summary>Whether this node holds groups. Otherwise it only routes.</summary>
     public bool IsHost { get; }
@@ -64,8 +79,8 @@ internal sealed class NodePlacement : IPlacementHost
 
     public long? FreeBytes => _freeBytes.Read(MeasureFreeBytes);
 
-    /// <summary>Lets the nodes bootstrap a cluster during the next seconds.</summary>
-    public void AllowBootstrap() => _agent.Tell(new AllowBootstrap(), ActorRefs.NoSender);
+    /// <summary>Sends the agent an <see cref="AllowBootstrap"/>, a <see cref="SuspendGroup"/> or a <see cref="RecoveredMap"/>.</summary>
+    public void Tell(INodeMessage message) => _agent.Tell(message, ActorRefs.NoSender);
 
     /// <exception cref="SettingException">The actor system is not clustered.</exception>
     public static void RequireCluster(ActorSystem system)
@@ -74,27 +89,36 @@ internal sealed class NodePlacement : IPlacementHost
             throw new SettingException("akka.actor.provider", "groups with replicas need Akka.Cluster; set akka.actor.provider = cluster");
     }
 
-    public ClusterMap? Load()
+    public ClusterMap? Load() => TryLoad(file => file.Load(), "will get the placement from other nodes");
+
+    public Proto.Successors LoadSuccessors() =>
+        TryLoad(file => file.LoadSuccessors(), "is fenced again only once it meets the recovered cluster") ?? new();
+
+    public void Save(ClusterMap map) => _file?.Save(map);
+
+    public void Save(Proto.Successors successors) => _file?.Save(successors);
+
+    private T? TryLoad<T>(Func<MapFile, T?> load, string consequence) where T : class
     {
         try
         {
-            return _file?.Load();
+            return _file is null ? null : load(_file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _system.Log.Warning("node {0} will get the placement from other nodes, because it cannot read its own copy: {1}",
-                _node.Settings.NodeId, e.OneLine());
+            _system.Log.Warning("node {0} {1}, because it cannot read its own copy: {2}", _node.Settings.NodeId, consequence, e.OneLine());
             return null;
         }
     }
-
-    public void Save(ClusterMap map) => _file?.Save(map);
 
     public void Start(PlacedGroup group, IReadOnlyList<Member>? members) => _supervisor.Tell(new HoldGroup(group.Name, members));
 
     public void Stop(PlacedGroup group) => _supervisor.Tell(new ReleaseGroup(group.Name, null));
 
     public void Erase(string group, IActorRef replyTo) => _supervisor.Tell(new ReleaseGroup(group, replyTo));
+
+    public void Replace(string group, GroupRecovery recovery, IActorRef replyTo) =>
+        Replacer.Task.ContinueWith(replacer => replacer.Result.Tell(new ReplaceGroup(group, recovery), replyTo), TaskScheduler.Default);
 
     public IActorRef AgentAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{PlacementAgent.Name}");
 

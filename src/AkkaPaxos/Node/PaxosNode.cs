@@ -68,11 +68,12 @@ internal sealed class PaxosNode : NodeRuntime
 
     public override string? WhyDiskIsUnmanaged => Storage.WhyRecoveryIsManual;
 
-    public void Start()
+    /// <param name="defaultName">The cluster's name unless one is set; null outside a host.</param>
+    public void Start(Placement.ClusterName? defaultName)
     {
         Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
         StartMonitor(Random.Shared.Next());
-        if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor);
+        if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
     }
 
     public override Props SupervisorOf(GroupRuntime group) =>

@@ -75,6 +75,7 @@ internal static class GroupStatus
             SupportedVersion = group.Release.Version,
             FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,
             Outbox = replica is null ? null : group.Node.Outboxes?.LocalStatusOf(settings.Group),
+            IsBlocked = roles?.SlowCall is not null,
             IsReconfiguring = replica?.SlotOut < configurations.QuorumsFrom,
             // A replica does not answer while it loads its state.
             IsStarting = roles is { IsReading: true } || replica is { IsLed: true } or { Doubt: not null }

@@ -50,6 +50,9 @@ public sealed record NodeStatus(
     /// </summary>
     internal bool IsStarting { get; init; }
 
+    /// <summary>Whether a command or query has been blocking the replica for seconds.</summary>
+    internal bool IsBlocked { get; init; }
+
     /// <summary>
     /// What needs attention although the node is serving, such as a snapshot that does not restore, an upgrade that was rolled back or a
     /// certificate that is about to expire; or null.

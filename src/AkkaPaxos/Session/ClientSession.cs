@@ -24,6 +24,9 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         public static readonly Reroute Instance = new();
     }
 
+    /// <summary>The group may have forgotten the session, so later commands should use a new one instead of failing.</summary>
+    internal sealed class Renew : INodeMessage;
+
     // The session counts its timeout in ticks; this many make up RetryAfter.
     private const int TicksToRetry = 4;
     private const int BytesPerTimeout = 1 << 20; // each MiB in flight adds one timeout to the wait for a reply
@@ -98,6 +101,11 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                 break;
             case Tick: ResendOverdue(); break;
             case Reroute: SendToCurrentContact(); break;
+            case Renew:
+                _forgotten = _session != 0;
+                if (_commands.Count == 0) LeaveSession();
+                Send();
+                break;
             default: Unhandled(message); break;
         }
     }

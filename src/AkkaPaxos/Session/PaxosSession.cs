@@ -118,6 +118,9 @@ public sealed class PaxosSession
     /// <summary>Resends the calls that are waiting for another contact point than the current one.</summary>
     internal void Reroute() => _actor.Tell(ClientSession.Reroute.Instance, ActorRefs.NoSender);
 
+    /// <inheritdoc cref="ClientSession.Renew"/>
+    internal void Renew() => _actor.Tell(new ClientSession.Renew(), ActorRefs.NoSender);
+
     /// <summary>Makes a call for an actor, which must not depend on the thread pool.</summary>
     /// <param name="operation">The command or query.</param>
     /// <param name="kind">Which it is.</param>

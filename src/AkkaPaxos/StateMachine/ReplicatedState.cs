@@ -213,6 +213,9 @@ public class ReplicatedState
     /// <summary>Skips the epochs up to that of a ballot, for a new cluster whose acceptors have all promised it.</summary>
     internal void SkipEpochsTo(Ballot ballot) => _at = _at with { Epoch = Math.Max(Epoch, ballot.Epoch) };
 
+    /// <summary>Skips session ids, for a group that is recovered while its clients keep running. Each round has its own range.</summary>
+    internal void SkipSessionsTo(Ballot ballot) => _sessions.SkipIdsTo(ballot.Round * 1_000_000);
+
     private void Change(ConfigurationHistory configurations)
     {
         Configurations = configurations;

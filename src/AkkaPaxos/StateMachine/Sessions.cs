@@ -141,6 +141,9 @@ public sealed class Sessions
         return true;
     }
 
+    /// <summary>Makes new sessions get higher ids, because clients may still use those that a lost history has assigned.</summary>
+    internal void SkipIdsTo(long id) => Opened = Math.Max(Opened, id);
+
     private Outcome Refusal(Command command) =>
         _forgotten.TryGetValue(command.Client, out var highest) && command.Sequence > highest
             ? Outcome.NotExecuted : Outcome.SessionUnknown;

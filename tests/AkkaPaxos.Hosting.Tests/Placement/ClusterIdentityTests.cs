@@ -79,8 +79,6 @@ public class ClusterIdentityTests
         await cluster.Stop(4);
         await WipeSeeds();
         await cluster.SpreadOver(1, 2, 3);
-        await cluster.Stop(1, 2, 3);
-        foreach (var node in (int[])[1, 2, 3]) await cluster.Start(node, "AkkaPaxos:Placement:Bootstrap=false"); // as after `init`
         await cluster.Start(4);
         await cluster.Logged("this cluster serves no calls");
         await cluster.Logged("belongs to a newer cluster");
@@ -127,6 +125,33 @@ public class ClusterIdentityTests
         Assert.Equal((cluster.Node(4).Settings.NodeId.Value, true), (outside.Id, outside.IsReachable));
 
         Akka.Cluster.Cluster AkkaOf(int node) => Akka.Cluster.Cluster.Get(cluster[node].Services.GetRequiredService<ActorSystem>());
+    }
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Renamed_nodes_keep_their_cluster_and_an_empty_node_needs_the_new_name()
+    {
+        const string Renamed = "AkkaPaxos:Placement:ClusterName=bank-eu";
+        await using var cluster = new PlacedCluster { Groups = 2 };
+        await cluster.StartAll(1, 2, 3);
+        await _load.Round(cluster[1]);
+        var before = (await cluster.Placement(1).GetStatusAsync()).Cluster!;
+        Assert.EndsWith("/Production", before.Name);
+        foreach (var node in (int[])[1, 2, 3])
+        {
+            await cluster.Stop(node);
+            await cluster.Start(node, Renamed);
+            await _load.Round(cluster[node]);
+        }
+        await cluster.Holds(() => cluster.Running.All(node =>
+            cluster.Map(node)!.Names.Select(name => name.Text).SequenceEqual(["bank-eu"])));
+        Assert.Equal(before.Id, (await cluster.Placement(1).GetStatusAsync()).Cluster!.Id);
+
+        await cluster.Start(4);
+        await cluster.Holds(() => cluster.Node(4).Placement!.State.Problem?.Contains("cluster-name to bank-eu") == true);
+        Assert.Null(cluster.Map(4));
+        await cluster.Stop(4);
+        await cluster.Start(4, Renamed);
+        await _load.Verify(cluster[4]);
     }
 
     [Theory]

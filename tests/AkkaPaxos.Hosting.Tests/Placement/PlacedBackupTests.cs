@@ -44,7 +44,7 @@ public sealed class PlacedBackupTests
         await old.Stop(1, 2, 3);
 
         await using var restored = new PlacedCluster();
-        var refused = await Restore(restored, 1, file);
+        var refused = await Restore(restored, 4, file); // not a seed node
         Assert.Equal(2, refused.Code);
         Assert.Matches("^paxos: groups with replicas are restored onto a list of nodes, .*AkkaPaxos:Members.*\n$", refused.Text);
         int[] nodes = [1, 2, 3, 4];
@@ -54,5 +54,43 @@ public sealed class PlacedBackupTests
         await Task.WhenAll(nodes.Select(node => restored.Start(node, restored.Members(node, 4))));
         await restored.SpreadOver(nodes);
         foreach (var id in ids) Assert.Equal([id], await AccountsOf(restored[4])[$"{id}"].QueryAsync(new GetDeposits()));
+    }
+
+    [Fact]
+    public async Task Seed_nodes_restore_without_a_member_list_and_nodes_of_two_backups_form_no_cluster()
+    {
+        var load = new DepositLoad<Account>();
+        await using var cluster = new PlacedCluster();
+        await cluster.StartAll(1, 2, 3);
+        string[] files = [$"{cluster.DataDirectory(1)}.yesterday", $"{cluster.DataDirectory(1)}.today"];
+        foreach (var file in files)
+        {
+            await load.Round(cluster[1]);
+            await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, file);
+        }
+        var old = (await cluster.Placement(1).GetStatusAsync()).Cluster!;
+        Assert.Equal($"{old}", $"{(await PaxosBackup.InspectAsync(files[1])).Cluster}");
+
+        await RestoreAndStart(files[0], files[1], files[1]);
+        await cluster.Holds(() => cluster.Running.Any(node =>
+            cluster.Node(node).Placement!.State.Problem?.Contains("different sources") == true));
+        Assert.Empty(cluster.Held(1));
+        await RestoreAndStart(files[1], files[1], files[1]);
+        await load.Verify(cluster[1]);
+        await cluster.SpreadOver(1, 2, 3);
+        var restored = (await cluster.Placement(1).GetStatusAsync()).Cluster!;
+        Assert.Equal([old.Id], restored.Ancestors);
+        Assert.StartsWith($"restored from a backup of cluster {old.Id} saved at ", restored.Lineage);
+
+        async Task RestoreAndStart(params string[] sources)
+        {
+            await cluster.Stop(1, 2, 3);
+            foreach (var (index, source) in sources.Index())
+            {
+                Directory.Delete(cluster.DataDirectory(index + 1), recursive: true);
+                Assert.Contains("this node has 4 of the 4 groups", (await Restore(cluster, index + 1, source)).Text);
+            }
+            await cluster.StartAll(1, 2, 3);
+        }
     }
 }

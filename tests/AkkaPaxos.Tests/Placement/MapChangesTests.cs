@@ -240,7 +240,7 @@ public sealed class MapChangesTests
     [Fact]
     public void Removed_type_can_be_dropped_once_the_lost_node_that_still_has_it_is_draining()
     {
-        var map = TestMap.Settled(1, 3).Map with { IsUpgraded = true };
+        var map = TestMap.Settled(1, 3).Map with { Rules = 2 };
         Assert.NotNull(MapChanges.WhyRefused(map, new() { Drain = 3 }));
         foreach (var node in map.Nodes.Values.Take(2)) map = map.With(node with { Sets = ["others"] });
         Assert.EndsWith("drain those that are lost", MapChanges.WhyRefused(map, new() { Drop = "accounts" }));

@@ -68,6 +68,16 @@ public sealed class NodeFitnessTests
         Assert.Equal(copies, _map.Settle());
     }
 
+    [Fact]
+    public void Drain_that_waits_for_a_newer_release_is_reported()
+    {
+        for (var node = 1; node <= 4; node++)
+            _map.Presence(node).Releases.Add(new Proto.SetRelease { Set = "accounts", Version = node < 4 ? 2 : 1 });
+        Assert.Empty(_map.Alerts());
+        _map.Apply(new() { Drain = 1 });
+        Assert.Contains("runs an older release", Assert.Single(_map.Alerts()));
+    }
+
     [Theory]
     [InlineData(1, new[] { 0, 4, 4, 4 })]
     [InlineData(2, new[] { 4, 4, 4, 0 })]

@@ -142,4 +142,36 @@ public sealed class PlacementStatusTests
                 new DrainWatch(new(3, version), _ => Task.FromResult((status, status is null ? "no answer" : null)), _ => { })
                     .WaitAsync(TimeSpan.Zero, CancellationToken.None))).Message;
     }
+
+    [Fact]
+    public void Group_that_some_release_can_no_longer_run_is_reported()
+    {
+        var nodes = Enumerable.Range(1, 4).Select(id => new NodeRecord(new(id), $"akka.tcp://a@b:{id}", "", ["carts"]));
+        var map = nodes.Aggregate(ClusterMap.Empty.With(Set).With(Resting), (all, node) => all.With(node));
+        var located = nodes.ToDictionary(node => node.Id, node => new Located(node, 1, null, "")
+        {
+            Presence = new() { Releases = { new Placement.Proto.SetRelease { Set = "carts", Version = node.Id.Value < 4 ? 2 : 1 } } },
+        });
+        var status = new PlacementSurvey(new(map, ClusterMembers.None, null) { Locations = new(map.Nodes, located, []) },
+            Resting.Voters.ToDictionary(node => node, _ => new LiveReplicas([Serving with { Version = 2 }]))).ToStatus(new(4));
+        Assert.Equal(2, status.Groups[0].Version);
+        Assert.Contains(status.Warnings,
+            warning => warning.StartsWith("group carts-1 is at version 2, which the release of node 4 cannot"));
+    }
+
+    [Theory]
+    [InlineData(2, true, true)]
+    [InlineData(1, true, false)] // the others are catching up or electing
+    [InlineData(3, false, false)]
+    public void Group_that_is_broken_on_most_nodes_makes_none_unready_while_another_serves(int broken, bool otherServes, bool isExcused)
+    {
+        var nodes = Enumerable.Range(1, 3).Select(id => new NodeRecord(new(id), $"akka.tcp://a@b:{id}", "", ["carts"]));
+        var map = nodes.Aggregate(ClusterMap.Empty.With(Set with { Count = 2 }).With(Resting).With(Resting with { Name = "carts-2" }),
+            (all, node) => all.With(node));
+        var answers = map.Nodes.Keys.ToDictionary(node => node, node => new LiveReplicas(
+            [Unled with { IsBroken = node.Value <= broken }, (otherServes ? Serving : Unled) with { Group = "carts-2" }]));
+        var state = new AgentState(map, ClusterMembers.None, null) { Locations = NodeLocations.None with { Nodes = map.Nodes } };
+        Assert.Equal(isExcused, new PlacementSurvey(state, answers).IsOnlyGroupDown("carts-1"));
+        Assert.False(new PlacementSurvey(state, answers).IsOnlyGroupDown("carts-2"));
+    }
 }

@@ -103,7 +103,7 @@ internal sealed class TestMap
 
     public List<string> Alerts() => [.. _faults.Update(Map, Answers, Now).Problems()];
 
-    public void Upgrade() => Map = Map with { IsUpgraded = true };
+    public void Upgrade(int rules = 2) => Map = Map with { Rules = rules };
 
     /// <summary>What a node reports to the master. A test may change it.</summary>
     public Proto.Presence Presence(int node) => _presences.GetValueOrDefault(node) ?? (_presences[node] = new() { Condition = new() });

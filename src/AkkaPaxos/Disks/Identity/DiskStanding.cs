@@ -240,10 +240,10 @@ internal sealed class DiskStanding(PaxosSettings settings)
     private bool IsOfAnotherCluster(DiskClaim claim) =>
         Memory?.Founding is { } own && claim.Founding is { } founding && !founding.Equals(own);
 
-    // A single node may have the wrong disk itself; a majority has not.
+    // A single node may have the wrong disk itself; a majority has not, unless the placement vouches for this one (P3).
     private List<KeyValuePair<NodeId, DiskClaim>>? ForeignMajority(IReadOnlySet<NodeId> heard) =>
         Members(heard).Where(c => IsOfAnotherCluster(c.Value)).ToList() is { Count: > 0 } others && IsClusterOf(others, null)
-            ? others : null;
+            && settings.Placed?.IsOnRecord(Memory!.Founding) != true ? others : null;
 
     private string? Foreign(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others
         ? $"its disk {Memory!.Own!.Disk} belongs to a different cluster than nodes {string.Join(", ", others.Select(c => c.Key))}"
@@ -269,7 +269,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
     {
         var members = Members(heard);
         var others = members.Where(c => IsOfAnotherCluster(c.Value)).ToList();
-        return (IsClusterOf(others, null) && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
+        return (ForeignMajority(heard) is not null && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
     }
 
     private bool MajorityKnows() =>

@@ -38,6 +38,8 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     public NodeId? Survivor => null;
 
+    public ClusterInfo? Cluster => Info.Cluster;
+
     /// <summary>The sets of groups that exchanged messages in the saved cluster.</summary>
     public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; private set; } = [];
 
@@ -48,8 +50,10 @@ internal sealed class BackupFile : IStateSource, IDisposable
     public SourceGroup Read(string group)
     {
         var found = Info.Groups.First(other => other.Name == group);
-        return new SourceGroup(found.SlotOut, Parts(found));
+        return new SourceGroup(found.SlotOut, Parts(found)) { Location = Location };
     }
+
+    public SourcePosition? PositionOf(string group) => Groups.Contains(group) ? Read(group).Position : null;
 
     /// <summary>Opens a file, and reads all of it.</summary>
     /// <param name="path">The file.</param>
@@ -77,7 +81,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
     }
 
     /// <summary>Writes a private file, verifies it, and only then puts it in the place of any earlier one.</summary>
-    /// <remarks>An earlier file with groups that the new one lacks is kept as <c>PATH.previous</c>, with a warning.</remarks>
+    /// <remarks>An earlier file with groups that the new one lacks, or of an unrelated cluster, is kept as <c>PATH.previous</c>.</remarks>
     /// <exception cref="BackupException">The file cannot be written, or what was written is not a complete backup.</exception>
     public static async Task<BackupInfo> CreateAsync(string path, Func<Stream, Task> write, CancellationToken cancellationToken,
         Action<string>? warn = null)
@@ -101,12 +105,11 @@ internal sealed class BackupFile : IStateSource, IDisposable
             }
             BackupInfo info;
             using (var written = Open(building, cancellationToken)) info = written.Info;
-            if (GroupsIn(path).Except(info.Groups.Select(group => group.Name)).ToList() is [_, ..] lacking)
+            if (WhyKept(HeaderOf(path), info) is var (why, advice))
             {
                 File.Replace(building, path, $"{path}.previous");
                 DiskSync.SyncParent(path);
-                warn?.Invoke($"{path} no longer has group {BackupText.List(lacking)}, so the earlier file is kept as {path}.previous; "
-                    + "if that is not intended, save all groups through a node that runs them");
+                warn?.Invoke($"{path} {why}, so the earlier file is kept as {path}.previous; if that is not intended, {advice}");
             }
             else DiskSync.Replace(building, path);
             return info;
@@ -122,18 +125,29 @@ internal sealed class BackupFile : IStateSource, IDisposable
         }
     }
 
-    /// <summary>The groups in the header of a file that is about to be replaced. Replacing a link leaves its target intact.</summary>
-    private static IEnumerable<string> GroupsIn(string path)
+    private static (string Why, string Advice)? WhyKept(BackupHeader? earlier, BackupInfo saved)
     {
-        if (new FileInfo(path) is not { Exists: true, LinkTarget: null }) return [];
+        if (earlier is null) return null;
+        var groups = earlier.Groups?.Select(group => group.Name) ?? [earlier.Group!];
+        return groups.Except(saved.Groups.Select(group => group.Name)).ToList() is [_, ..] lacking
+            ? ($"no longer has group {BackupText.List(lacking)}", "save all groups through a node that runs them")
+            : saved.Cluster?.IsOrDescendsFrom(earlier.Cluster) == false
+            ? ($"was a backup of cluster {earlier.Cluster}, and is now one of {saved.Cluster}", "check the endpoint before the next save")
+            : null;
+    }
+
+    /// <summary>The header of a file that is about to be replaced. Replacing a link leaves its target intact.</summary>
+    private static BackupHeader? HeaderOf(string path)
+    {
+        if (new FileInfo(path) is not { Exists: true, LinkTarget: null }) return null;
         try
         {
             using var file = new BackupFile(File.OpenRead(path), path, CancellationToken.None);
-            return file.ReadHeader() is { } header ? header.Groups?.Select(group => group.Name) ?? [header.Group!] : [];
+            return file.ReadHeader();
         }
         catch (Exception e) when (e is BackupException or IOException or UnauthorizedAccessException)
         {
-            return [];
+            return null;
         }
     }
 
@@ -212,6 +226,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
         Info = new BackupInfo(groups, header is { PossiblyStale: false } ? BackupConsistency.Linearizable : BackupConsistency.PossiblyStale,
             header?.Created)
         {
+            Cluster = header?.Cluster,
             MissingGroups = header?.Missing ?? [],
             Warnings = header?.Warnings ?? [],
         };

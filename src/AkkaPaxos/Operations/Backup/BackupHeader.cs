@@ -18,6 +18,9 @@ internal sealed partial record BackupHeader(int Format)
 
     public DateTimeOffset? Created { get; init; }
 
+    /// <summary>Null if the cluster has no placement, or if an earlier release has saved the file.</summary>
+    public ClusterInfo? Cluster { get; init; }
+
     /// <summary>Whether the state was saved without a majority.</summary>
     public bool PossiblyStale { get; init; }
 

@@ -16,6 +16,9 @@ public enum BackupConsistency
 /// <param name="Created">When it was saved; null for a snapshot of one group, which does not record that.</param>
 public sealed record BackupInfo(IReadOnlyList<BackupGroupInfo> Groups, BackupConsistency Consistency, DateTimeOffset? Created)
 {
+    /// <summary>The cluster that was saved; null if it has no placed groups, or if an earlier release has saved it.</summary>
+    public ClusterInfo? Cluster { get; init; }
+
     /// <summary>The groups that <see cref="PaxosBackup.SaveAvailableAsync"/> had to leave out; empty in a complete backup.</summary>
     public IReadOnlyList<string> MissingGroups { get; init; } = [];
 

@@ -18,8 +18,8 @@ internal static class BackupText
             yield return $"{path}: {(group.Name == "" ? "unnamed group" : $"group {group.Name}")}, before slot {group.SlotOut}, "
                 + $"{details?.Invoke(group)}{Number(group.Bytes)} bytes, checksum {group.Checksum}"
                 + (group.StateMachine is null ? "" : $", state machine {group.StateMachine}");
-        if (backup.Created is { } created)
-            yield return $"{path}: saved at {created.UtcDateTime.ToString("u", CultureInfo.InvariantCulture)}";
+        if (backup.Cluster is { } cluster) yield return $"{path}: cluster {cluster}, {cluster.Lineage}";
+        if (backup.Created is { } created) yield return $"{path}: saved at {Time(created)}";
         if (backup.Consistency == BackupConsistency.PossiblyStale) yield return $"{path}: {PossiblyStale}";
         if (backup.MissingGroups.Count > 0) yield return $"{path}: partial: it lacks {string.Join(", ", backup.MissingGroups)}";
         foreach (var warning in backup.Warnings) yield return $"{path}: {warning}";
@@ -36,6 +36,7 @@ internal static class BackupText
         foreach (var group in result.Groups)
             yield return $"group {group.Name}: next slot {group.SlotOut}"
                 + (result.IsRecovery ? $", including {Number(group.ReplayedSlots)} accepted slots from the journal" : "")
+                + (result.IsRecovery || group.Source != result.Source ? $"; from {group.Source}, {LastWrite(group.LastWrite)}" : "")
                 + (group.Revision is { } at ? $"; the store continues at revision {at}, so watching clients will reload all keys" : "");
         if (result.RequiredNodes.Except([result.Node]).ToList() is [_, ..] others)
             yield return $"required: run the same command for {Nodes(others)} before starting {(others.Count > 1 ? "them" : "it")}";
@@ -43,6 +44,10 @@ internal static class BackupText
             yield return $"start {Nodes(joining)} with an empty data directory; fewer disks hold the data until all nodes vote";
         foreach (var note in result.Notes) yield return note;
     }
+
+    public static string LastWrite(DateTimeOffset? time) => time is { } at ? $"last written at {Time(at)}" : "last write unknown";
+
+    public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
 
     public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 

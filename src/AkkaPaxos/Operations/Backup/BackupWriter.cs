@@ -42,7 +42,8 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         try
         {
             var frozen = node.Outboxes is { } outboxes ? await FreezeConnectedAsync(outboxes, groups).ConfigureAwait(false) : [];
-            return await WriteFileAsync([.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
+            var cluster = node.Placement?.State.Map is { } map ? ClusterInfo.Of(map) : null;
+            return await WriteFileAsync(cluster, [.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
         }
         finally
         {
@@ -80,12 +81,13 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         }
     }
 
-    private async Task<BackupInfo> WriteFileAsync(List<IGroupReader> groups, List<string> missing,
+    private async Task<BackupInfo> WriteFileAsync(ClusterInfo? cluster, List<IGroupReader> groups, List<string> missing,
         IReadOnlyList<IReadOnlyList<string>> connected)
     {
         var header = new BackupHeader(BackupHeader.CurrentFormat)
         {
             Created = DateTimeOffset.UtcNow,
+            Cluster = cluster,
             PossiblyStale = consistency == BackupConsistency.PossiblyStale,
             Groups = [.. groups.Select(group => group.Group)],
             Missing = missing.Count > 0 ? missing : null,
@@ -99,6 +101,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         await destination.FlushAsync(cancellationToken).ConfigureAwait(false);
         return new BackupInfo(saved, consistency, header.Created)
         {
+            Cluster = cluster,
             MissingGroups = header.Missing ?? [],
             Warnings = header.Warnings ?? [],
         };

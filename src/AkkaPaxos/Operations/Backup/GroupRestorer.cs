@@ -15,34 +15,62 @@ namespace AkkaPaxos.Node;
 /// <remarks>
 /// Accepted values count as chosen, because no node is left that could tell otherwise. Memory holds one copy of the state at a time.
 /// </remarks>
-internal sealed class GroupRestorer(IStateSource source, string name, PaxosSettings group, RestoreTarget target, RestoreOptions options,
+internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSettings group, IRestoreTarget target, RestoreOptions options,
     List<string> warnings, CancellationToken cancellationToken)
 {
     private readonly string _replica = RoleContext.PersistenceId(group.Group, group.NodeId, "replica");
-    private readonly SourceGroup _saved = source.Read(name);
     private ReplicatedState? _state;
     private string? _files; // the state machine's own, while they are built
 
     /// <summary>After <see cref="Run"/>, the latest members of the old cluster that the source records.</summary>
     public Configuration OldMembers { get; private set; } = null!; // NewClusterAt sets it
 
-    private string Subject => name == "" ? source.Location : $"group {name} of {source.Location}";
+    private string Subject => name == "" ? saved.Location : $"group {name} of {saved.Location}";
+
+    /// <summary>For a recovery of a whole cluster, the node that becomes the first voter; otherwise null.</summary>
+    public NodeId? Survivor { get; init; }
+
+    /// <summary>For a group whose cluster keeps running, the identity that the placement has recorded; otherwise null.</summary>
+    public NewCluster? Recorded { get; init; }
 
     /// <exception cref="BackupException">The state does not load, or a state machine threw.</exception>
     /// <exception cref="IOException">The node's disk failed.</exception>
-    public (RestoredGroup Result, NewCluster Cluster) Run()
+    public (RestoredGroup Result, NewCluster Cluster) Run() => Guarded(() =>
+    {
+        var (result, cluster) = NewState(saved.Founding).Application is MissingStateMachine ? CopyUndecoded() : Rebuild();
+        result = result with { Bytes = ReadBack(result.SlotOut, cluster), Source = saved.Location };
+        if (_files is not null)
+        {
+            var folder = new StateFolder(Path.Combine(target.Folder, $"{DataFolder.StateName}{cluster.Disk}"));
+            folder.Delete(); // an interrupted attempt may have left it
+            Directory.Move(_files, folder.Path);
+            DiskSync.SyncDirectory(target.Folder);
+        }
+        cluster.WriteJournals(target.Stores, result.SlotOut);
+        return (result, cluster);
+    });
+
+    /// <summary>Writes the state that <see cref="Run"/> would start from as a state stream, and leaves the stores alone.</summary>
+    /// <returns>The highest epoch that the source knows of.</returns>
+    /// <inheritdoc cref="Run" path="/exception"/>
+    public long Export(Stream destination) => Guarded(() =>
+    {
+        NewState(saved.Founding);
+        var state = Load();
+        Replay.Run(() => ExecuteAccepted(state));
+        foreach (var chunk in StateStream.Chunks(state.Snapshot()(), StateSnapshot.ChunkBytes, reusesBuffer: true))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            destination.Write(chunk.Span);
+        }
+        return Math.Max(state.Epoch, saved.Acceptor.Ballot.Epoch);
+    });
+
+    private T Guarded<T>(Func<T> work)
     {
         try
         {
-            var (result, cluster) = NewState(_saved.Founding).Application is MissingStateMachine ? CopyUndecoded() : Rebuild();
-            result = result with { Bytes = ReadBack(result.SlotOut, cluster) };
-            if (_files is not null)
-            {
-                Directory.Move(_files, Path.Combine(target.Folder, $"{DataFolder.StateName}{cluster.Disk}"));
-                DiskSync.SyncDirectory(target.Folder);
-            }
-            cluster.WriteJournals(target.Stores, result.SlotOut);
-            return (result, cluster);
+            return work();
         }
         catch (StateFilesException e)
         {
@@ -64,43 +92,47 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
         var state = Load();
         var from = state.SlotOut;
         Replay.Run(() => ExecuteAccepted(state));
+        // Members that join later would replay a log that begins in the first slot from an empty state, instead of fetching this one.
+        if (Recorded is not null && state.SlotOut == 1) state.Execute(Value.NoOp, (_, _) => { });
         var cluster = NewClusterAt(state.SlotOut, state.Checksums().Digest.State, state.Epoch);
         state.FoundAnew(new ConfigurationHistory(cluster.Members));
         state.SkipEpochsTo(cluster.Promised);
+        if (Recorded is not null) state.SkipSessionsTo(cluster.Promised);
         var revision = RaiseRevision(state.Application);
         state.Checkpoint()?.Invoke();
         WriteSnapshot(state.SlotOut, state.HasFiles ? null : state.Snapshot()());
-        return (new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision), cluster);
+        var lastWrite = state.Time > DateTimeOffset.UnixEpoch ? state.Time : (DateTimeOffset?)null;
+        return (new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision) { LastWrite = lastWrite }, cluster);
     }
 
     /// <summary>Loads the later of the state machine's own files and the snapshot, as a replica does.</summary>
     private ReplicatedState Load()
     {
         var damage = "";
-        if (_state!.HasFiles && _saved.StateFolder is { } files)
+        if (_state!.HasFiles && saved.StateFolder is { } files)
         {
             SurvivingDisk.Copy(new DirectoryInfo(files), _files = target.NewStateFolder(), cancellationToken);
             try
             {
-                if (_state.Open(_files) && _state.SlotOut >= _saved.SnapshotSlot) return RequireNoGap(_state, damage);
+                if (_state.Open(_files) && _state.SlotOut >= saved.SnapshotSlot) return RequireNoGap(_state, damage);
             }
             catch (StateFilesException e) when (e.IsDamage)
             {
                 damage = $" ({e.OneLine().Replace(_files, files, StringComparison.Ordinal)})"; // the snapshot and the journal may suffice
             }
-            NewState(_saved.Founding);
+            NewState(saved.Founding);
         }
         if (_state.HasFiles) _state.OpenEmpty(_files = target.NewStateFolder());
-        if (_saved.Parts is { } parts) RestoreParts(_state, parts);
+        if (saved.Parts is { } parts) RestoreParts(_state, parts);
         return RequireNoGap(_state, damage);
     }
 
     private ReplicatedState RequireNoGap(ReplicatedState state, string damage)
     {
-        var end = state.SlotOut + _saved.Acceptor.ValuesFrom(state.SlotOut).Count();
-        var executed = Math.Max(_saved.SnapshotSlot, _saved.Acceptor.TruncatedBelow);
+        var end = state.SlotOut + saved.Acceptor.ValuesFrom(state.SlotOut).Count();
+        var executed = Math.Max(saved.SnapshotSlot, saved.Acceptor.TruncatedBelow);
         if (end < executed)
-            throw Failure(_saved.StateFolder is not null && !state.HasFiles
+            throw Failure(saved.StateFolder is not null && !state.HasFiles
                 ? $"its state is in files that {state.Application.GetType()} does not read; {options.WrongClassAdvice}"
                 : $"slots {end} to {executed - 1} are missing from its snapshot, state files and journal{damage}; try another disk or "
                     + "a backup");
@@ -112,10 +144,10 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     // them. That disk may be the last one, so the operator can accept the loss.
     private void RequireExecutedSlots(long end, string damage)
     {
-        if (end >= _saved.ExecutedBelow) return;
-        var loss = $"the node had executed up to slot {_saved.ExecutedBelow - 1}, but slot {end} is missing from its snapshot, state "
+        if (end >= saved.ExecutedBelow) return;
+        var loss = $"the node had executed up to slot {saved.ExecutedBelow - 1}, but slot {end} is missing from its snapshot, state "
             + $"files and journal{damage}";
-        if (_saved.Owner is { } node && _saved.Members is { } members && members.Find(node) is null)
+        if (saved.Owner is { } node && saved.Members is { } members && members.Find(node) is null)
             loss = $"node {node} had been removed or had not finished joining; {loss}";
         if (group.Protocol.VerifyReplay)
             throw Failure($"{loss}; use a complete copy of the directory, another disk or a backup (akkapaxos.verify-replay = off would "
@@ -125,17 +157,17 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
 
     private void ExecuteAccepted(ReplicatedState state)
     {
-        var digests = _saved.Acceptor.Executions.Digests;
-        var chosenBelow = state.SlotOut + _saved.Acceptor.ChosenFrom(state.SlotOut).Count();
+        var digests = saved.Acceptor.Executions.Digests;
+        var chosenBelow = state.SlotOut + saved.Acceptor.ChosenFrom(state.SlotOut).Count();
         long? doubtful = null; // a later leader may have chosen another value in this slot, which would explain a different digest
-        var slots = _saved.Acceptor.ValuesFrom(state.SlotOut).ToList();
+        var slots = saved.Acceptor.ValuesFrom(state.SlotOut).ToList();
         // The record of a skip follows the operation. Only records that will be executed count, so no skip stays provisional.
         var skips = slots.SelectMany(pvalue => Skip.In(pvalue.Value)).ToLookup(skip => skip.Slot);
         var verifies = group.Protocol.VerifyReplay;
         foreach (var next in slots)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (next.Slot >= chosenBelow && next.Ballot < _saved.Acceptor.Ballot) doubtful ??= next.Slot;
+            if (next.Slot >= chosenBelow && next.Ballot < saved.Acceptor.Ballot) doubtful ??= next.Slot;
             try
             {
                 state.Execute(next.Value, (_, _) => { }, [.. skips[next.Slot]]);
@@ -158,7 +190,7 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
 
     private void WarnOfSlotsAfterGap(long slotOut)
     {
-        if (_saved.Acceptor.Accepted.Page(slotOut, long.MaxValue).PValues.Count is > 0 and var skipped)
+        if (saved.Acceptor.Accepted.Page(slotOut, long.MaxValue).PValues.Count is > 0 and var skipped)
             warnings.Add($"{Subject}: {skipped} accepted slots follow the missing slot {slotOut}, and were skipped");
     }
 
@@ -172,12 +204,12 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>
     private (RestoredGroup, NewCluster) CopyUndecoded()
     {
-        if (_saved.Parts is null || _saved.StateFolder is not null || _saved.Acceptor.ValuesFrom(_saved.SnapshotSlot).Any()
-            || _saved.SnapshotSlot < _saved.Acceptor.TruncatedBelow)
+        if (saved.Parts is null || saved.StateFolder is not null || saved.Acceptor.ValuesFrom(saved.SnapshotSlot).Any()
+            || saved.SnapshotSlot < saved.Acceptor.TruncatedBelow)
             throw BackupException.Usage($"{Subject} cannot be recovered without its state machine's class, which this program lacks, "
                 + $"because no snapshot holds its latest state; {options.WrongClassAdvice}");
-        RequireExecutedSlots(_saved.SnapshotSlot, "");
-        var original = _saved.Parts.First().ToArray();
+        RequireExecutedSlots(saved.SnapshotSlot, "");
+        var original = saved.Parts.First().ToArray();
         _state!.Restore(original); // refuses a format that this release does not know
         var first = State.Parser.ParseFrom(original);
         var cluster = NewClusterAt(first.SlotOut, first.AnswersFrom > 0 ? first.StableChecksum : first.Checksum, first.Epoch);
@@ -186,19 +218,19 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
         first.Configurations.Add(empty.Configurations);
         (first.ConfigurationsChecksum, first.Epoch) = (empty.ConfigurationsChecksum, cluster.Promised.Epoch);
         (first.Checksum, first.StableChecksum) = (0, 0); // they cover the members and the epoch; 0 means that there is none to compare
-        WriteSnapshot(first.SlotOut, _saved.Parts.Skip(1).Prepend(first.ToByteArray()));
+        WriteSnapshot(first.SlotOut, saved.Parts.Skip(1).Prepend(first.ToByteArray()));
         WarnOfSlotsAfterGap(first.SlotOut);
         warnings.Add($"{Subject} is intact, but this program lacks its state machine's class, and so could not check that the class loads "
             + "it; start the node with the release that saved it");
-        return (new RestoredGroup(group.Group, first.SlotOut, 0, 0, null), cluster);
+        return (new RestoredGroup(group.Group, first.SlotOut, 0, 0, null) { LastWrite = saved.Position.LastWrite }, cluster);
     }
 
     private NewCluster NewClusterAt(long slotOut, ulong checksum, long epoch)
     {
         var inState = _state!.Configurations.Latest;
-        OldMembers = _saved.Members is { } journaled && journaled.Version > inState.Version ? journaled : inState;
-        var (led, promised) = (Ballot.OfEpoch(epoch), _saved.Acceptor.Ballot);
-        return new NewCluster(group, options, source.Survivor, (slotOut, checksum), led > promised ? led : promised);
+        OldMembers = saved.Members is { } journaled && journaled.Version > inState.Version ? journaled : inState;
+        var (led, promised) = (Ballot.OfEpoch(epoch), saved.Acceptor.Ballot);
+        return Recorded ?? new NewCluster(group, options, Survivor, (slotOut, checksum), led > promised ? led : promised);
     }
 
     private void WriteSnapshot(long slotOut, IEnumerable<ReadOnlyMemory<byte>>? parts) =>
@@ -252,5 +284,5 @@ internal sealed class GroupRestorer(IStateSource source, string name, PaxosSetti
     }
 
     private BackupException Failure(string why) =>
-        new($"{Subject} cannot be {(source.Survivor is null ? "restored" : "recovered")}: {why}");
+        new($"{Subject} cannot be {(saved.Owner is null ? "restored" : "recovered")}: {why}");
 }

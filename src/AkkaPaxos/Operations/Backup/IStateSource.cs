@@ -18,11 +18,28 @@ internal interface IStateSource
     /// <summary>The node whose disk this is, or the lowest of several; null for a backup.</summary>
     NodeId? Survivor { get; }
 
+    /// <summary>The cluster that it comes from; null if it does not record one.</summary>
+    ClusterInfo? Cluster { get; }
+
     /// <summary>Why the source may lack acknowledged writes, one line each.</summary>
     IReadOnlyList<string> Warnings { get; }
 
     /// <summary>Reads one of <see cref="Groups"/>.</summary>
     SourceGroup Read(string group);
+
+    /// <summary>How far a group's data goes, even if it is a replica that has moved away; null if there is none.</summary>
+    SourcePosition? PositionOf(string group);
+}
+
+/// <summary>How far one source's data of a group goes.</summary>
+/// <param name="FoundingEpoch">For a disk, the epoch of the restore or recovery that it belongs to; otherwise 0.</param>
+/// <param name="EndSlot">It has every slot below this one.</param>
+/// <param name="Epoch">The highest epoch that it knows of.</param>
+/// <param name="LastWrite">The time of its last slot; null if that is unknown.</param>
+internal sealed record SourcePosition(long FoundingEpoch, long EndSlot, long Epoch, DateTimeOffset? LastWrite)
+{
+    /// <summary>Whether this backup has writes that a disk lacks. Slots restart from a restore's source, but epochs only grow.</summary>
+    public bool IsNewerThan(SourcePosition disk) => Epoch >= disk.FoundingEpoch && (EndSlot > disk.EndSlot || Epoch > disk.Epoch);
 }
 
 /// <summary>What a source holds of one group.</summary>
@@ -30,6 +47,12 @@ internal interface IStateSource
 /// <param name="Parts">The snapshot's parts, read on demand; null if there is none, or if the state machine's files hold it.</param>
 internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory<byte>>? Parts)
 {
+    /// <summary>The full path of its file or directory.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>See <see cref="SourcePosition.FoundingEpoch"/>.</summary>
+    public long FoundingEpoch { get; init; }
+
     /// <summary>The node whose disk it is read from; null for a backup.</summary>
     public NodeId? Owner { get; init; }
 
@@ -47,4 +70,18 @@ internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory
 
     /// <summary>The journal shows that the node had executed every lower slot, even those that its acceptor lacks.</summary>
     public long ExecutedBelow { get; init; }
+
+    /// <summary>Reads the snapshot's first part, unless later slots tell the position.</summary>
+    public SourcePosition Position
+    {
+        get
+        {
+            var slots = Acceptor.ValuesFrom(SnapshotSlot).ToList();
+            var time = slots.Max(pvalue => pvalue.Value.Stamp?.Time);
+            var first = time is null && Parts is not null ? StateMachine.Proto.State.Parser.ParseFrom(Parts.First().Span) : null;
+            return new(FoundingEpoch, Math.Max(ExecutedBelow, SnapshotSlot + slots.Count),
+                Math.Max(Acceptor.Ballot.Epoch, first?.Epoch ?? 0),
+                first is { TimeMs: > 0 } ? DateTimeOffset.FromUnixTimeMilliseconds(first.TimeMs) : time);
+        }
+    }
 }

@@ -1,5 +1,8 @@
+using Akka.Actor;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
+using AkkaPaxos.Links;
 using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
@@ -8,6 +11,20 @@ namespace AkkaPaxos.Node;
 /// <remarks>The new cluster's placement adopts the groups where they are, and then corrects their zones.</remarks>
 internal static class InitialPlacement
 {
+    /// <summary>Makes the seed nodes the members of a restore, with the ids of their addresses, if this is one and lists none.</summary>
+    public static Config WithSeedsAsMembers(Config config)
+    {
+        if (!PlacementDefaults.IsWanted(config) || AkkaMembership.SeedsIn(config) is not [var first, _, ..] seeds) return config;
+        if (!GroupSections.HasMembers(config, group: null))
+            config = PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, Address.Parse(first).System));
+        var members = seeds.Select(seed => $"{RemotingAddress.Canonical(Address.Parse(seed))}").Distinct()
+            .Select(address => (Id: $"{NodeIdentity.OfAddress(address)}", Address: address)).ToList();
+        if (config.GetValue("akkapaxos.members").GetArray().Count > 1
+            || !members.Exists(member => member.Id == config.GetString("akkapaxos.node-id"))) return config;
+        var list = string.Join(", ", members.Select(member => $"{{ id = {member.Id}, address = {HoconText.Quote(member.Address)} }}"));
+        return ConfigurationFactory.ParseString($"akkapaxos.members = [{list}]").WithFallback(config);
+    }
+
     /// <summary>Refuses a node with placed groups that has no id, which its address would otherwise supply when it starts.</summary>
     public static void RequireNodeId(Config config)
     {
@@ -46,5 +63,5 @@ internal static class InitialPlacement
 
     private static BackupException NoMemberList() => BackupException.Usage("groups with replicas are restored onto a list of nodes, but "
         + "this node has none: give every new node akkapaxos.node-id and the same akkapaxos.members (AkkaPaxos:NodeId and "
-        + "AkkaPaxos:Members in a service), for the restore and the first start");
+        + "AkkaPaxos:Members in a service); a restore can also run on each seed node instead");
 }

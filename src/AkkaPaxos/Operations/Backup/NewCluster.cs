@@ -29,11 +29,7 @@ internal sealed class NewCluster
     public NewCluster(PaxosSettings group, RestoreOptions options, NodeId? survivor, (long SlotOut, ulong Checksum) state, Ballot highest)
     {
         _group = group;
-        var max = Math.Max(1, Ballot.MaxRound - RoundsLeftForElections - highest.Round);
-        if (options.EpochIncrement > max)
-            throw BackupException.Usage(
-                $"--bump-epoch {options.EpochIncrement} leaves too few epochs for later leaders: use at most {max}");
-        Promised = new Ballot(highest.Round + options.EpochIncrement, NodeId.None);
+        Promised = Above(highest, options);
 
         var configured = group.Membership.Latest;
         var mayJoin = group.Recovers && group.Roles.Contains("admission") && configured.Quorums.Equals(QuorumSystem.Majority);
@@ -49,6 +45,20 @@ internal sealed class NewCluster
             Votes = seed is null || member == seed,
             Returns = seed is not null && member != seed,
         }), window: configured.Window, quorums: configured.Quorums);
+    }
+
+    /// <summary>A group whose identity the placement has recorded.</summary>
+    public NewCluster(PaxosSettings group, Placement.GroupRecovery recovery) =>
+        (_group, Members, Promised) = (group, recovery.Founding, Ballot.OfEpoch(recovery.Epoch));
+
+    /// <summary>The ballot that skips the epochs which the old cluster may have used after this one.</summary>
+    /// <exception cref="BackupException">Too few epochs would be left.</exception>
+    public static Ballot Above(Ballot highest, RestoreOptions options)
+    {
+        var max = Math.Max(1, Ballot.MaxRound - RoundsLeftForElections - highest.Round);
+        return options.EpochIncrement <= max ? new Ballot(highest.Round + options.EpochIncrement, NodeId.None)
+            : throw BackupException.Usage(
+                $"--bump-epoch {options.EpochIncrement} leaves too few epochs for later leaders: use at most {max}");
     }
 
     public Configuration Members { get; }

@@ -9,8 +9,8 @@ using Microsoft.Data.Sqlite;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Blocking access to the journal and the snapshot store of a node that is not running, through their own plugins. Every failure of a store
-/// is an <see cref="IOException"/>.
+/// Blocking access to the journal and the snapshots of groups that are not running, through the stores' own plugins. Every failure of a
+/// store is an <see cref="IOException"/>.
 /// </summary>
 internal sealed class OfflineStores : IDisposable
 {
@@ -35,6 +35,7 @@ internal sealed class OfflineStores : IDisposable
 
     private readonly ActorSystem _system;
     private readonly CancellationToken _cancellationToken;
+    private readonly bool _isBorrowed;
 
     /// <param name="config">Names the two plugins as Akka.Persistence's defaults.</param>
     /// <param name="setup">What the plugins need besides.</param>
@@ -44,6 +45,10 @@ internal sealed class OfflineStores : IDisposable
         _system = ActorSystem.Create("restore", setup.And(BootstrapSetup.Create().WithConfig(Quiet.WithFallback(config))));
         _cancellationToken = cancellationToken;
     }
+
+    /// <summary>Uses the stores of a running node, and leaves them open.</summary>
+    public OfflineStores(ActorSystem node, CancellationToken cancellationToken) =>
+        (_system, _cancellationToken, _isBorrowed) = (node, cancellationToken, true);
 
     /// <summary>Passes each entry of a journal, with its sequence number, to an action.</summary>
     public void Replay(string persistenceId, Action<object, long> replayed) => Run(persistenceId, replayed, []);
@@ -113,7 +118,7 @@ internal sealed class OfflineStores : IDisposable
     private long Run(string persistenceId, Action<object, long>? replayed, IPaxosRecord[] records) => Wait("journal", () =>
     {
         // A plugin that cannot be loaded throws here, but would only stop the actor.
-        Persistence.Instance.Apply(_system).JournalFor("");
+        Persistence.Instance.Apply(_system).JournalFor(PersistencePlugins.Of(_system).Journal);
         PersistencePlugins.SnapshotStoreOf(_system);
         var done = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         _system.ActorOf(Props.Create(() => new JournalCall(persistenceId, replayed, records, done)));
@@ -136,6 +141,7 @@ internal sealed class OfflineStores : IDisposable
     /// <summary>Closes the stores.</summary>
     public void Dispose()
     {
+        if (_isBorrowed) return;
         _system.Terminate();
         _system.WhenTerminated.Wait(Timeout);
         SqliteConnection.ClearAllPools(); // a pooled connection would keep its file open
@@ -148,6 +154,13 @@ internal sealed class OfflineStores : IDisposable
         public override string PersistenceId => id;
 
         public override Recovery Recovery { get; } = new(SnapshotSelectionCriteria.None);
+
+        // The plugins must be named before recovery starts, and a primary constructor has no body.
+        public override void AroundPreStart()
+        {
+            (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
+            base.AroundPreStart();
+        }
 
         protected override void OnRecover(object message)
         {

@@ -19,7 +19,9 @@ public sealed record RestoreOptions
     /// <summary>For a recovery, the data directories of the other surviving nodes. Each group gets all that its disks have.</summary>
     public IReadOnlyCollection<string>? OtherDirectories { get; init; }
 
-    /// <summary>An earlier backup file. It supplies the groups that have no surviving replica, or that a partial backup lacks.</summary>
+    /// <summary>
+    /// A backup of the same cluster. It supplies the groups that a partial backup lacks, or of which no disk has as recent a replica.
+    /// </summary>
     public string? Backup { get; init; }
 
     /// <summary>The groups to take from <see cref="Backup"/> even if the source has them. They lose their later writes.</summary>
@@ -71,4 +73,11 @@ public sealed record RestoreResult(string DataDirectory, NodeId Node, IReadOnlyL
 /// <param name="Bytes">The size of the state.</param>
 /// <param name="ReplayedSlots">How many accepted slots a recovery has executed from the source's journal.</param>
 /// <param name="Revision">The revision at which a key-value store continues, if it was raised; otherwise null.</param>
-public sealed record RestoredGroup(string Name, long SlotOut, long Bytes, long ReplayedSlots, long? Revision);
+public sealed record RestoredGroup(string Name, long SlotOut, long Bytes, long ReplayedSlots, long? Revision)
+{
+    /// <summary>The full path of the file or the surviving directory that it was taken from.</summary>
+    public string Source { get; init; } = "";
+
+    /// <summary>The time of the last slot that it includes; null if that is unknown.</summary>
+    public DateTimeOffset? LastWrite { get; init; }
+}

@@ -5,12 +5,24 @@ using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Node;
 
+/// <summary>Where a <see cref="GroupRestorer"/> writes.</summary>
+internal interface IRestoreTarget
+{
+    /// <summary>The full path of the data directory.</summary>
+    string Folder { get; }
+
+    OfflineStores Stores { get; }
+
+    /// <summary>The path at which a state machine's own files are built. Nothing exists there.</summary>
+    string NewStateFolder();
+}
+
 /// <summary>The data directory and the stores that a restore fills. Nothing is written before the first state has proved to load.</summary>
 /// <remarks>
 /// Invariant: from before the first write until <see cref="Commit"/>, the directory has a mark that keeps every node from starting on it.
 /// Only an empty directory is marked, so the next restore may delete what it finds in a marked one.
 /// </remarks>
-internal sealed class RestoreTarget : IDisposable
+internal sealed class RestoreTarget : IRestoreTarget, IDisposable
 {
     private readonly Config _config;
     private readonly NodeSettings _node;
@@ -33,7 +45,6 @@ internal sealed class RestoreTarget : IDisposable
                 "akkapaxos.durability = memory: an in-memory node reads nothing from disk, so it cannot be restored");
     }
 
-    /// <summary>The full path of the data directory.</summary>
     public string Folder { get; }
 
     /// <summary>The stores. The first use marks the directory.</summary>
@@ -48,7 +59,6 @@ internal sealed class RestoreTarget : IDisposable
     private BackupException NotEmpty() =>
         BackupException.Usage($"akkapaxos.data-directory {Folder} is not empty: if no node needs its contents any more, move them away");
 
-    /// <summary>The path at which a state machine's own files are built. Nothing exists there.</summary>
     public string NewStateFolder()
     {
         _ = Stores;
@@ -116,9 +126,10 @@ internal sealed class RestoreTarget : IDisposable
 
     /// <summary>Closes the stores and removes the mark, so that the node can start.</summary>
     /// <returns>Lines about what the node needs in order to find and open its data.</returns>
-    public IReadOnlyList<string> Commit(IReadOnlyList<string> groups)
+    public IReadOnlyList<string> Commit(IReadOnlyList<string> groups, Placement.Proto.Origin? origin)
     {
         Stores.Dispose();
+        if (origin is not null) new MapFile(Folder).Save(origin);
         _lock!.Assign(_node.NodeId, groups);
         var ownership = _owner.HandOver();
         _cancellationToken.ThrowIfCancellationRequested();

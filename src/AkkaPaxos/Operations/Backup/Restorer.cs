@@ -9,6 +9,9 @@ namespace AkkaPaxos.Node;
 /// <summary>Fills one node of a new cluster from a source: matches its groups with the configured ones, and restores each.</summary>
 internal sealed class Restorer
 {
+    private const string FenceNote =
+        "the new cluster fences the old nodes that it meets; for a trial, start it with its own cluster name and seed nodes";
+
     private readonly Config _config;
     private readonly RestoreOptions _options;
     private readonly CancellationToken _cancellationToken;
@@ -36,15 +39,17 @@ internal sealed class Restorer
 
     public RestoreResult Run(IStateSource source)
     {
-        if (_options.Backup is null) return Fill(source, source as BackupFile, []);
+        if (_options.Backup is null) return Fill(source, source, []);
         using var backup = BackupFile.Open(_options.Backup, _cancellationToken);
+        if (source.Cluster?.WhyForeign(backup.Cluster, backup.Location) is { } foreign) throw BackupException.Usage($"--backup: {foreign}");
         var named = Named(_options.RolledBackGroups ?? []).ConvertAll(group => group.Group);
         if (named.Except(backup.Groups).ToList() is [_, ..] absent)
             throw BackupException.Usage($"{backup.Location} lacks {Plural(absent)}: use another file for --backup");
-        var missing = Wanted().Select(group => group.Group).Except(source.Groups);
-        List<string> taken = [.. backup.Groups.Intersect(missing.Concat(named))];
+        List<string> compared = [.. backup.Groups.Intersect(Wanted().Select(group => group.Group).Concat(named))];
+        var taken = compared.FindAll(group => named.Contains(group) || source.PositionOf(group) is not { } own
+            || (source.Survivor is not null && backup.PositionOf(group)!.IsNewerThan(own)));
         foreach (var set in Named(taken).Select(group => group.PartOf).OfType<string>().Distinct()) RequireSameCount(backup, set);
-        return Fill(new CombinedSource(source, backup, taken), source as BackupFile, taken);
+        return Fill(new CombinedSource(source, backup, compared, taken), source, taken);
     }
 
     // The number of groups decides which one an entity belongs to, so a group of the same name would hold other entities.
@@ -58,12 +63,14 @@ internal sealed class Restorer
     }
 
     /// <param name="source">All groups.</param>
-    /// <param name="file">The main backup; null in a recovery.</param>
+    /// <param name="main">The main backup, or the disks.</param>
     /// <param name="earlier">The groups that come from an earlier backup instead.</param>
-    private RestoreResult Fill(IStateSource source, BackupFile? file, List<string> earlier)
+    private RestoreResult Fill(IStateSource source, IStateSource main, List<string> earlier)
     {
         var plan = Match(source);
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
+        var origin = !Node.HasPlacement ? null : RestoredOrigin.Of(main, plan.Select(step => (step.Name, source.PositionOf(step.Name))),
+            Node.Groups.Except(_groups).Single().Membership.Members.Select(member => member.Address), _options);
         var placed = plan.Select(step => step.Group).Where(group => group.Placed is not null)
             .ToDictionary(group => group, group => InitialPlacement.MembersOf(group, source.Survivor));
         var members = plan.SelectMany(step => step.Group.Membership.Latest.Ids).Distinct().Order().ToList();
@@ -76,8 +83,9 @@ internal sealed class Restorer
             var restored = share.ConvertAll(step => Restore(source, step.Name, step.Group, placed.GetValueOrDefault(step.Group), target));
             _warnings.InsertRange(0, source.Warnings); // reading a group can add to them
             _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null)));
-            _warnings.AddRange(CutWarnings(file, [.. plan.Select(step => step.Name)], earlier));
-            var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)]);
+            _warnings.AddRange(CutWarnings(main as BackupFile, [.. plan.Select(step => step.Name)], earlier));
+            var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)],
+                origin);
             return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
                 [.. restored.SelectMany(group => group.Members.Voters).Union(required).Order()], _warnings)
             {
@@ -86,7 +94,7 @@ internal sealed class Restorer
                 Members = members,
                 Notes = [.. placed.Keys.GroupBy(group => group.PartOf).Select(set =>
                     $"this node has {restored.Count(group => set.Contains(group.Settings))} of the {set.Count()} groups of {set.Key}"),
-                    .. notes],
+                    .. origin?.Lineage.Predecessors.Count > 0 ? (string[])[FenceNote] : [], .. notes],
             };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -102,7 +110,10 @@ internal sealed class Restorer
             group.UseMembers(holders);
             group.ResetMembership();
         }
-        var restorer = new GroupRestorer(source, name, group, target, _options, _warnings, _cancellationToken);
+        var restorer = new GroupRestorer(source.Read(name), name, group, target, _options, _warnings, _cancellationToken)
+        {
+            Survivor = source.Survivor,
+        };
         var (result, cluster) = restorer.Run();
         return new Restored(group, result, cluster.Members, restorer.OldMembers);
     }

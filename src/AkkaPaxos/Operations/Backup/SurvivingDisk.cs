@@ -23,7 +23,7 @@ internal sealed class SurvivingDisk : IDisposable
     private readonly CancellationToken _cancellationToken;
     private readonly List<OfflineStores> _opened = [];
     private readonly List<string> _warnings = [];
-    private OfflineStores _stores = null!; // Open sets it
+    private StoredReplicas _replicas = null!; // Open sets it
     private FileStream? _lock;
     private string? _copy;
 
@@ -38,7 +38,10 @@ internal sealed class SurvivingDisk : IDisposable
 
     public NodeId Owner { get; private set; }
 
-    public IReadOnlyList<string> Warnings => _warnings;
+    /// <summary>The placement that the node had saved; null if there is none.</summary>
+    public ClusterMap? Map { get; private set; }
+
+    public IReadOnlyList<string> Warnings => [.. _warnings, .. _replicas.Warnings];
 
     /// <summary>Locks a data directory, and finds the groups that have data in it.</summary>
     /// <param name="folder">The directory.</param>
@@ -67,7 +70,8 @@ internal sealed class SurvivingDisk : IDisposable
         catch (Exception e)
         {
             disk.Dispose();
-            if (e is IOException or UnauthorizedAccessException or ConfigurationException) throw disk.Unreadable(e);
+            if (e is IOException or UnauthorizedAccessException or ConfigurationException)
+                throw StoredReplicas.Unreadable(e, folder, disk._copy ?? folder);
             throw;
         }
     }
@@ -169,28 +173,27 @@ internal sealed class SurvivingDisk : IDisposable
     {
         var stores = new OfflineStores(config, ActorSystemSetup.Empty, _cancellationToken);
         _opened.Add(stores);
-        var found = candidates.FindAll(group => stores.HasEntries(IdOf(group, "disk")) || stores.HasEntries(IdOf(group, "acceptor")));
+        var replicas = new StoredReplicas(stores, Owner, Location, _copy!);
+        var found = candidates.FindAll(replicas.Contains);
         if (found.Count == 0) return;
         if (Groups.Count > 0)
             throw new BackupException($"{Location} has journals in both formats, log and {SqlJournal}: only one of them is current; "
                 + "recover from a copy that has only the one that the node last used");
-        (_stores, Groups) = (stores, found);
+        (_replicas, Groups) = (replicas, found);
     }
 
     // The disk of a placed node may have groups that it has erased, is about to erase, or has not finished receiving.
     private void KeepCurrentReplicas(IReadOnlyList<string> listed)
     {
-        var map = ReadPlacement();
+        var map = Map = ReadPlacement();
         var placed = (map?.Groups.Keys ?? []).Union(listed.Union(Groups).Where(MayBePlaced)).Except([ClusterMap.PlacementGroup]).ToList();
-        GroupsElsewhere = placed.FindAll(group => !Groups.Contains(group) || !IsVoter(ReadDisk(group))
-            || map?.Groups.GetValueOrDefault(group)?.Departures.ContainsKey(Owner) == true);
+        GroupsElsewhere = placed.FindAll(group => !Groups.Contains(group) || !_replicas.IsVoter(group)
+            || (map?.Groups.GetValueOrDefault(group) is { } record && record.Departures.ContainsKey(Owner)
+                && record.Recovery?.Absent.Contains(Owner) != true));
         Groups = [.. Groups.Except([.. GroupsElsewhere, ClusterMap.PlacementGroup])];
 
         // The saved placement may be older than a set, so every group with a number counts.
         static bool MayBePlaced(string group) => group.LastIndexOf('-') is > 0 and var dash && int.TryParse(group.AsSpan(dash + 1), out _);
-
-        bool IsVoter(DiskMemory disk) =>
-            disk is { IsMember: true, Own: { } own } && (disk.Configurations?.Latest ?? disk.Founding)?.Counts(Owner, own.Disk) != false;
     }
 
     private ClusterMap? ReadPlacement()
@@ -206,13 +209,6 @@ internal sealed class SurvivingDisk : IDisposable
         }
     }
 
-    private DiskMemory ReadDisk(string group)
-    {
-        var disk = DiskMemory.Empty;
-        _stores.Replay(IdOf(group, "disk"), (record, _) => disk = disk.With(record));
-        return disk;
-    }
-
     private static Config SqlJournalIn(string folder) => ConfigurationFactory.ParseString($$"""
         akka.persistence.journal {
           plugin = "akka.persistence.journal.sql"
@@ -226,72 +222,8 @@ internal sealed class SurvivingDisk : IDisposable
         }
         """);
 
-    public SourceGroup Read(string group)
-    {
-        try
-        {
-            var (disk, acceptor, replica) = (ReadDisk(group), new DurableAcceptorState(Owner), IdOf(group, "replica"));
-            if (disk.Variant != "")
-                throw new BackupException($"group {group} of {Location} was written by the protocol variant {disk.Variant}, whose "
-                    + "acknowledged writes recovery could lose; keep the directory, and restore a backup instead");
-            var (executedBelow, hasStandard, custom) = (0L, false, (Type?)null);
-            _stores.Replay(IdOf(group, "acceptor"), (record, sequenceNr) =>
-            {
-                acceptor.Replay(record, sequenceNr);
-                hasStandard |= record is AcceptorAccepted or SlotsExecuted or AcceptorTruncated;
-                if (record.GetType().Assembly != typeof(SurvivingDisk).Assembly) custom = record.GetType();
-                foreach (var run in (record as AcceptorAccepted)?.Decided ?? (record as SlotsExecuted)?.Decided ?? [])
-                    executedBelow = Math.Max(executedBelow, run.BelowSlot);
-            });
-            if (custom is not null && !hasStandard)
-                throw new BackupException($"group {group} of {Location} has the journal of a protocol variant ({custom.Name}), whose "
-                    + "writes recovery would lose; keep the directory");
-            var snapshot = _stores.FindSnapshot(replica);
-            if (custom is not null)
-                _warnings.Add($"group {group} of {Location}: a custom acceptor's events ({custom.Name}) are not carried over");
-            else if (!hasStandard && snapshot.SlotOut <= 1)
-                _warnings.Add($"group {group} of {Location} has no snapshot and no accepted value, so no write is recovered");
-            var files = Path.Combine(Location, $"{DataFolder.StateName}{disk.Own?.Disk}");
-            return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
-            {
-                Owner = Owner,
-                Acceptor = acceptor,
-                ExecutedBelow = Math.Max(executedBelow, acceptor.Executions.Digests.Keys.LastOrDefault()),
-                Members = disk.Configurations?.Latest,
-                StateFolder = Directory.Exists(files) ? files : null,
-                Founding = disk.Founding ?? disk.Configurations?.Entries.Select(e => e.Configuration).FirstOrDefault(c => c.Version == 0),
-            };
-        }
-        catch (Exception e) when (e is IOException or FormatException)
-        {
-            throw Unreadable(e, group);
-        }
-    }
-
-    private IEnumerable<ReadOnlyMemory<byte>> ReadParts(string replica, SavedSnapshot snapshot)
-    {
-        using var parts = _stores.ReadParts(replica, snapshot).GetEnumerator();
-        while (MoveNext()) yield return parts.Current;
-
-        bool MoveNext()
-        {
-            try
-            {
-                return parts.MoveNext();
-            }
-            catch (Exception e) when (e is IOException or FormatException)
-            {
-                throw Unreadable(e);
-            }
-        }
-    }
-
-    private string IdOf(string group, string role) => RoleContext.PersistenceId(group, Owner, role);
-
-    private BackupException Unreadable(Exception cause, string? group = null) =>
-        new($"{(group is null ? "" : $"group {group} of ")}{Location} cannot be read: "
-            + $"{cause.OneLine().Replace(_copy ?? Location, Location, StringComparison.Ordinal)}; keep the directory, and try another disk "
-            + "or a backup");
+    /// <inheritdoc cref="StoredReplicas.Read"/>
+    public SourceGroup Read(string group) => _replicas.Read(group);
 
     /// <summary>Deletes the copy, and unlocks the directory.</summary>
     public void Dispose()

@@ -1,5 +1,6 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
@@ -16,6 +17,9 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         {
             foreach (var folder in folders.DistinctBy(path => path == "" ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))))
                 _disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
+            if (_disks.Where(disk => disk.Map is not null).DistinctBy(disk => disk.Map!.Cluster).ToList() is [var first, var second, ..])
+                throw BackupException.Usage($"{first.Location} and {second.Location} are from different clusters, "
+                    + $"{ClusterInfo.Of(first.Map!)} and {ClusterInfo.Of(second.Map!)}; leave one out");
         }
         catch
         {
@@ -24,8 +28,10 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         }
         // The order of the arguments must not matter, because every node has to derive the same cluster.
         _disks.Sort((one, other) => one.Owner.CompareTo(other.Owner));
-        Groups = [.. _disks.SelectMany(disk => disk.Groups).Distinct()];
-        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere).Except(Groups)];
+        Map = _disks.Select(disk => disk.Map).MaxBy(map => map?.Version);
+        Groups = [.. _disks.SelectMany(disk => disk.Groups.Where(group => !HasMovedAway(group, disk) || IsKept(group, disk)))
+            .Distinct()];
+        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups)];
     }
 
     public string Location => string.Join(" + ", _disks.Select(disk => disk.Location));
@@ -36,22 +42,55 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
 
     public NodeId? Survivor => _disks[0].Owner;
 
+    /// <summary>The latest placement on any of the disks; null if there is none.</summary>
+    public ClusterMap? Map { get; }
+
+    public ClusterInfo? Cluster => Map is null ? null : ClusterInfo.Of(Map);
+
+    public IEnumerable<NodeId> Owners => _disks.Select(disk => disk.Owner).Distinct();
+
     public IReadOnlyList<string> Warnings => [.. _disks.SelectMany(disk => disk.Warnings), .. _choices];
+
+    // A node that was down does not know that its groups have been rebuilt elsewhere.
+    private bool HasMovedAway(string group, SurvivingDisk disk) =>
+        Map?.Groups.GetValueOrDefault(group) is { Stage: GroupStage.Established } record && !record.HasMember(disk.Owner);
+
+    // A fenced replica is kept so that its writes can be read this way.
+    private bool IsKept(string group, SurvivingDisk disk) => Map!.Groups[group].Recovery?.Absent.Contains(disk.Owner) == true;
+
+    private bool HasCurrent(string group) => _disks.Exists(disk => disk.Groups.Contains(group) && !HasMovedAway(group, disk));
+
+    public SourcePosition? PositionOf(string group) =>
+        _disks.Exists(disk => disk.Groups.Contains(group)) ? Merge(group).Data.Position : null;
 
     public SourceGroup Read(string group)
     {
-        if (_disks is [var only]) return only.Read(group);
-        var replicas = _disks.Where(disk => disk.Groups.Contains(group)).Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
-        if (replicas.DistinctBy(replica => Placement.PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
+        var (data, nodes) = Merge(group);
+        if (!HasCurrent(group))
+            _choices.Add($"group {group} is taken from {data.Location}, whose replica was moved or fenced; all writes since then are lost");
+        else if (_disks.Count > 1)
+            _choices.Add($"group {group} is taken from {data.Location} (surviving replicas: {nodes}); "
+                + "writes that had reached none are lost");
+        return data;
+    }
+
+    private (SourceGroup Data, int Nodes) Merge(string group)
+    {
+        if (_disks is [var only]) return (only.Read(group), 1);
+        var replicas = _disks.Where(disk => disk.Groups.Contains(group) && HasMovedAway(group, disk) != HasCurrent(group))
+            .Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
+        // Replicas from before an online recovery of the group have another history.
+        if (Map?.Groups.GetValueOrDefault(group)?.Recovery is not null && replicas.Max(replica => replica.Data.FoundingEpoch) is var latest)
+            replicas.RemoveAll(replica => replica.Data.FoundingEpoch < latest);
+        if (replicas.DistinctBy(replica => PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
             throw BackupException.Usage($"{one.Location} and {other.Location} have group {group} from different clusters; leave one out");
         var logs = new DurableAcceptorState(NodeId.None);
         foreach (var replica in replicas) logs.Merge(replica.Data.Acceptor);
-        var (location, best) = replicas.MaxBy(replica =>
+        var (_, best) = replicas.MaxBy(replica =>
             (replica.Data.SnapshotSlot + logs.ValuesFrom(replica.Data.SnapshotSlot).Count(), ProgressOf(replica.Data)));
         var nodes = replicas.DistinctBy(replica => replica.Data.Owner).Count(); // copies of one disk are one replica
-        _choices.Add($"group {group} is taken from {location} (surviving replicas: {nodes}); writes that had reached none are lost");
         best.Acceptor.Merge(logs);
-        return best with { ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed) };
+        return (best with { ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed) }, nodes);
     }
 
     // Executed slots are certain. Beyond them, the values of a later leader replace those of an earlier one.

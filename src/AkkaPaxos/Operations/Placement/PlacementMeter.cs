@@ -26,6 +26,10 @@ internal sealed class PlacementMeter : IDisposable
         Gauge("akkapaxos.placement.paused", "1 if moves and repairs are paused", s => s.IsPaused ? 1 : 0, unit: null);
         Gauge("akkapaxos.placement.nodes.outside_akka", "reachable nodes that are not in this node's Akka cluster",
             s => s.Nodes.Count(node => node is { IsReachable: true, IsAkkaMember: false }), "{node}");
+        Gauge("akkapaxos.placement.nodes.foreign", "nodes in contact with this one that do not belong to its cluster",
+            s => s.ForeignNodes.Count, "{node}");
+        Gauge("akkapaxos.placement.refusing_calls", "1 if this node sends no calls until an operator acts",
+            s => s.IsRefusingCalls ? 1 : 0, unit: null);
 
         void Gauge(string name, string description, Func<PlacementStatus, long?> read, string? unit = "{group}") =>
             _meter.CreateObservableGauge(name, () => status.Measure(owner.NodeId, read), unit, description);

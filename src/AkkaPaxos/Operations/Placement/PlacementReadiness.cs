@@ -5,14 +5,15 @@ using Google.Protobuf;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Decides whether a node's placed groups let a rolling restart go on to the next node: the node must have a placement, and be ready in
-/// every group that counts on its vote.
+/// Decides whether a node should get calls, and lets a rolling restart go on: it must have a placement, and be ready in every group that
+/// counts on its vote. A group that is down on all its nodes does not count, or one group's fault would take every node out of service.
 /// </summary>
-internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement)
+internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement, Func<CancellationToken, Task<PlacementSurvey>> survey)
 {
     public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
 
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SurveyAfter = TimeSpan.FromMilliseconds(200);
 
     /// <returns>Why the node is not ready, and what needs attention although it is; each may be null.</returns>
     public async Task<(string? NotReady, string? Warning)> ExamineAsync(CancellationToken cancellationToken)
@@ -25,7 +26,15 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         var needed = node.AllGroups.Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
         // During adoption, placement begins only after the last node has restarted.
         if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
-        var results = await Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken))).ConfigureAwait(false);
+        var examined = Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken)));
+        // A blocked replica delays both by a second, and probes allow little more.
+        await Task.WhenAny(examined, Task.Delay(SurveyAfter, cancellationToken)).ConfigureAwait(false);
+        var isReady = examined.IsCompletedSuccessfully && Array.TrueForAll(examined.Result, result => result.NotReady is null);
+        var cluster = isReady ? null : await survey(cancellationToken).ConfigureAwait(false);
+        var results = await examined.ConfigureAwait(false);
+        for (var index = 0; index < results.Length; index++)
+            if (results[index].NotReady is { } fault && cluster!.IsOnlyGroupDown(needed[index].Settings.Group))
+                results[index] = (null, $"no node serves {fault}");
         return (results.Select(result => result.NotReady).FirstOrDefault(text => text is not null),
             state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null)
             ?? (state.Map?.IsPaused == true ? Paused : null)

@@ -12,6 +12,15 @@ namespace AkkaPaxos;
 public sealed record PlacementStatus(int Node, long Version, IReadOnlyList<PlacedNodeStatus> Nodes, IReadOnlyList<string> Routers,
     IReadOnlyList<PlacedGroupStatus> Groups, IReadOnlyList<string> Problems)
 {
+    /// <summary>The cluster's name and lineage; null if the node has no placement yet.</summary>
+    public ClusterInfo? Cluster { get; init; }
+
+    /// <summary>The addresses at which the node that reports has met nodes that do not belong to its cluster.</summary>
+    public IReadOnlyList<string> ForeignNodes { get => field ?? []; init; }
+
+    /// <summary>Whether the node that reports sends no calls until an operator acts, for example because it is fenced.</summary>
+    public bool IsRefusingCalls { get; init; }
+
     /// <summary>The ID of the node that plans moves and repairs; 0 if there is none.</summary>
     public int Master { get; init; }
 
@@ -58,7 +67,11 @@ public enum PlacedNodeState
 /// <param name="IsMoving">Whether a replica is joining or leaving.</param>
 /// <param name="Replicas">The nodes that have its data or are about to get it, ordered by ID.</param>
 public sealed record PlacedGroupStatus(string Name, PlacedGroupState State, int Leader, bool IsMoving,
-    IReadOnlyList<PlacedReplicaStatus> Replicas);
+    IReadOnlyList<PlacedReplicaStatus> Replicas)
+{
+    /// <summary>The version of its state machine; 0 if that is unknown. A release with a lower one cannot run it.</summary>
+    public int Version { get; init; }
+}
 
 /// <summary>How well a group runs.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PlacedGroupState>))]

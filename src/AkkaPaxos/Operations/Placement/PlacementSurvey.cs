@@ -42,10 +42,34 @@ internal sealed class PlacementSurvey
         return new(self.Value, _map.Version, nodes, [.. routers.Order(StringComparer.Ordinal)], groups, [.. Problems(groups).Distinct()])
         {
             Master = groups.Find(group => group.Name == ClusterMap.PlacementGroup)?.Leader ?? 0,
+            Cluster = _state.Map is null ? null : ClusterInfo.Of(_map),
+            ForeignNodes = _state.Foreign,
+            IsRefusingCalls = _state.Refusal is not null,
             IsPaused = _map.IsPaused,
-            Warnings = [.. Warnings(self, nodes)],
+            Warnings = [.. Warnings(self, nodes), .. VersionWarnings(groups)],
         };
     }
+
+    /// <summary>Whether a group serves on no node and will not do so by itself, while some other group of entities serves.</summary>
+    public bool IsOnlyGroupDown(string name) => _map.Groups.GetValueOrDefault(name) is { } group && !Serves(group)
+        && 2 * group.Voters.Count(node => _reachable.Contains(node) && _live.GetValueOrDefault((node, name))?.IsBroken != true)
+            <= group.Voters.Count
+        && _map.Groups.Values.Any(other => other.Name != ClusterMap.PlacementGroup && Serves(other));
+
+    private bool Serves(GroupRecord group) => Describe(group).State is PlacedGroupState.Healthy or PlacedGroupState.UnderReplicated;
+
+    private IEnumerable<string> VersionWarnings(List<PlacedGroupStatus> groups) =>
+        from set in _map.UsedSets
+        let own = groups.FindAll(status => _map.Groups[status.Name].Set == set.Name)
+        let version = own.Max(status => status.Version)
+        let behind = _state.Locations.Answers.Where(node => node.Value.ReleaseOf(set.Name)?.Version < version).Select(node => node.Key)
+        where behind.Any()
+        let upgraded = own.FindAll(status => status.Version == version).ConvertAll(status => status.Name)
+        select $"{Name(upgraded, 3)} {(upgraded.Count > 1 ? "are" : "is")} at version {version}, which the release of node "
+            + $"{string.Join(", ", behind.Order())} cannot run; finish the deployment, because it can no longer be rolled back";
+
+    private static string Name(List<string> groups, int shown) => $"group{(groups.Count > 1 ? "s" : "")} "
+        + $"{string.Join(", ", groups.Take(shown))}{(groups.Count > shown ? $" and {groups.Count - shown} more" : "")}";
 
     private IEnumerable<string> Warnings(NodeId self, List<PlacedNodeStatus> nodes)
     {
@@ -80,7 +104,10 @@ internal sealed class PlacementSurvey
             : PlacedGroupState.NoMajority;
         var leader = serving.OrderBy(voter => voter.Live!.Leader != voter.Node).Select(voter => voter.Live!.Leader).FirstOrDefault();
         return new(group.Name, state, leader.Value, group.IsMoving,
-            [.. members.Union(group.Departures.Keys).Select(node => Describe(group, node))]);
+            [.. members.Union(group.Departures.Keys).Select(node => Describe(group, node))])
+        {
+            Version = members.Max(node => _live.GetValueOrDefault((node, group.Name))?.Version) ?? 0,
+        };
     }
 
     private PlacedReplicaStatus Describe(GroupRecord group, NodeId node)
@@ -100,13 +127,20 @@ internal sealed class PlacementSurvey
 
     private IEnumerable<string> Problems(List<PlacedGroupStatus> groups)
     {
+        // Its view of the groups is that of a cluster which must not serve again.
+        if (_state.IsFenced)
+        {
+            yield return _state.Refusal!;
+            yield break;
+        }
         if (_state.Problem is { } own) yield return own;
         if (_state.Refusal is { } refusal) yield return refusal;
         foreach (var alert in _answers.Values.SelectMany(answer => answer.Alerts).Concat(_state.Alerts)) yield return alert;
         foreach (var problem in _capacity.Problems()) yield return problem;
         // Capacity has named the groups whose nodes are unreachable.
         if (Names(PlacedGroupState.NoMajority, _capacity.HasMajority) is { } broken)
-            yield return $"no majority of the replicas is working in {broken}; start their nodes with their data, or restore a backup";
+            yield return $"no majority of the replicas is working in {broken}; start their nodes with their data; "
+                + Capacity.RecoveryAdvice;
         if (Names(PlacedGroupState.NoLeader, _ => true) is { } unled) yield return $"no replica is serving in {unled}";
         if (Names(PlacedGroupState.Starting, group => _map.Sets[group.Set].Origin != SetOrigin.Adopted) is { } starting)
             yield return $"{starting} cannot serve until created";
@@ -132,9 +166,7 @@ internal sealed class PlacementSurvey
         {
             var names = groups.Where(group => group.State == state && isIncluded(_map.Groups[group.Name])).Select(g => g.Name).ToList();
             // Only groups without a majority need action one by one.
-            var shown = state == PlacedGroupState.NoMajority ? names.Count : 3;
-            return names.Count == 0 ? null : $"group{(names.Count > 1 ? "s" : "")} {string.Join(", ", names.Take(shown))}"
-                + (names.Count > shown ? $" and {names.Count - shown} more" : "");
+            return names.Count == 0 ? null : Name(names, state == PlacedGroupState.NoMajority ? names.Count : 3);
         }
     }
 }

@@ -32,7 +32,14 @@ internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMess
 /// <param name="Leader">See <see cref="NodeStatus.Leader"/>.</param>
 /// <param name="SlotOut">See <see cref="NodeStatus.SlotOut"/>.</param>
 /// <param name="Problem">See <see cref="NodeStatus.Problem"/>.</param>
-internal sealed record LiveReplica(string Group, bool IsRunning, bool Votes, NodeId Leader, long SlotOut, string? Problem);
+internal sealed record LiveReplica(string Group, bool IsRunning, bool Votes, NodeId Leader, long SlotOut, string? Problem)
+{
+    /// <summary>See <see cref="NodeStatus.Version"/>; 0 from releases up to 9942fe50.</summary>
+    public int Version { get; init; }
+
+    /// <summary>Whether waiting for the other members will not make it serve: it has failed, is blocked, or has lost its disk.</summary>
+    public bool IsBroken { get; init; }
+}
 
 /// <summary>Reports the live state of a node's placed groups to any node. It wakes no group.</summary>
 internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
@@ -62,13 +69,23 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
     {
         var groups = node.Groups.Where(group => group.Settings.Placed is not null);
         var all = await Task.WhenAll(groups.Select(group => group.Status())).ConfigureAwait(false);
-        return new([.. all.Select(status => new LiveReplica(status.Group,
-            status.Roles.Any(role => role is { Name: "acceptor", IsRunning: true }),
-            status.Peers.Any(peer => peer.NodeId == status.NodeId && peer.Votes), status.Leader, status.SlotOut, status.Problem))])
+        return new([.. all.Select(Describe)])
         {
             Node = node.Settings.NodeId,
             Cluster = node.Placement?.State.Map?.Cluster ?? 0,
             Alerts = node.Placement?.State.Alerts ?? [],
+        };
+    }
+
+    private LiveReplica Describe(NodeStatus status)
+    {
+        var own = status.Peers.FirstOrDefault(peer => peer.NodeId == status.NodeId);
+        var isRunning = status.Roles.Any(role => role is { Name: "acceptor", IsRunning: true });
+        return new(status.Group, isRunning, own?.Votes == true, status.Leader, status.SlotOut, status.Problem)
+        {
+            Version = status.Version,
+            IsBroken = status.IsBlocked || node[status.Group].Settings.Placed!.Condition?.Fault.Length > 0
+                || (!isRunning && status.Disk != DiskId.None && status.Disk != own?.Disk),
         };
     }
 }
@@ -92,8 +109,14 @@ internal sealed class InspectionCodecs : ICodecs
         Leader = m.Leader.Value,
         SlotOut = m.SlotOut,
         Problem = m.Problem ?? "",
+        Version = m.Version,
+        IsBroken = m.IsBroken,
     };
 
     private static LiveReplica ToReplica(Proto.LiveReplica p) =>
-        new(p.Group, p.IsRunning, p.Votes, new(p.Leader), p.SlotOut, p.Problem.Length > 0 ? p.Problem : null);
+        new(p.Group, p.IsRunning, p.Votes, new(p.Leader), p.SlotOut, p.Problem.Length > 0 ? p.Problem : null)
+        {
+            Version = p.Version,
+            IsBroken = p.IsBroken,
+        };
 }

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Placement;
 /// <param name="IsHost">Whether it holds groups. Otherwise it only routes.</param>
 /// <param name="Settings">The settings.</param>
 /// <param name="Groups">All placed groups that it has configured, including the placement group.</param>
-/// <param name="Members">The addresses in <c>akkapaxos.members</c>. They may have data, so bootstrap waits for them.</param>
+/// <param name="Members">The addresses in <c>akkapaxos.members</c>, or of a restore. Bootstrap waits for their data.</param>
 /// <param name="Session">Its session with the placement group.</param>
 /// <param name="Host">The node.</param>
 /// <param name="Held">Runs its groups.</param>
@@ -20,6 +20,14 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
 {
     /// <summary>The addresses through which the node finds its cluster; empty if its actor system has another way.</summary>
     public required IReadOnlyList<string> Seeds { get; init; }
+
+    /// <summary>What a restore or recovery has left on its disk; null if there was none.</summary>
+    public Proto.Origin? Origin { get; init; }
+
+    /// <inheritdoc cref="Deployment.Environment"/>
+    public string Environment { get; init; } = "";
+
+    public Deployment Deployment => field ??= new(Self.ClusterName, [.. Seeds], Self.Sets) { Environment = Environment };
 
     /// <summary>Its release of each set's state machine.</summary>
     public required IReadOnlyDictionary<string, Release> Releases { get; init; }
@@ -42,14 +50,20 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
     /// <summary>The other nodes of this cluster that answer, including routers and nodes that have not registered yet.</summary>
     public IReadOnlyList<Located> Peers { get; init; } = [];
 
+    /// <summary>The addresses of the nodes of other clusters that answer.</summary>
+    public IReadOnlyList<string> Foreign { get; init; } = [];
+
     /// <summary>Whether the placement group has confirmed the map in the last few seconds.</summary>
     public bool IsCurrent { get; init; }
 
     /// <summary>Whether this node plans the moves.</summary>
     public bool IsMaster { get; init; }
 
-    /// <summary>See <see cref="RouteScreening.Refusal"/> and <see cref="ClusterMap.WhyRenamed"/>.</summary>
+    /// <summary>Why calls of this node cannot succeed until an operator acts; null if they can.</summary>
     public string? Refusal { get; init; }
+
+    /// <summary>Whether the <see cref="Refusal"/> is that a recovered cluster has replaced this one.</summary>
+    public bool IsFenced { get; init; }
 
     /// <summary>Problems of the cluster that other nodes may not know of.</summary>
     public IReadOnlyList<string> Alerts { get; init; } = [];

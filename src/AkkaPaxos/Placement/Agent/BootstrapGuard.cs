@@ -6,7 +6,7 @@ namespace AkkaPaxos.Placement;
 /// Keeps a node from serving an empty cluster in place of an existing one (P1). The nodes of a cluster keep probing its members and seed
 /// nodes, so an empty node listens for them before it agrees to a bootstrap.
 /// </summary>
-internal sealed class BootstrapGuard(AgentContext context, TimeSpan startedAt)
+internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, TimeSpan startedAt)
 {
     /// <summary>Longer than a node of a running cluster takes to notice that it has lost the placement group, and to probe.</summary>
     public static readonly TimeSpan ListenTime = TimeSpan.FromSeconds(5);
@@ -28,26 +28,19 @@ internal sealed class BootstrapGuard(AgentContext context, TimeSpan startedAt)
         if (caller.Relation != Relation.Stranger) _probes[cluster] = (caller, now);
     }
 
-    /// <summary>Whether a node without a map may take this one. An unrelated cluster may probe an address that has been reused.</summary>
-    public bool MayJoin(ClusterMap map, string sender, ClusterMembers members)
-    {
-        bool IsOtherMember(string address) => address != context.Self.Address && members.All.Any(member => member.Address == address);
-        // Restored nodes often have the old cluster's addresses, and one of its nodes may still run.
-        if (context.Members.Count > 1 && context.Held.Stored?.Count != 0) return IsOtherMember(sender);
-        return _probes.GetValueOrDefault(map.Cluster).Caller?.Relation == Relation.Seed
-            || map.Nodes.Values.Select(node => node.Address).Append(sender).Any(one => context.Seeds.Contains(one) || IsOtherMember(one));
-    }
-
     /// <summary>Why no cluster may be bootstrapped yet; null if this node has no objection.</summary>
     public string? Objection(ClusterMembers members, IEnumerable<Located> answers, TimeSpan now)
     {
-        if (_probes.Values.FirstOrDefault(probe => now - probe.At < ProbeLifetime).Caller is { } caller)
-            return $"{caller.Address} belongs to an existing cluster that expects this node; to join it, make that a seed node, and "
-                + "to start a new cluster, stop all its nodes";
+        var isInit = AllowsBootstrap(now) || answers.Any(answer => answer.Presence?.AllowsBootstrap == true);
+        foreach (var (cluster, (caller, at)) in _probes)
+            if (now - at < ProbeLifetime && MayBeOwnCluster(caller, isInit) && !joining.IsRestored(answers))
+                return joining.Declined(now).FirstOrDefault(declined => declined.Cluster == cluster).Reason
+                    ?? $"{caller.Address} belongs to an existing cluster that expects this node; to join it, make that a seed node, and "
+                    + "to start a separate cluster, give this one its own akkapaxos.placement.cluster-name";
         if (context.Held.Stored is not { } stored) return "it has not read its journal yet";
         if (stored.Contains(ClusterMap.PlacementGroup))
             return "it has data of a placement group, and is waiting for a majority of that group; start its other nodes";
-        if (!AllowsBootstrap(now) && !answers.Any(answer => answer.Presence?.AllowsBootstrap == true))
+        if (!isInit)
         {
             if (context.UnusedDirectory is { } directory)
                 return $"its data directory is new, but {directory} has a node of an existing cluster; set akkapaxos.data-directory to "
@@ -57,19 +50,29 @@ internal sealed class BootstrapGuard(AgentContext context, TimeSpan startedAt)
                     + "`akkapaxos init` to start a new cluster";
         }
         if (context.Members.Except([context.Self.Address, .. members.All.Select(member => member.Address)]).FirstOrDefault() is { } absent)
-            return $"placement starts once every node of akkapaxos.members has enabled it, and {absent} has not joined the Akka cluster";
+            return "placement starts once every node of "
+                + $"{(context.Origin is null ? "akkapaxos.members has enabled it" : "the restore runs")}, "
+                + $"and {absent} has not joined the Akka cluster";
         return now - startedAt < ListenTime ? "it is listening for the nodes of an existing cluster" : null;
     }
 
+    // A cluster of another name may still list this address. If it also has the same seed nodes, a name is probably mistyped.
+    private bool MayBeOwnCluster(Proto.Caller caller, bool isInit) => caller.Deployment?.ToDeployment() is not { } theirs
+        || context.Deployment.MayBeSameService(theirs.Name, theirs.Sets)
+        || (!isInit && !theirs.Seeds.IsEmpty && theirs.HasSameSeeds(context.Deployment));
+
     /// <summary>The address of a node of an older cluster whose place this node's cluster has taken; null if there is none.</summary>
     /// <remarks>
-    /// A restored cluster is not empty, so a leftover node does not stop it. Without seed nodes, the probe may be from an unrelated cluster
-    /// whose address has been reused, and so does not overrule <c>akkapaxos init</c>.
+    /// Only a cluster that empty nodes have formed by themselves yields, and only to its own past (P3): an older one with the same name and
+    /// seed nodes. Without seed nodes, the older one must have had most of its addresses.
     /// </remarks>
     public string? SupersededBy(ClusterMap? map, TimeSpan now) =>
-        map is null || map.Sets.Values.Any(set => set.Origin == SetOrigin.Adopted) ? null
+        map?.Lineage?.Kind != Proto.Lineage.Types.Kind.Bootstrap || map.Sets.Values.Any(set => set.Origin == SetOrigin.Adopted) ? null
         : _probes.Where(probe => ClusterId.IsOlder(probe.Key, map.Cluster) && now - probe.Value.At < ProbeLifetime)
-            .Select(probe => probe.Value.Caller)
-            .FirstOrDefault(caller => caller.Relation == Relation.Seed
-                || context is { Seeds.Count: 0, Settings.MayBootstrap: true })?.Address;
+            .Select(probe => probe.Value.Caller).FirstOrDefault(caller => IsOwnPast(caller, map))?.Address;
+
+    private bool IsOwnPast(Proto.Caller caller, ClusterMap map) =>
+        caller.Deployment?.ToDeployment() is { } theirs && theirs.Name?.Text == context.Deployment.Name?.Text
+        && theirs.HasSameSeeds(context.Deployment)
+        && (!theirs.Seeds.IsEmpty || 2 * map.Nodes.Values.Count(node => caller.Nodes.Contains(node.Address)) > map.Nodes.Count);
 }

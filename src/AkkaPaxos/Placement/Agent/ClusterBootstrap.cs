@@ -1,4 +1,5 @@
 using AkkaPaxos.Consensus;
+using Kind = AkkaPaxos.Placement.Proto.Lineage.Types.Kind;
 
 namespace AkkaPaxos.Placement;
 
@@ -22,16 +23,19 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
         if (hosts.Count < placement.Replicas)
             return (null, $"placement needs {placement.Replicas} nodes that host groups, but the Akka cluster has {hosts.Count}; "
                 + "start more nodes");
-        List<NodeRecord> nodes = [];
+        List<Located> answers = [];
         foreach (var host in hosts)
         {
             if (!_answers.TryGetValue(host.Address, out var latest) || now - latest.At > AnswerLifetime || latest.Answer.Cluster != 0)
                 return (null, $"bootstrap is waiting for {host.Address}; if it runs no placed groups, set akkapaxos.placement.role");
             if (latest.Answer.Objection.Length > 0) return (null, $"{host.Address}: {latest.Answer.Objection}");
-            if (nodes.Find(node => node.Id == latest.Answer.Node.Id) is { } twin)
-                return (null, $"{twin.Address} and {host.Address} both have node id {twin.Id}; give each its own akkapaxos.node-id");
-            nodes.Add(latest.Answer.Node with { Sets = [] });
+            if (answers.Select(other => WhyNotTogether(other, latest.Answer)).FirstOrDefault(why => why is not null) is { } conflict)
+                return (null, conflict);
+            answers.Add(latest.Answer);
         }
+        // A replica of an earlier release would drop the names and the lineage, and so have another state.
+        var hasNames = answers.TrueForAll(answer => answer.HasNamingRules);
+        var nodes = answers.ConvertAll(answer => answer.Node with { Sets = [], ClusterName = hasNames ? answer.Node.ClusterName : null });
         NodeId[] voters = [.. nodes.DistinctBy(node => node.FailureDomain).Union(nodes).Take(placement.Replicas).Select(node => node.Id)];
         var group = new GroupRecord(placement.Name, placement.Name)
         {
@@ -39,7 +43,30 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
             Voters = [.. voters],
             Target = [.. voters],
         };
-        var map = (ClusterMap.Empty with { Cluster = newId() }).With(placement with { Origin = SetOrigin.Created }).With(group);
+        var map = (ClusterMap.Empty with { Cluster = newId(), Lineage = hasNames ? LineageOf(answers) : null })
+            .With(placement with { Origin = SetOrigin.Created }).With(group);
         return (nodes.Aggregate(map, (all, node) => all.With(node)), null);
     }
+
+    /// <summary>What a host that does not propose can tell of the reason why there is no cluster; null if nothing.</summary>
+    public static string? WhyBlocked(Located own, IEnumerable<Located> hosts) => hosts.Where(host => host.Cluster == 0)
+        .Select(host => host is { Presence.Declined.Count: > 0, Objection: not "" } ? $"{host.Node.Address}: {host.Objection}"
+            : WhyNotTogether(own, host))
+        .FirstOrDefault(why => why is not null) ?? (own.Objection.Length > 0 ? own.Objection : null);
+
+    private static string? WhyNotTogether(Located one, Located other)
+    {
+        var both = $"{one.Node.Address} and {other.Node.Address}";
+        if (one.Node.Id == other.Node.Id) return $"{both} both have node id {one.Node.Id}; give each its own akkapaxos.node-id";
+        if ((one.Node.ClusterName, other.Node.ClusterName) is ({ } name, { } otherName) && !name.SharesEnvironmentWith(otherName))
+            return $"{both} have the cluster names {name} and {otherName}; correct their seed nodes or akkapaxos.placement.cluster-name";
+        return (one.Presence?.Lineage, other.Presence?.Lineage) is ({ } lineage, { } otherLineage) && lineage.Source != otherLineage.Source
+            ? $"{both} have different sources or options: one was {lineage.Describe()}, and the other {otherLineage.Describe()}; stop all "
+                + "nodes, and fill each empty directory from the same source with the same options"
+            : null;
+    }
+
+    private static Proto.Lineage LineageOf(List<Located> answers) =>
+        answers.Select(answer => answer.Presence!.Lineage).FirstOrDefault(restored => restored is not null)
+        ?? new() { Kind = answers.Exists(answer => answer.Presence!.AllowsBootstrap) ? Kind.Init : Kind.Bootstrap };
 }

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Placement;
 /// <remarks>
 /// A node erases a group only after the group's own leader has reported that it was removed, and that the remaining voters need nothing
 /// from it. The map must be saved, so that a crash does not restart a half-erased replica, and confirmed, because an older one may
-/// describe an earlier departure.
+/// describe an earlier departure. A replica from before its group's recovery never runs again.
 /// </remarks>
 internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IPlacementHost host)
 {
@@ -15,6 +15,10 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     private readonly HashSet<string> _running = [];
     private readonly Dictionary<string, Departure> _erasing = [];
     private readonly Dictionary<string, Departure> _erased = []; // until the map has dropped the departure
+    private readonly Dictionary<string, long> _epochs = []; // see StoredGroups
+    private readonly SortedDictionary<string, long> _replacing = new(StringComparer.Ordinal); // the epoch of the recovery
+    private readonly HashSet<string> _suspended = [];
+    private readonly SortedSet<string> _kept = new(StringComparer.Ordinal);
 
     /// <summary>The groups that may have data here; null until the disk has been read.</summary>
     public IReadOnlySet<string>? Stored { get; private set; }
@@ -23,10 +27,32 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     public IEnumerable<Proto.Erased> Erased => _erased.OrderBy(erased => erased.Key, StringComparer.Ordinal)
         .Select(erased => new Proto.Erased { Group = erased.Key, Node = self.Id.Value, RecordedAt = erased.Value.RecordedAt });
 
-    public void OnStored(IEnumerable<string> names)
+    /// <summary>The groups whose fenced replica this node keeps, because it may have writes that their recovery lacks.</summary>
+    public IReadOnlyCollection<string> Kept => _kept;
+
+    /// <summary>The groups whose recovered state this node has yet to store.</summary>
+    public IEnumerable<string> Replacing =>
+        _replacing.Where(group => _epochs.GetValueOrDefault(group.Key) < group.Value).Select(group => group.Key);
+
+    public void OnStored(IReadOnlyDictionary<string, long> epochs)
     {
-        _stored.UnionWith(names);
+        _stored.UnionWith(epochs.Keys);
+        foreach (var (name, epoch) in epochs) _epochs[name] = epoch;
         Stored = _stored;
+    }
+
+    public void OnReplaced(string name, long epoch)
+    {
+        _stored.Add(name);
+        _epochs[name] = epoch;
+    }
+
+    /// <summary>Takes effect at the next <see cref="Follow"/>.</summary>
+    public void SetSuspended(string name, bool isSuspended) => _ = isSuspended ? _suspended.Add(name) : _suspended.Remove(name);
+
+    public void StopAll()
+    {
+        foreach (var group in groups) Stop(group);
     }
 
     public void OnErased(string name)
@@ -45,15 +71,21 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     /// <param name="agent">Receives <see cref="GroupErased"/>.</param>
     public void Follow(ClusterMap? saved, bool isConfirmed, IActorRef agent)
     {
+        _kept.Clear();
+        foreach (var (name, epoch) in _replacing.ToList())
+            if (saved?.Groups.GetValueOrDefault(name)?.Recovery?.Epoch != epoch) _replacing.Remove(name);
         foreach (var group in groups)
         {
             var record = saved?.Groups.GetValueOrDefault(group.Name);
-            if (TryErase(group.Name, record, isConfirmed, agent)) continue;
-            var isNeeded = record?.Departures.GetValueOrDefault(self.Id) is { } departure
-                ? !IsDispensable(record, departure) && _stored.Contains(group.Name) : record?.HasMember(self.Id) == true;
-            if (isNeeded) Start(group, saved);
-            else if (IsUnmanaged(group, saved)) Start(group, null);
-            else Stop(group);
+            if (_suspended.Contains(group.Name) || (record?.Recovery is not null && Stored is null)) Stop(group);
+            else if (record?.Recovery is { } recovery && !_erasing.ContainsKey(group.Name) && IsBehind(record, recovery))
+            {
+                Stop(group);
+                if (recovery.Node == self.Id && record.HasMember(self.Id)) Replace(group.Name, recovery, agent);
+                else if (recovery.Absent.Contains(self.Id)) _kept.Add(group.Name);
+                else TryErase(group.Name, record, isConfirmed, agent);
+            }
+            else if (!TryErase(group.Name, record, isConfirmed, agent)) StartOrStop(group, saved);
         }
         // This release lacks these groups, so they never run here.
         foreach (var record in saved?.Groups.Values.Where(record => !self.Sets.Contains(record.Set)) ?? [])
@@ -70,11 +102,31 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     /// <summary>Whether the map is new enough to delete data by it.</summary>
     protected virtual bool MayErase(bool isConfirmed) => isConfirmed;
 
+    /// <summary>Whether this node has a replica from before a recovery, or has yet to store the recovered state.</summary>
+    private bool IsBehind(GroupRecord record, GroupRecovery recovery) => _stored.Contains(record.Name)
+        ? _epochs.GetValueOrDefault(record.Name) < recovery.Epoch : recovery.Node == self.Id && record.Epoch == recovery.Epoch;
+
+    private void Replace(string name, GroupRecovery recovery, IActorRef agent)
+    {
+        if (_replacing.GetValueOrDefault(name) != recovery.Epoch) host.Replace(name, recovery, agent);
+        _replacing[name] = recovery.Epoch;
+    }
+
+    private void StartOrStop(PlacedGroup group, ClusterMap? saved)
+    {
+        var record = saved?.Groups.GetValueOrDefault(group.Name);
+        var isNeeded = record?.Departures.GetValueOrDefault(self.Id) is { } departure
+            ? !IsDispensable(record, departure) && _stored.Contains(group.Name) : record?.HasMember(self.Id) == true;
+        if (isNeeded) Start(group, saved);
+        else if (IsUnmanaged(group, saved)) Start(group, null);
+        else Stop(group);
+    }
+
     private void Start(PlacedGroup group, ClusterMap? map)
     {
         if (!_running.Add(group.Name)) return;
         var record = map?.Groups[group.Name];
-        _stored.Add(group.Name);
+        if (_stored.Add(group.Name)) _epochs[group.Name] = record?.Recovery?.Epoch ?? 0;
         group.Reset(record?.Attempt ?? 0);
         List<Member> members = [];
         foreach (var node in record?.Members.Add(self.Id) ?? [])

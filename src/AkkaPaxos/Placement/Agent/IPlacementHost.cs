@@ -13,6 +13,12 @@ internal interface IPlacementHost
     /// <exception cref="IOException">The disk failed.</exception>
     void Save(ClusterMap map);
 
+    /// <summary>What <see cref="Save(Proto.Successors)"/> has saved last.</summary>
+    Proto.Successors LoadSuccessors();
+
+    /// <inheritdoc cref="Save(ClusterMap)" path="/exception"/>
+    void Save(Proto.Successors successors);
+
     /// <summary>Starts a group's roles on this node.</summary>
     /// <param name="group">The group.</param>
     /// <param name="members">Whom it contacts until its disk or its peers know better; null for the configured members.</param>
@@ -23,6 +29,12 @@ internal interface IPlacementHost
 
     /// <summary>Stops a group's roles and deletes its data. It retries until it can send <see cref="GroupErased"/>.</summary>
     void Erase(string group, IActorRef replyTo);
+
+    /// <summary>
+    /// Replaces a stopped group's data with the state that this node has prepared for its recovery, and sends <see cref="GroupReplaced"/>.
+    /// If that state is lost, it changes and sends nothing.
+    /// </summary>
+    void Replace(string group, GroupRecovery recovery, IActorRef replyTo);
 
     /// <summary>The agent at an Akka address.</summary>
     IActorRef AgentAt(string address);

@@ -97,7 +97,8 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
         foreach (var address in answer.Presence?.Moved ?? []) Mention(address, now);
         return before is null || IdentityOf(before) != IdentityOf(answer);
 
-        static (ulong, ulong?, bool?) IdentityOf(Located one) => (one.Cluster, one.Presence?.Incarnation, one.Presence?.OwnsId);
+        static (ulong, ulong?, bool?, int?) IdentityOf(Located one) =>
+            (one.Cluster, one.Presence?.Incarnation, one.Presence?.OwnsId, one.Presence?.Declined.Count);
     }
 
     /// <summary>Returns the probes that are due, and discards the answers of nodes that have missed too many.</summary>
@@ -138,7 +139,7 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
         var nodes = map.Nodes;
         Dictionary<NodeId, Located> found = [];
         List<Located> answers = [own, .. Answers.Where(answer => answer.Node.Id != own.Node.Id)];
-        foreach (var answer in answers.Where(answer => answer.Cluster == map.Cluster || answer.Cluster == 0))
+        foreach (var answer in answers.Where(answer => !answer.IsForeignTo(map)))
         {
             if (!map.Nodes.TryGetValue(answer.Node.Id, out var node)) continue;
             if (node.Address == answer.Node.Address) found[node.Id] = answer;

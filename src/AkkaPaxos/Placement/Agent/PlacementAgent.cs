@@ -16,7 +16,7 @@ namespace AkkaPaxos.Placement;
 /// Calls need only the agent's saved map and its probes, so groups keep serving while the placement group has no majority. The agent then
 /// asks its <see cref="NodeContacts"/> for a newer map, which is also how a new node finds the placement group.
 /// </remarks>
-internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWithTimers
+internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, SuccessorWatch successors) : UntypedActor, IWithTimers
 {
     public const string Name = "paxos-placement";
 
@@ -37,7 +37,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private readonly GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).Distinct()];
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
     private readonly NodeContacts _contacts = new(context.Self.Address, context.Seeds);
-    private readonly BootstrapGuard _guard = new(context, Now);
+    private readonly BootstrapGuard _guard = new(context, joining, Now);
+    private readonly StartGate _gate = new(context, Now);
+    private readonly Proto.Deployment _deployment = context.Deployment.ToProto();
     private readonly ProblemLog _problemLog = new(Context.GetLogger(), ReportAfter);
     private readonly ulong _incarnation = context.Draw();
     private ClusterBootstrap? _bootstrap;
@@ -51,7 +53,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private TimeSpan? _plannedAt; // null if the map or the locations have changed since
     private (long? QuiescentSlot, TimeSpan At) _lastRead;
     private TimeSpan? _movedAt; // since when the map has had this node at another address
-    private (int Answers, bool OwnsId, string? SupersededBy) _followed;
+    private (int Answers, bool OwnsId, string? WhyReplaced, bool MayStart) _followed;
     private string? _problem;
     private string? _refusal;
     private string? _whyNotSaved;
@@ -79,12 +81,25 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private IEnumerable<Located> Peers => _contacts.Answers.Where(answer => answer.Cluster == _map?.Cluster);
 
-    private string? SupersededBy => _guard.SupersededBy(_map, Now)
-        ?? Peers.Select(peer => peer.Presence?.SupersededBy).FirstOrDefault(address => address is { Length: > 0 });
+    private IEnumerable<Located> Foreign => _contacts.Answers.Where(answer => _map is not null && answer.IsForeignTo(_map));
+
+    private string? WhyReplaced => successors.Fence ?? (_guard.SupersededBy(_map, Now)
+        ?? Peers.Select(peer => peer.Presence?.SupersededBy).FirstOrDefault(address => address is { Length: > 0 })) switch
+    {
+        null => null,
+        var older => $"this cluster serves no calls, because it was bootstrapped in place of the older cluster of {older}; to return to "
+            + $"that one, stop {string.Join(", ", _locations.Nodes.Values.Select(node => node.Address))}, move their data aside and "
+            + "start them; to keep this one, disconnect the older cluster's nodes",
+    };
 
     private bool StoresPlacementGroup => context.Held.Stored?.Contains(ClusterMap.PlacementGroup) == true;
 
-    private bool IsOldestHost => _members.All.FirstOrDefault(member => member.IsHost)?.Address == _self.Address;
+    // Recovered nodes may have joined the Akka cluster of their fenced predecessor, through its seed nodes.
+    private IEnumerable<ClusterMember> Hosts => _members.All.Where(member => member.IsHost)
+        .ExceptBy(_contacts.Answers.Where(answer => answer.Presence?.IsFenced == true).Select(answer => answer.Node.Address),
+            m => m.Address);
+
+    private bool IsOldestHost => Hosts.FirstOrDefault()?.Address == _self.Address;
 
     protected override void PreStart()
     {
@@ -110,12 +125,24 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
                 break;
             case AllowBootstrap: _guard.AllowBootstrap(Now); break;
             case StoredGroups stored:
-                context.Held.OnStored(stored.Names);
+                context.Held.OnStored(stored.Epochs);
                 Follow();
                 break;
             case GroupErased erased:
                 context.Held.OnErased(erased.Name);
+                Follow();
                 Submit([]);
+                break;
+            case GroupReplaced replaced:
+                context.Held.OnReplaced(replaced.Name, replaced.Epoch);
+                Follow();
+                break;
+            case SuspendGroup suspend:
+                context.Held.SetSuspended(suspend.Name, suspend.IsSuspended);
+                Follow();
+                break;
+            case RecoveredMap recovered:
+                if (_map?.Version < recovered.Map.Version) Learn(recovered.Map);
                 break;
             case Reported { Report: var report }:
                 _reports[report.Group] = report;
@@ -135,7 +162,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         _contacts.IsCalm = !isBusy && _locations.Unreachable.IsEmpty && _master?.HasWork != true;
         Timers.TickAfter(isBusy ? BusyInterval : Context.System.Scheduler.UntilMultipleOf(IdleInterval));
         Probe();
-        var problem = _map is null ? TryBootstrap() : IsCurrent ? WhyRegistrationWaits()
+        var problem = _map is null ? TryBootstrap() : successors.Fence is not null ? null : IsCurrent ? WhyRegistrationWaits()
             : "the placement group does not answer, so groups keep serving but do not move; its nodes are "
                 + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _locations.Nodes[node].Address));
         if (IsUnchanged) _currentAt = Now;
@@ -144,7 +171,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
         if (!_isSubmitting) Submit(PlanIfDue());
         _problem = _whyNotSaved ?? problem;
-        if (_problemLog.Update([.. new[] { _problem, _refusal }.OfType<string>(), .. ForeignNodes()], Now))
+        if (_problemLog.Update([.. new[] { _problem, _refusal }.OfType<string>(), .. Alerts()], Now))
             _log.Info("the placement is current again");
         Publish();
     }
@@ -157,29 +184,62 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         return _master.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now);
     }
 
-    private bool IsChanging(GroupRecord group) => group.Stage != GroupStage.Established || group.IsMoving
-        || group.NextLeader != NodeId.None || group.Departures.Keys.Any(_locations.Answers.ContainsKey);
+    private bool IsChanging(GroupRecord group) => group.Stage != GroupStage.Established || group.IsMoving || group.NextLeader != NodeId.None
+        || group.Departures.Keys.Except(group.Recovery?.Absent ?? []).Any(_locations.Answers.ContainsKey);
 
     private void Publish() => context.Publish(new AgentState(_map, _members, _problem)
     {
         Locations = _locations,
         Peers = [.. Peers],
+        Foreign = [.. Foreign.Select(answer => answer.Node.Address)],
         IsCurrent = IsCurrent,
         IsMaster = IsMaster,
-        Refusal = _refusal,
-        Alerts = [.. ForeignNodes(), .. _master?.Alerts ?? []],
+        Refusal = successors.Fence ?? _refusal,
+        IsFenced = successors.Fence is not null,
+        Alerts = [.. Alerts(), .. _master?.Alerts ?? []],
     });
+
+    private IEnumerable<string> Alerts()
+    {
+        if (successors.Fence is not null) yield break;
+        foreach (var answer in Foreign) yield return ForeignNodes.Describe(answer, _map!);
+        if (context.Held.Kept.Count > 0)
+            yield return $"node {_self.Id} keeps its fenced replica of {string.Join(", ", context.Held.Kept)}, which may have writes that "
+                + "the recovery lacks, and gets no new one; copy its data directory if you need those, and then run "
+                + $"`akkapaxos placement discard {_self.Id}`";
+        if (context.Held.Replacing.Any())
+            yield return $"node {_self.Id} has not stored the recovered state of {string.Join(", ", context.Held.Replacing)} yet; if this "
+                + "lasts, see its log, and restart it if a command blocks the old replica";
+    }
 
     // ---- other nodes ----
 
     private void Probe()
     {
+        // A node that is current wants only the map of a recovered placement group, because its own may be the fenced one.
+        var version = (_map?.Version ?? 0) + (IsCurrent ? ClusterMap.RecoveryGap / 2 : 0);
         foreach (var (address, relation) in _contacts.TakeDueProbes(_map, _locations, probesAll: IsMaster || !IsCurrent, Now))
-            context.Host.AgentAt(address).Tell(new Locate(_map?.Cluster ?? 0, IsCurrent ? long.MaxValue : _map?.Version ?? 0)
+        {
+            Proto.Caller caller = new()
             {
-                Caller = new() { Address = _self.Address, Incarnation = _incarnation, Relation = relation, IsMaster = IsMaster },
-            }, Self);
-        if (_followed != (_contacts.Answers.Count(), OwnsId, SupersededBy)) Follow();
+                Address = _self.Address,
+                Incarnation = _incarnation,
+                Relation = relation,
+                IsMaster = IsMaster,
+                Deployment = _deployment,
+            };
+            if (context.Seeds.Count == 0 && Foreign.Any(answer => answer.Node.Address == address))
+                caller.Nodes.Add(_map!.Nodes.Values.Select(node => node.Address));
+            context.Host.AgentAt(address).Tell(new Locate(_map?.Cluster ?? 0, version) { Caller = caller }, Self);
+        }
+        if (_followed != Reassess()) Follow();
+    }
+
+    private (int Answers, bool OwnsId, string? WhyReplaced, bool MayStart) Reassess()
+    {
+        if (_map is not null) successors.Update(_map, _contacts.Answers);
+        _gate.Update(_map, _contacts.Answers, Now);
+        return (_contacts.Answers.Count(), OwnsId, WhyReplaced, _gate.Admits(_map) && !IsVerifyingMove);
     }
 
     private void OnLocate(Locate locate)
@@ -187,7 +247,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         var caller = locate.Caller ?? new Proto.Caller { Address = $"{Sender.Path.Address}" };
         var isForeign = locate.Cluster != 0 && locate.Cluster != _map?.Cluster;
         if (isForeign) _guard.OnProbed(caller, locate.Cluster, Now);
-        var wantsMap = locate.Cluster == 0 || (!isForeign && locate.Version < _map?.Version);
+        var wantsMap = locate.Cluster == 0 ? successors.Fence is null : !isForeign && locate.Version < _map?.Version;
         Sender.Tell(Describe(caller.IsMaster) with { Map = wantsMap ? _map : null }, Self);
         if (_contacts.OnProbed(caller, locate.Cluster, Now) || isForeign) Probe();
     }
@@ -210,6 +270,10 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
                 },
                 Moved = { Peers.Select(peer => peer.Node).Where(HasMoved).Select(node => node.Address) },
                 Condition = forMaster ? Condition() : null,
+                Deployment = _deployment,
+                Lineage = _map is null ? context.Origin?.Lineage : _map.Lineage,
+                Declined = { joining.Declined(Now).Where(_ => _map is null).Select(declined => declined.Cluster) },
+                IsFenced = successors.Fence is not null,
             },
         };
 
@@ -236,32 +300,27 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
             && located.Node.Address != _self.Address)
             Refuse($"its data directory belongs to node {_self.Id}, which is running at {located.Node.Address}; if the directory is a "
                 + "copy, start this node with an empty one, and otherwise stop that process");
-        else if (located.Map is { } map && (_map is null ? _guard.MayJoin(map, located.Node.Address, _members)
-            : map.Cluster == _map.Cluster && map.Version > _map.Version)) Learn(map);
+        else if (located.Map is { } map && (_map is null ? joining.TryAccept(located, _members, [.. _contacts.Answers], Now)
+            : map.Cluster == _map.Cluster && map.Version > _map.Version && map.Rules >= _map.Rules)) Learn(map);
         else if (isNews) Follow();
     }
-
-    private IEnumerable<string> ForeignNodes() => _contacts.Answers
-        .Where(answer => _map is not null && answer.Cluster != 0 && answer.Cluster != _map.Cluster)
-        .Select(answer => ClusterId.IsOlder(_map!.Cluster, answer.Cluster)
-            ? $"{answer.Node.Address} belongs to a newer cluster, and is ignored; to bring it back, stop it and move its data aside"
-            : $"{answer.Node.Address} belongs to another cluster, and is ignored; keep its data, and check the seed nodes");
 
     // ---- learning the map ----
 
     /// <returns>What the bootstrap waits for.</returns>
     private string? TryBootstrap()
     {
+        if (joining.WhyMisdirected(_members, _contacts.Answers, Now) is { } reason) return reason;
         if (_members.All.IsEmpty)
             return "this node has found no cluster; check its discovery or akka.cluster.seed-nodes, whose first node starts a new one";
-        var hosts = _members.All.Where(member => member.IsHost).ToList();
+        var hosts = Hosts.ToList();
         var own = Describe(forMaster: false);
         _bootstrap ??= new ClusterBootstrap(_sets.Single(set => set.Name == ClusterMap.PlacementGroup),
             () => ClusterId.Create(Context.System.Scheduler.Now, context.Draw()));
         if (IsOldestHost) _bootstrap.Add(own, Now);
         else if (hosts.Count >= context.Settings.Replicas)
-            return own.Objection.Length > 0 ? own.Objection
-                : $"this node is waiting for {hosts[0].Address} to bootstrap the placement; see its log";
+            return ClusterBootstrap.WhyBlocked(own, _contacts.Answers.Where(answer => hosts.Exists(h => h.Address == answer.Node.Address)))
+                ?? $"this node is waiting for {hosts[0].Address} to bootstrap the placement; see its log";
         var (proposal, problem) = _bootstrap.TryPropose(hosts, Now);
         if (proposal is null) return problem;
         _log.Info("bootstrapping a new cluster, with its placement group on nodes {0}",
@@ -276,7 +335,9 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         if (_isReading || (_map is null && !StoresPlacementGroup)) return;
         _isReading = true;
         var (self, slot) = (Self, context.QuiescentSlot());
-        context.Session.Send(new Proto.Read { Since = _map?.Version ?? -1 }.ToByteArray(), CallKind.Read,
+        // The first read is complete if an earlier release has saved the map, because that has dropped the newer fields of the groups.
+        var since = _map is not null && (_map.Rules >= ClusterMap.NamingRules || _confirmedVersion is not null) ? _map.Version : -1;
+        context.Session.Send(new Proto.Read { Since = since }.ToByteArray(), CallKind.Read,
             result => self.Tell(new Read(result, slot), ActorRefs.NoSender));
     }
 
@@ -289,7 +350,7 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
         var isFirst = _confirmedVersion is null;
         _confirmedVersion ??= changes.Version;
         // A map that an earlier release has saved or passed on lacks the newer fields.
-        if (_map is null || changes.Version > _map.Version || (changes.IsUpgraded && !_map.IsUpgraded && changes.Version == _map.Version))
+        if (_map is null || (changes.Version, changes.RulesVersion()).CompareTo((_map.Version, _map.Rules)) > 0)
             Learn((_map ?? ClusterMap.Empty).Merge(changes.ToMap()));
         else if (isFirst) Follow();
     }
@@ -326,10 +387,10 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
     private void Follow()
     {
         Save();
-        _followed = (_contacts.Answers.Count(), OwnsId, SupersededBy);
         _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
+        _followed = Reassess();
         (_isChanging, _plannedAt) = (_map?.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging) == true, null);
-        var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.SupersededBy);
+        var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.WhyReplaced);
         _refusal = screening.Refusal ?? _map?.WhyRenamed(_self.Id, _sets);
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
         var mayAdopt = _confirmedVersion is not null || context.Members.Count > 1;
@@ -342,7 +403,8 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
                 Displaced = _locations.Displaced,
             }, _confirmedVersion is not null);
         }
-        if (!IsVerifyingMove) context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
+        if (successors.Fence is not null) context.Held.StopAll();
+        else if (_followed.MayStart) context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
         Publish();
     }
 
@@ -386,20 +448,21 @@ internal sealed class PlacementAgent(AgentContext context) : UntypedActor, IWith
 
     private string? WhyRegistrationWaits() =>
         _map is { IsUpgraded: false } map && Registration() is { } register && new Proto.Change { Register = register } is var change
-        && MapChanges.WhyRefused(map, change) is not null && MapChanges.WhyRefused(map with { IsUpgraded = true }, change) is null
+        && MapChanges.WhyRefused(map, change) is not null && MapChanges.WhyRefused(map with { Rules = 2 }, change) is null
             ? "this node's address or entity types have changed, which is recorded once all nodes of the placement group run this release"
             : null;
 
     private Proto.Register? Registration() => !context.IsHost || context.Held.Stored is not { } stored || IsVerifyingMove
-        || (_isRegistered && _map!.Nodes.ContainsKey(_self.Id) && !HasMoved(_self)) ? null : new()
-        {
-            Node = _self.ToProto(),
-            Sets = { _sets.Select(MapEncoding.ToProto) },
-            Stored = { stored },
-            // An initial member of the placement group runs that group before it can register.
-            HasRegistered = _saved?.Nodes.GetValueOrDefault(_self.Id) is { } own
+        || (_isRegistered && _map!.Nodes.GetValueOrDefault(_self.Id) is { } known && !HasMoved(_self)
+            && (known.ClusterName == _self.ClusterName || _map.Rules < ClusterMap.NamingRules)) ? null : new()
+            {
+                Node = _self.ToProto(),
+                Sets = { _sets.Select(MapEncoding.ToProto) },
+                Stored = { stored },
+                // An initial member of the placement group runs that group before it can register.
+                HasRegistered = _saved?.Nodes.GetValueOrDefault(_self.Id) is { } own
                 && (own.IsRegistered || stored.All(name => name == ClusterMap.PlacementGroup)),
-        };
+            };
 
     private void OnSubmitted(Submitted submitted)
     {

@@ -6,6 +6,9 @@ namespace AkkaPaxos.Placement;
 /// <summary>The section <c>akkapaxos.placement</c>, which reference.conf documents.</summary>
 internal sealed record PlacementSettings(string Role, string Zone, int Replicas, TimeSpan RepairAfter, int MaxMoves, bool MayBootstrap)
 {
+    /// <summary>The name that an operator has chosen; null for the default.</summary>
+    public ClusterName? Name { get; init; }
+
     /// <exception cref="ConfigurationException">A setting is invalid. The message names the key.</exception>
     public static PlacementSettings Read(Config config)
     {
@@ -13,6 +16,9 @@ internal sealed record PlacementSettings(string Role, string Zone, int Replicas,
         var replicas = section.Whole("replicas");
         if (replicas is not (1 or 3 or 5)) throw section.Wrong("replicas", "1, 3 or 5");
         return new(section.Text("role"), section.Text("zone"), replicas, section.DurationWithUnit("repair-after"),
-            section.Whole("max-moves"), section.Switch("bootstrap"));
+            section.Whole("max-moves"), section.Switch("bootstrap"))
+        {
+            Name = section.Text("cluster-name").Trim() is { Length: > 0 } name ? new(name) : null,
+        };
     }
 }

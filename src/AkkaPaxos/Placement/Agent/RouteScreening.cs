@@ -15,18 +15,15 @@ internal sealed class RouteScreening
     /// <param name="map">This node's map.</param>
     /// <param name="locations">Its nodes.</param>
     /// <param name="releases">This node's release of each set.</param>
-    /// <param name="supersededBy">See <see cref="BootstrapGuard.SupersededBy"/>.</param>
-    public RouteScreening(ClusterMap map, NodeLocations locations, IReadOnlyDictionary<string, Release> releases, string? supersededBy)
+    /// <param name="whyReplaced">Why this cluster must serve no calls; null if it may.</param>
+    public RouteScreening(ClusterMap map, NodeLocations locations, IReadOnlyDictionary<string, Release> releases, string? whyReplaced)
     {
-        if (supersededBy is not null)
-            Refusal = $"this cluster serves no calls, because it was bootstrapped in place of the older cluster of {supersededBy}; to "
-                + $"return to that one, stop {string.Join(", ", map.Nodes.Values.Select(node => node.Address))}, move their data aside "
-                + "and start them; to keep this one, disconnect the older cluster's nodes";
+        Refusal = whyReplaced;
         foreach (var (set, own) in releases)
         {
             ImmutableSortedSet<NodeId> conflicting =
                 [.. locations.Answers.Where(node => node.Value.ReleaseOf(set)?.ConflictsWith(own) == true).Select(node => node.Key)];
-            _excluded[set] = supersededBy is not null && set != ClusterMap.PlacementGroup ? [.. map.Nodes.Keys]
+            _excluded[set] = whyReplaced is not null && set != ClusterMap.PlacementGroup ? [.. map.Nodes.Keys]
                 : locations.Unreachable.Union(conflicting);
             if (!conflicting.IsEmpty && map.Groups.Values.FirstOrDefault(group => group.Set == set
                 && 2 * group.Voters.Count(conflicting.Contains) > group.Voters.Count) is { } refused)

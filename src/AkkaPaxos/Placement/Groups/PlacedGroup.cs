@@ -40,6 +40,9 @@ internal class PlacedGroup(string name, GroupSet set)
     /// <summary>Raised when <see cref="View"/> has changed.</summary>
     public event Action? Changed;
 
+    /// <summary>Raised before that if the group has been recovered, and so may have forgotten this node's session.</summary>
+    public event Action? Recovered;
+
     public string Name => name;
 
     /// <summary>The set, as this node's settings have it.</summary>
@@ -74,6 +77,10 @@ internal class PlacedGroup(string name, GroupSet set)
     public bool MayJoin(Configuration? founding) =>
         _view.Record is { Stage: GroupStage.Established } record && (record.Identity == 0 || record.Identity == IdentityOf(founding));
 
+    /// <summary>Whether the map identifies the group by these initial members.</summary>
+    public bool IsOnRecord(Configuration? founding) =>
+        _view.Record is { Stage: GroupStage.Established, Identity: not 0 and var identity } && identity == IdentityOf(founding);
+
     /// <param name="view">The placement.</param>
     /// <param name="isConfirmed">Whether it is at least as new as a linearizable read that this process has made.</param>
     public void Update(GroupView view, bool isConfirmed)
@@ -81,6 +88,7 @@ internal class PlacedGroup(string name, GroupSet set)
         var before = _view;
         _view = view;
         _isConfirmed = isConfirmed;
+        if (before.Record is not null && view.Record?.Recovery?.Epoch > (before.Record.Recovery?.Epoch ?? 0)) Recovered?.Invoke();
         if (!ReferenceEquals(before.Record, view.Record) || before.IsUnmanaged != view.IsUnmanaged
             || view.Record?.Members.Any(node => StateOf(before, node) != StateOf(view, node)) == true) Changed?.Invoke();
 

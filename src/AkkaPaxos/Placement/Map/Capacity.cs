@@ -17,6 +17,10 @@ internal enum NodeHealth
 /// <summary>Which nodes can hold the groups of a set, and what is wrong if too few can.</summary>
 internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
 {
+    /// <summary>The step that loses least once a majority is gone.</summary>
+    public const string RecoveryAdvice =
+        "if that data is lost, run `akkapaxos placement recover`, which first shows what the surviving replicas have";
+
     /// <summary>The nodes that may keep groups of a set, by id.</summary>
     public List<NodeRecord> HostsOf(GroupSet set) =>
         [.. map.Nodes.Values.Where(node => node.Sets.Contains(set.Name) && !node.IsDraining && health(node.Id) != NodeHealth.Lost)];
@@ -47,7 +51,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
             if (groups.FindAll(group => group.Stage == GroupStage.Established && !HasMajority(group)) is [_, ..] stalled)
                 yield return $"no majority of the replicas is reachable in {Names(stalled)}; start the nodes "
                     + $"{string.Join(", ", stalled.SelectMany(g => g.Voters).Distinct().Where(n => health(n) != NodeHealth.Reachable))} "
-                    + "with their data, or restore a backup";
+                    + $"with their data; {RecoveryAdvice}";
             if (set.Origin == SetOrigin.Adopted && groups.FindAll(group => group.Stage == GroupStage.Unplaced) is [_, ..] missing)
                 yield return $"no leader has reported for {Names(missing)} since placement was enabled; start the nodes that have the data";
         }

@@ -11,6 +11,8 @@ internal static class ClusterId
     public static ulong Create(DateTimeOffset now, ulong random) =>
         ((ulong)Math.Max(1, now.ToUnixTimeSeconds()) << RandomBits) | (random & ((1UL << RandomBits) - 2));
 
+    public static string Format(ulong id) => $"{id:x16}";
+
     /// <summary>Whether one cluster is known to be older than another.</summary>
     public static bool IsOlder(ulong one, ulong other) => one != 0 && other != 0 && other % 2 == 0 && (one % 2 == 1 || one < other);
 }

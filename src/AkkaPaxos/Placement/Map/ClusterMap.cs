@@ -15,12 +15,28 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The name of the placement group, and of the set that has only this group.</summary>
     public const string PlacementGroup = "paxos-placement";
 
+    /// <summary>The <see cref="Rules"/> that record names, lineages and recovered groups.</summary>
+    public const int NamingRules = 3;
+
+    /// <summary>What a recovery of the placement group adds to the version, so that its map is newer than any of the lost nodes'.</summary>
+    public const long RecoveryGap = 1_000_000_000;
+
     public static ClusterMap Empty { get; } = new(0, 0, ImmutableSortedDictionary<NodeId, NodeRecord>.Empty,
         ImmutableSortedDictionary.Create<string, GroupSet>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal));
 
-    /// <summary>Whether the placement group has reached version 2, and so follows the rules that release 6e401e89 lacks.</summary>
-    public bool IsUpgraded { get; init; }
+    /// <summary>The version of the placement group's rules. Release 6e401e89 has 1, and 9942fe50 has 2.</summary>
+    public int Rules { get; init; } = 1;
+
+    /// <summary>Whether the placement group follows the rules that release 6e401e89 lacks.</summary>
+    public bool IsUpgraded => Rules >= 2;
+
+    /// <summary>Where the cluster came from; null if a node of an earlier release took part in the bootstrap.</summary>
+    public Proto.Lineage? Lineage { get; init; }
+
+    /// <summary>The names that the nodes give the cluster, the most common one first. They differ during a rename.</summary>
+    public IEnumerable<ClusterName> Names => Nodes.Values.Select(node => node.ClusterName).OfType<ClusterName>().CountBy(name => name)
+        .OrderByDescending(name => name.Value).Select(name => name.Key);
 
     /// <summary>Whether an operator has forbidden new moves.</summary>
     public bool IsPaused { get; init; }
@@ -61,7 +77,12 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     public IEnumerable<GroupRecord> GroupsOf(GroupSet set) => set.GroupNames.Select(name => Groups[name]);
 
     /// <summary>Adds the changes that the placement group has returned for a version up to this one.</summary>
-    public ClusterMap Merge(ClusterMap changes) => changes with { Groups = Groups.SetItems(changes.Groups) };
+    /// <remarks>A recovered placement group may never have heard of a set.</remarks>
+    public ClusterMap Merge(ClusterMap changes) => changes with
+    {
+        Groups = Groups.RemoveRange(Sets.Values.Where(set => !changes.Sets.ContainsKey(set.Name)).SelectMany(set => set.GroupNames))
+            .SetItems(changes.Groups),
+    };
 }
 
 /// <summary>A node that hosts groups.</summary>
@@ -72,6 +93,9 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
 /// <param name="IsDraining">Whether an operator wants it to hold nothing.</param>
 internal sealed record NodeRecord(NodeId Id, string Address, string Zone, ImmutableArray<string> Sets, bool IsDraining = false)
 {
+    /// <summary>The name that its settings give the cluster; null if they give none, or if an earlier release has recorded it.</summary>
+    public ClusterName? ClusterName { get; init; }
+
     public bool IsRegistered => !Sets.IsEmpty;
 
     /// <summary>No two replicas of a group should have the same.</summary>

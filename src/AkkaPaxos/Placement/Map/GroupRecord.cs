@@ -21,6 +21,13 @@ internal enum GroupStage
 /// <param name="RecordedAt">The version of the map that recorded the departure, which identifies it.</param>
 internal sealed record Departure(long RemovedIn, long RecordedAt);
 
+/// <summary>An operator has started a group again on one node, from a surviving replica or a backup.</summary>
+/// <param name="Epoch">The epoch at which it began. A replica whose disk began at a lower one is fenced.</param>
+/// <param name="Node">Its first voter, which has prepared the state.</param>
+/// <param name="Founding">Its first configuration.</param>
+/// <param name="Absent">The nodes that keep their fenced replicas, because those may have writes that the recovery lacks.</param>
+internal sealed record GroupRecovery(long Epoch, NodeId Node, Configuration Founding, ImmutableSortedSet<NodeId> Absent);
+
 /// <summary>
 /// One group in the <see cref="ClusterMap"/>. Once the group is established, its members are facts that its leader has reported from the
 /// group's own log. Only <see cref="Target"/> and <see cref="NextLeader"/> are plans.
@@ -55,6 +62,9 @@ internal sealed record GroupRecord(string Name, string Set)
     public NodeId NextLeader { get; init; }
 
     public ImmutableSortedDictionary<NodeId, Departure> Departures { get; init; } = ImmutableSortedDictionary<NodeId, Departure>.Empty;
+
+    /// <summary>Its latest recovery in this cluster; null if there was none.</summary>
+    public GroupRecovery? Recovery { get; init; }
 
     /// <summary>The version of the map that last changed this record.</summary>
     public long ChangedAt { get; init; }

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Placement;
 /// <remarks>
 /// They hold whatever order changes arrive in, and however many nodes believe that they are the master:
 /// <list type="bullet">
-/// <item>An established group is never created again, unless an operator has dropped it (P1).</item>
+/// <item>An established group is never created again, unless an operator has dropped or recovered it (P1).</item>
 /// <item>A node gets a <see cref="Departure"/> only if it is no member, and is no target until it has erased its data.</item>
 /// <item>The reported configuration of a group only moves forward.</item>
 /// </list>
@@ -25,7 +25,7 @@ internal static class MapChanges
     {
         if (before.Cluster == 0)
             return change.KindCase == Kind.Initialize
-                ? (change.Initialize.ToMap() with { Version = 1, IsUpgraded = before.IsUpgraded }, null) : (before, null);
+                ? (change.Initialize.ToMap() with { Version = 1, Rules = before.Rules }, null) : (before, null);
         if (before.Cluster != cluster) return (before, OtherCluster);
         if (WhyRefused(before, change) is { } refusal) return (before, refusal);
         var map = before with { Version = before.Version + 1 };
@@ -44,6 +44,8 @@ internal static class MapChanges
             Kind.Moves => OperatorChanges.SetMoves(map, change.Moves),
             Kind.Resize => map.With(map.Sets[change.Resize.Set] with { Replicas = change.Resize.Replicas, IsResized = true }),
             Kind.Drop => OperatorChanges.Drop(map, map.Sets[change.Drop]),
+            Kind.Recover => OperatorChanges.Recover(map, change.Recover),
+            Kind.Discard => OperatorChanges.Discard(map, new NodeId(change.Discard)),
             _ => null,
         };
         return (after ?? before, null);
@@ -57,6 +59,8 @@ internal static class MapChanges
         Kind.Undrain => WhyUnknown(map, new NodeId(change.Undrain)),
         Kind.None => UnknownChange,
         Kind.Moves or Kind.Resize or Kind.Drop when !map.IsUpgraded => UnknownChange,
+        Kind.Recover or Kind.Discard when map.Rules < ClusterMap.NamingRules => UnknownChange,
+        Kind.Recover => OperatorChanges.WhyNotRecovered(map, change.Recover),
         Kind.Resize => OperatorChanges.WhyNotResized(map, change.Resize),
         Kind.Drop => OperatorChanges.WhyNotDropped(map, change.Drop),
         _ => null,
@@ -103,7 +107,11 @@ internal static class MapChanges
     private static ClusterMap Register(ClusterMap map, Proto.Register register)
     {
         var node = register.Node.ToRecord();
-        map = map.With(node with { IsDraining = map.Nodes.GetValueOrDefault(node.Id)?.IsDraining == true });
+        map = map.With(node with
+        {
+            IsDraining = map.Nodes.GetValueOrDefault(node.Id)?.IsDraining == true,
+            ClusterName = map.Rules >= ClusterMap.NamingRules ? node.ClusterName : null,
+        });
         foreach (var set in register.Sets.Where(set => !map.Sets.ContainsKey(set.Name)).Select(MapEncoding.ToSet).ToList())
             map = set.GroupNames.Aggregate(map.With(set), (next, name) => next.With(new GroupRecord(name, set.Name)));
         foreach (var group in Stored(map, register).ToList())

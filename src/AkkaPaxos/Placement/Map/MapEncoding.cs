@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using AkkaPaxos.Consensus;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Placement;
 
@@ -13,6 +14,8 @@ internal static class MapEncoding
         Version = map.Version,
         IsUpgraded = map.IsUpgraded,
         IsPaused = map.IsPaused,
+        Rules = map.Rules >= ClusterMap.NamingRules ? map.Rules : 0,
+        Lineage = map.Lineage,
         Nodes = { map.Nodes.Values.Select(ToProto) },
         Sets = { map.Sets.Values.Select(ToProto) },
         Groups = { map.Groups.Values.Where(group => group.ChangedAt > since).Select(ToProto) },
@@ -23,14 +26,52 @@ internal static class MapEncoding
         map.Sets.Select(ToSet).ToImmutableSortedDictionary(set => set.Name, set => set, StringComparer.Ordinal),
         map.Groups.Select(ToRecord).ToImmutableSortedDictionary(group => group.Name, group => group, StringComparer.Ordinal))
     {
-        IsUpgraded = map.IsUpgraded,
+        Rules = map.RulesVersion(),
         IsPaused = map.IsPaused,
+        Lineage = map.Lineage,
     };
 
-    public static Proto.Node ToProto(this NodeRecord node) =>
-        new() { Id = node.Id.Value, Address = node.Address, Zone = node.Zone, Sets = { node.Sets }, IsDraining = node.IsDraining };
+    /// <inheritdoc cref="ClusterMap.Rules"/>
+    public static int RulesVersion(this Proto.Map map) => Math.Max(map.Rules, map.IsUpgraded ? 2 : 1);
 
-    public static NodeRecord ToRecord(this Proto.Node node) => new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining);
+    public static Proto.Node ToProto(this NodeRecord node) => new()
+    {
+        Id = node.Id.Value,
+        Address = node.Address,
+        Zone = node.Zone,
+        Sets = { node.Sets },
+        IsDraining = node.IsDraining,
+        ClusterName = node.ClusterName?.ToProto(),
+    };
+
+    public static NodeRecord ToRecord(this Proto.Node node) =>
+        new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining) { ClusterName = node.ClusterName?.ToName() };
+
+    public static Proto.ClusterName ToProto(this ClusterName name) => new() { Text = name.Text, Environment = name.Environment };
+
+    public static ClusterName ToName(this Proto.ClusterName name) => new(name.Text, name.Environment);
+
+    public static Proto.Deployment ToProto(this Deployment deployment) => new()
+    {
+        Name = deployment.Name?.ToProto(),
+        Seeds = { deployment.Seeds },
+        Sets = { deployment.Sets },
+        Environment = deployment.Environment,
+    };
+
+    public static Deployment ToDeployment(this Proto.Deployment deployment) =>
+        new(deployment.Name?.ToName(), [.. deployment.Seeds], [.. deployment.Sets]) { Environment = deployment.Environment };
+
+    public static Proto.Recovery ToProto(this GroupRecovery recovery) => new()
+    {
+        Epoch = recovery.Epoch,
+        Node = recovery.Node.Value,
+        Founding = recovery.Founding.ToProto().ToByteString(),
+        Absent = { recovery.Absent.ToProto() },
+    };
+
+    public static GroupRecovery ToRecord(this Proto.Recovery recovery) => new(recovery.Epoch, new(recovery.Node),
+        Configuration.FromProto(Consensus.Proto.Configuration.Parser.ParseFrom(recovery.Founding)), recovery.Absent.ToNodes());
 
     public static Proto.Set ToProto(this GroupSet set) => new()
     {
@@ -71,6 +112,7 @@ internal static class MapEncoding
             }),
         },
         ChangedAt = group.ChangedAt,
+        Recovery = group.Recovery?.ToProto(),
     };
 
     private static GroupRecord ToRecord(Proto.Group group) => new(group.Name, group.Set)
@@ -88,5 +130,6 @@ internal static class MapEncoding
         Departures = group.Departures.ToImmutableSortedDictionary(
             departure => new NodeId(departure.Node), departure => new Departure(departure.RemovedIn, departure.RecordedAt)),
         ChangedAt = group.ChangedAt,
+        Recovery = group.Recovery?.ToRecord(),
     };
 }

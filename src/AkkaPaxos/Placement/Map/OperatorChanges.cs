@@ -1,6 +1,8 @@
+using AkkaPaxos.Consensus;
+
 namespace AkkaPaxos.Placement;
 
-/// <summary>The rules of <see cref="MapChanges"/> for pausing moves, and for resizing and dropping sets.</summary>
+/// <summary>The rules of <see cref="MapChanges"/> for pausing moves, resizing and dropping sets, and recovering groups.</summary>
 internal static class OperatorChanges
 {
     // A group with too few voters keeps its learner, which is usually a voter that has replaced its disk.
@@ -28,6 +30,41 @@ internal static class OperatorChanges
     public static ClusterMap Drop(ClusterMap map, GroupSet set) =>
         map.GroupsOf(set).Aggregate(map.With(set with { Origin = SetOrigin.Created }), (next, group) => next.With(
             MapChanges.WithDepartures(new GroupRecord(group.Name, set.Name), group.Members.Union(group.Departures.Keys), map.Version)));
+
+    public static string? WhyNotRecovered(ClusterMap map, Proto.Recover recover) =>
+        map.Groups.GetValueOrDefault(recover.Group) is not { Stage: GroupStage.Established } group || group.Identity != recover.Replaced
+            ? $"group {recover.Group} has been recovered or dropped meanwhile; check the status"
+        : !map.Nodes.ContainsKey(new NodeId(recover.Recovery.Node)) ? $"node {recover.Recovery.Node} has left the cluster; try again"
+        : null;
+
+    // Nothing has settled until the new leader reports, so no former member erases its replica before then.
+    public static ClusterMap Recover(ClusterMap map, Proto.Recover recover)
+    {
+        var (before, recovery) = (map.Groups[recover.Group], recover.Recovery.ToRecord());
+        var after = new GroupRecord(before.Name, before.Set)
+        {
+            Stage = GroupStage.Established,
+            Attempt = before.Attempt,
+            Identity = recover.Identity,
+            Settled = -1,
+            Voters = [recovery.Node],
+            Target = [recovery.Node],
+            Epoch = recovery.Epoch,
+            Recovery = recovery with { Absent = recovery.Absent.Union(before.Recovery?.Absent ?? []).Remove(recovery.Node) },
+        };
+        var former = before.Members.Union(before.Target).Union(before.Departures.Keys).Remove(recovery.Node);
+        return map.With(MapChanges.WithDepartures(after, former, map.Version));
+    }
+
+    public static ClusterMap Discard(ClusterMap map, NodeId node) => map.Groups.Values
+        .Where(group => group.Recovery?.Absent.Contains(node) == true)
+        .Aggregate(map, (next, group) =>
+            next.With(group with { Recovery = group.Recovery! with { Absent = group.Recovery.Absent.Remove(node) } }));
+
+    /// <summary>The first map of a recovered placement group. All of it counts as changed, because lost nodes may have gone on.</summary>
+    public static ClusterMap RecoverPlacement(ClusterMap map, Proto.Recover recover) => Recover(
+        map.Groups.Values.Aggregate(map with { Version = map.Version + ClusterMap.RecoveryGap }, (next, group) => next.With(group)),
+        recover);
 
     private static string Unknown(ClusterMap map, string set) =>
         $"no entity type is named \"{set}\"; the names are {string.Join(", ", map.Sets.Keys)}";

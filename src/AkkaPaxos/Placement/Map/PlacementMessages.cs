@@ -29,7 +29,20 @@ internal sealed record ConnectionLost(string Address) : INodeMessage;
 internal sealed record AllowBootstrap : INodeMessage;
 
 /// <summary>Node to its agent, once after the start: the placed groups that have data on its disk.</summary>
-internal sealed record StoredGroups(IReadOnlyList<string> Names) : INodeMessage;
+/// <param name="Epochs">For each, the epoch of the restore or recovery that its disk belongs to; 0 if there was none.</param>
+internal sealed record StoredGroups(IReadOnlyDictionary<string, long> Epochs) : INodeMessage;
+
+/// <summary>Node to its agent: keep a group's roles stopped, so that its disk can be read, or let them run again.</summary>
+internal sealed record SuspendGroup(string Name, bool IsSuspended) : INodeMessage;
+
+/// <summary>Node to its agent: the first map of a placement group that this node has recovered.</summary>
+internal sealed record RecoveredMap(ClusterMap Map) : INodeMessage;
+
+/// <summary>Agent to its node: see <see cref="IPlacementHost.Replace"/>.</summary>
+internal sealed record ReplaceGroup(string Name, GroupRecovery Recovery) : INodeMessage;
+
+/// <summary>Node to its agent: <see cref="IPlacementHost.Replace"/> has finished for the recovery that began at this epoch.</summary>
+internal sealed record GroupReplaced(string Name, long Epoch) : INodeMessage;
 
 /// <summary>Node to its agent: <see cref="IPlacementHost.Erase"/> has finished.</summary>
 internal sealed record GroupErased(string Name) : INodeMessage;
@@ -52,6 +65,12 @@ internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, 
 {
     /// <summary>The state of its node; null from release 6e401e89.</summary>
     public Proto.Presence? Presence { get; init; }
+
+    /// <summary>Null from releases up to 9942fe50.</summary>
+    public Deployment? Deployment => Presence?.Deployment?.ToDeployment();
+
+    /// <summary>Whether the node's release knows names, lineages and recovered groups.</summary>
+    public bool HasNamingRules => Presence?.Deployment is not null;
 
     /// <summary>The node's release of a set's state machine; null if it is unknown.</summary>
     public Release? ReleaseOf(string set) => Presence?.Releases.FirstOrDefault(release => release.Set == set) is { } found

@@ -12,10 +12,11 @@ internal sealed class PlacementStateMachine : IVersionedStateMachine
 
     public ulong Checksum => _checksum ??= XxHash3.HashToUInt64(_map.ToProto().ToByteArray());
 
-    public int Version => 2;
+    public int Version => ClusterMap.NamingRules;
 
-    public void Upgrade(int fromVersion, AppliedAt at) =>
-        (_map, _checksum) = (_map with { IsUpgraded = true, Version = _map.Cluster == 0 ? 0 : _map.Version + 1 }, null);
+    // A recovered placement group starts at version 1, with a map that is ahead of it.
+    public void Upgrade(int fromVersion, AppliedAt at) => (_map, _checksum) =
+        (_map with { Rules = Math.Max(_map.Rules, at.Version), Version = _map.Cluster == 0 ? 0 : _map.Version + 1 }, null);
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
     {

@@ -37,16 +37,8 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     public bool HasRoom(NodeId node, long bytes) => ConditionOf(node) is not { HasFreeBytes: true } known || known.FreeBytes >= bytes;
 
     /// <summary>Whether a group may move to a node, if that has room.</summary>
-    public bool MayReceive(NodeId node, GroupRecord group)
-    {
-        if (Suspended.ContainsKey(node) || HasOtherContract(node, group)) return false;
-        // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
-        return !IsOlder(group.Set) && !IsOlder(ClusterMap.PlacementGroup);
-
-        bool IsOlder(string set) => VersionOf(node, set) < group.Voters.Min(voter => VersionOf(voter, set));
-
-        int? VersionOf(NodeId id, string set) => _releases.GetValueOrDefault((id, set))?.Version;
-    }
+    public bool MayReceive(NodeId node, GroupRecord group) =>
+        !Suspended.ContainsKey(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
 
     /// <summary>What an operator has to act on, one line per node.</summary>
     public IEnumerable<string> Problems()
@@ -61,8 +53,27 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
                 yield return $"{node} gets no groups of {other.Set}, because its commands or stored types differ; roll its release back";
             else if (others.FirstOrDefault() is { } largest && !HasRoom(node.Id, BytesOf(largest)))
                 yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk, or drain it";
+            else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && IsBlocked(group)) is { } newer)
+                yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group's nodes; "
+                    + "finish the deployment";
         }
     }
+
+    // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
+    private bool HasOlderRelease(NodeId node, GroupRecord group)
+    {
+        return IsOlder(group.Set) || IsOlder(ClusterMap.PlacementGroup);
+
+        bool IsOlder(string set) => VersionOf(node, set) < group.Voters.Min(voter => VersionOf(voter, set));
+
+        int? VersionOf(NodeId id, string set) => _releases.GetValueOrDefault((id, set))?.Version;
+    }
+
+    // It needs another voter, and no node may receive it.
+    private bool IsBlocked(GroupRecord group) =>
+        !group.IsMoving && (group.Voters.Count < map.Sets[group.Set].Replicas || group.Voters.Any(node => map.Nodes[node].IsDraining))
+        && !map.Nodes.Values.Any(node => !node.IsDraining && answers.ContainsKey(node.Id) && node.Sets.Contains(group.Set)
+            && !group.Involves(node.Id) && MayReceive(node.Id, group));
 
     private Proto.Condition? ConditionOf(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.Condition;
 

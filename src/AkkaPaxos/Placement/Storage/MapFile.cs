@@ -3,13 +3,15 @@ using System.IO.Hashing;
 using AkkaPaxos.Placement;
 using AkkaPaxos.Storage;
 using Google.Protobuf;
+using Proto = AkkaPaxos.Placement.Proto;
 
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// The node's copy of the <see cref="ClusterMap"/>, by which it restarts its groups even if the placement group has no majority. The file
-/// has a CRC-32 and the map. It stays when the node replaces its disk, because it is still true then.
+/// The node's copy of the <see cref="ClusterMap"/>, by which it restarts its groups even if the placement group has no majority, and the
+/// two files next to it. Each has a CRC-32 and one message. They stay when the node replaces its disk, because they are still true then.
 /// </summary>
+/// <remarks>Reading throws an <see cref="IOException"/> if a file is damaged. If saving throws one, the earlier file is intact.</remarks>
 internal sealed class MapFile(string dataDirectory)
 {
     public const string Name = DataFolder.MapName;
@@ -17,26 +19,38 @@ internal sealed class MapFile(string dataDirectory)
     private readonly string _path = Path.Combine(Path.GetFullPath(dataDirectory), Name);
 
     /// <returns>Null if there is no file.</returns>
-    /// <exception cref="IOException">The file cannot be read, or is damaged.</exception>
-    public ClusterMap? Load()
+    public ClusterMap? Load() => Read(_path, Proto.Map.Parser)?.ToMap();
+
+    /// <returns>Null if there is no file.</returns>
+    public Proto.Origin? LoadOrigin() => Read($"{_path}.origin", Proto.Origin.Parser);
+
+    /// <returns>Null if there is no file.</returns>
+    public Proto.Successors? LoadSuccessors() => Read($"{_path}.successors", Proto.Successors.Parser);
+
+    public void Save(ClusterMap map) => Write(_path, map.ToProto());
+
+    public void Save(Proto.Origin origin) => Write($"{_path}.origin", origin);
+
+    public void Save(Proto.Successors successors) => Write($"{_path}.successors", successors);
+
+    private static T? Read<T>(string path, MessageParser<T> parser) where T : class, IMessage<T>
     {
-        if (!File.Exists(_path)) return null;
-        var bytes = File.ReadAllBytes(_path);
+        if (!File.Exists(path)) return null;
+        var bytes = File.ReadAllBytes(path);
         return bytes.Length > sizeof(uint)
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == Crc32.HashToUInt32(bytes.AsSpan(sizeof(uint)))
-            ? Placement.Proto.Map.Parser.ParseFrom(bytes.AsSpan(sizeof(uint))).ToMap() : throw new IOException($"{_path} is damaged");
+            ? parser.ParseFrom(bytes.AsSpan(sizeof(uint))) : throw new IOException($"{path} is damaged");
     }
 
-    /// <exception cref="IOException">The disk failed. The earlier map is still there.</exception>
-    public void Save(ClusterMap map)
+    private void Write(string path, IMessage message)
     {
-        var bytes = map.ToProto().ToByteArray();
+        var bytes = message.ToByteArray();
         if (!Directory.Exists(dataDirectory)) PrivateFiles.CreateDirectory(dataDirectory);
-        using (var file = File.Create($"{_path}.new"))
+        using (var file = File.Create($"{path}.new"))
         {
             file.Write([.. Crc32.Hash(bytes), .. bytes]);
             DiskSync.SyncFile(file);
         }
-        DiskSync.Replace($"{_path}.new", _path);
+        DiskSync.Replace($"{path}.new", path);
     }
 }

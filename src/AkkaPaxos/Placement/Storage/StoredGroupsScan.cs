@@ -13,7 +13,7 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly SortedSet<string> _unread = new(groups, StringComparer.Ordinal);
-    private readonly SortedSet<string> _stored = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, long> _stored = new(StringComparer.Ordinal);
     private int _pending;
     private bool _hasFailed;
 
@@ -41,12 +41,12 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
         else if (!_hasFailed)
             _log.Error("node {0} cannot read its journal, and gets no groups until it can: {1}", node, done.Failure.OneLine());
         _hasFailed |= done.Failure is not null;
-        if (done.Disk is { IsMember: true } or { Founding: not null }) _stored.Add(done.Group);
+        if (done.Disk is { IsMember: true } or { Founding: not null }) _stored[done.Group] = done.Disk.FoundingEpoch;
         if (--_pending > 0) return;
         if (_unread.Count > 0) Timers.TickAfter(RetryInterval);
         else
         {
-            agent.Tell(new StoredGroups([.. _stored]), Self);
+            agent.Tell(new StoredGroups(_stored), Self);
             Context.Stop(Self);
         }
     }

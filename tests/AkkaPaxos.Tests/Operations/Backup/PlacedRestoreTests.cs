@@ -113,6 +113,29 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         Assert.Equal([5, 7], (await Totals(nodes[2])).Distinct().Order());
     }
 
+    [Fact, Trait("Circle", "outer")]
+    public async Task Recovery_takes_each_group_from_its_most_recent_source_and_refuses_a_backup_of_another_cluster()
+    {
+        ActorSystem[] nodes = [.. Placed("old", 3, Accounts(2)).Select(Start)], other = [.. Placed("other", 3, Accounts(2)).Select(Start)];
+        await Task.WhenAll(Settled(nodes), Settled(other));
+        await PaxosBackup.SaveToFileAsync(other[0], BackupPath, cancellationToken: Soon);
+        await Task.WhenAll(other.Select(Kill));
+        await DepositInAll(nodes[2], 1);
+        await Kill(nodes[2]);
+        await DepositInAll(nodes[0], 1);
+        await PaxosBackup.SaveToFileAsync(nodes[0], BackupPath, cancellationToken: Soon);
+        await DepositInAll(nodes[0], 1);
+        await Task.WhenAll(nodes[..2].Select(Kill));
+
+        Assert.Contains("use a backup of this cluster", await Refusal(Recover("foreign", "old-3", $"{BackupPath}.previous")));
+        Assert.All((await Recover("stale", "old-3", BackupPath)).Groups, group => Assert.Equal(BackupPath, group.Source));
+        Assert.All((await Recover("recent", "old-1", BackupPath)).Groups, group =>
+            Assert.Equal((Data("old-1"), true), (group.Source, group.LastWrite > DateTimeOffset.UtcNow.AddMinutes(-10))));
+
+        Task<RestoreResult> Recover(string name, string disk, string backup) =>
+            PaxosBackup.RecoverAsync(Data(disk), Placed(name, 3, Accounts(2))[0], new() { Backup = backup });
+    }
+
     [Theory]
     [InlineData(3, 3, 4)]
     [InlineData(4, 3, 64)]

@@ -58,7 +58,8 @@ internal sealed class GroupWatchers(Paxos group)
             var isCheck = checkedAt is not { } at || Stopwatch.GetElapsedTime(at) >= CheckInterval;
             if (isCheck) checkedAt = Stopwatch.GetTimestamp();
             var changes = await ReadAsync(fromSlot, isCheck).ConfigureAwait(false);
-            Wake(changes);
+            // A recovered group may have gone back.
+            Wake(isCheck && changes?.NextSlot < fromSlot ? null : changes);
             // Only a check makes another replica start recording.
             if (changes is not { MayBeAny: false }) checkedAt = null;
             fromSlot = changes?.NextSlot ?? fromSlot;

@@ -1,0 +1,118 @@
+using Akka.Actor;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace AkkaPaxos.Hosting.Tests.Placement;
+
+/// <summary>Groups are recovered or rolled back while their cluster keeps running.</summary>
+[Trait("Circle", "outer")]
+public sealed class GroupRecoveryTests
+{
+    private static PlacedCluster NewCluster<T>() where T : Account =>
+        new() { Groups = 2, Declare = paxos => paxos.AddEntities<T>(options => (options.Name, options.Groups) = ("accounts", 2)) };
+
+    private static Task AllLost(PlacedCluster cluster, int node) => Eventually.Holds(async () =>
+        (await cluster.Placement(node).GetStatusAsync()).Groups.All(group => group.State == PlacedGroupState.NoMajority), cluster.Describe);
+
+    private static async Task<string> Save(PlacedCluster cluster, int node)
+    {
+        var file = $"{cluster.DataDirectory(node)}.backup";
+        await PaxosBackup.SaveToFileAsync(cluster[node].Services.GetRequiredService<ActorSystem>(), file);
+        return file;
+    }
+
+    private static async Task<string> Refusal(Task recovery) =>
+        (await Assert.ThrowsAsync<PlacementRefusedException>(() => recovery)).Message;
+
+    [Fact]
+    public async Task Last_disk_of_three_is_recovered_after_a_restart_and_wins_over_an_older_backup()
+    {
+        var load = new DepositLoad<AccountOnDisk>();
+        await using var cluster = NewCluster<AccountOnDisk>();
+        await cluster.StartAll(1, 2, 3);
+        await load.Round(cluster[3]);
+        await cluster.SpreadOver(1, 2, 3);
+        var backup = await Save(cluster, 3);
+        await load.Round(cluster[3]);
+        Assert.Empty((await cluster.Placement(3).RecoverGroupsAsync()).Groups);
+        Assert.Contains("has a majority", await Refusal(cluster.Placement(3).RecoverGroupsAsync(new() { Groups = ["accounts-1"] })));
+        Assert.Contains("no group or entity type", await Refusal(cluster.Placement(3).PlanRecoveryAsync(new() { Groups = ["carts"] })));
+
+        await cluster.Stop(1, 2, 3);
+        foreach (var node in (int[])[1, 2]) Directory.Delete(cluster.DataDirectory(node), recursive: true);
+        await cluster.StartAll(1, 2, 3);
+        await cluster.Holds(() => cluster.Running.All(node => cluster.Node(node).Placement!.State.Locations.Answers.Count == 3));
+        await AllLost(cluster, 1);
+        var plan = await cluster.Placement(1).PlanRecoveryAsync(new() { Backup = backup });
+        Assert.Equal(["accounts-1", "accounts-2", "paxos-placement"], plan.Groups.Select(group => group.Name));
+        Assert.All(plan.Groups.Take(2),
+            group => Assert.Equal((cluster.Node(3).Settings.NodeId.Value, false), (group.Node, group.IsFromBackup)));
+        await AllLost(cluster, 1);
+
+        await cluster.Placement(1).RecoverGroupsAsync(new() { Backup = backup });
+        await load.Round(cluster[2]);
+        await cluster.SpreadOver(1, 2, 3);
+        await cluster.Stop(1, 2, 3);
+        await cluster.StartAll(1, 2);
+        await load.Verify(cluster[1]);
+        Assert.Empty(Directory.GetFileSystemEntries(cluster.DataDirectory(3), "*recover*"));
+    }
+
+    [Fact]
+    public async Task Returning_majority_keeps_its_fenced_writes_for_a_trial_recovery_until_they_are_discarded()
+    {
+        var load = new DepositLoad<Account>();
+        await using var cluster = NewCluster<Account>();
+        await cluster.StartAll(1, 2, 3);
+        await cluster.SpreadOver(1, 2, 3);
+        await cluster.Stop(3);
+        await load.Round(cluster[1]);
+        await cluster.Stop(1, 2);
+        await cluster.Start(3);
+        await AllLost(cluster, 3);
+        await cluster.Placement(3).RecoverGroupsAsync();
+
+        await cluster.StartAll(1, 2);
+        await Eventually.Holds(async () => (await cluster.Placement(3).GetStatusAsync()).Problems.Count(p => p.Contains("fenced")) == 2);
+        var afterwards = new DepositLoad<Account>();
+        await afterwards.Round(cluster[1]);
+        await cluster.Stop(1);
+        await using var trial = NewCluster<Account>();
+        using (var host = trial.Build(1, trial.Members(1, 3)))
+            Assert.Equal(0, await PaxosCommands.RunAsync(host.Services, ["recover", "--from", cluster.DataDirectory(1)], TextWriter.Null,
+                TextWriter.Null, CancellationToken.None));
+        foreach (var node in (int[])[1, 2, 3]) await trial.Start(node, trial.Members(node, 3));
+        await load.Verify(trial[1]);
+
+        await cluster.Start(1);
+        foreach (var node in (int[])[1, 2]) await cluster.Placement(3).DiscardFencedReplicasAsync(cluster.HostAndPort(node));
+        await cluster.SpreadOver(1, 2, 3);
+        await afterwards.Verify(cluster[2]);
+    }
+
+    [Fact]
+    public async Task Serving_groups_are_rolled_back_twice_to_a_backup_of_their_own_cluster_only()
+    {
+        var (saved, later) = (new DepositLoad<Account>(), new DepositLoad<Account>());
+        await using var cluster = NewCluster<Account>();
+        await using var other = NewCluster<Account>();
+        await Task.WhenAll(cluster.StartAll(1, 2, 3), other.StartAll(1, 2, 3));
+        await Task.WhenAll(saved.Round(cluster[1]), later.Round(other[1]));
+        await cluster.SpreadOver(1, 2, 3);
+        var options = new GroupRecoveryOptions { Groups = ["accounts"], Backup = await Save(other, 1), RollsBack = true };
+        await other.Stop(1, 2, 3);
+        Assert.Contains("use a backup of this cluster", await Refusal(cluster.Placement(1).RecoverGroupsAsync(options)));
+
+        options = options with { Backup = await Save(cluster, 1) };
+        foreach (var node in (int[])[2, 3])
+        {
+            // This node opens its sessions after the backup.
+            await later.Round(cluster[node]);
+            Assert.All((await cluster.Placement(node).RecoverGroupsAsync(options)).Groups, group => Assert.True(group.IsFromBackup));
+            await saved.Verify(cluster[node]);
+            await cluster.SpreadOver(1, 2, 3);
+        }
+        await saved.Round(cluster[3]);
+        await saved.Verify(cluster[2]);
+    }
+}
