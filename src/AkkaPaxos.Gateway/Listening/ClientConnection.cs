@@ -82,11 +82,11 @@ internal sealed class ClientConnection : DefaultConnectionContext
 
     /// <summary>
     /// Resets the HTTP/2 connection of a request that has run out of memory. Kestrel sends window updates while a request reads its body,
-    /// and never repeats one that has failed, so all later uploads on the connection could stall.
+    /// so the failure may have lost one, and later uploads on the connection would then stall.
     /// </summary>
     public static void ResetIfOutOfMemory(Exception failure, HttpContext request)
     {
-        if (failure is OutOfMemoryException && HttpProtocol.IsHttp2(request.Request.Protocol))
+        if (MultiPaxos.Heap.IsOutOfMemory(failure) && HttpProtocol.IsHttp2(request.Request.Protocol))
             request.Features.Get<ClientConnection>()?.Reset(new(failure.Message, failure));
     }
 
