@@ -61,9 +61,17 @@ internal sealed class ChartPods : IDisposable
 
     /// <summary>Runs a Job's <c>kubectl exec POD -c CONTAINER -- COMMAND</c>.</summary>
     public Task<(int Code, string Output)> Run(JsonNode job) =>
-        ArgumentsOf(ContainersOf(job)[0]!) is ["exec", var pod, "-c", var container, "--", .. var command]
+        ArgumentsOf(ContainersOf(job["spec"]!["jobTemplate"] ?? job)[0]!) is ["exec", var pod, "-c", var container, "--", .. var command]
             ? Exec(Enumerable.Range(0, Count).Single(index => pod == $"{_name}-{index}"), container, command)
             : throw new ArgumentException("the Job does not run kubectl exec", nameof(job));
+
+    /// <summary>Runs the container of a Job that has a pod's volume.</summary>
+    public Task<(int Code, string Output)> Run(JsonNode job, int pod, params string[] entryPoint)
+    {
+        Directory.CreateDirectory($"{_folder}/pod-{pod}/akkapaxos");
+        var container = ContainersOf(job)[0]!;
+        return Programs.Run(_folder, Inside(pod, container, [.. entryPoint, .. ArgumentsOf(container)]));
+    }
 
     public Task<(int Code, string Output)> Exec(int pod, string container, params string[] command) =>
         Programs.Run(_folder, Inside(pod, _containers.Single(one => $"{one!["name"]}" == container)!, command));
@@ -76,7 +84,9 @@ internal sealed class ChartPods : IDisposable
 
     private static JsonArray ContainersOf(JsonNode workload) => workload["spec"]!["template"]!["spec"]!["containers"]!.AsArray();
 
-    private static string[] ArgumentsOf(JsonNode container) => container["args"]?.AsArray().Select(word => $"{word}").ToArray() ?? [];
+    // The test's folder stands for the volume of the backups, so that nothing is created in the machine's root.
+    private string[] ArgumentsOf(JsonNode container) =>
+        [.. container["args"]?.AsArray().Select(word => $"{word}".Replace("/backups/", $"{_folder}/", StringComparison.Ordinal)) ?? []];
 
     private string[] Inside(int pod, JsonNode container, string[] command) =>
     [

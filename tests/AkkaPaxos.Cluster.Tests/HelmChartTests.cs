@@ -21,6 +21,9 @@ public sealed class HelmChartTests : KubernetesProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
+    private static readonly string BankFolder = Repository.PathOf("samples/Bank/bin/Release/net10.0");
+    private static readonly string[] Bank = ["env", $"DOTNET_CONTENTROOT={BankFolder}", "dotnet", $"{BankFolder}/Bank.dll"];
+
     [FactWithHelm]
     public Task Store_serves_and_refuses_an_unconfirmed_change_of_replicas() => WithApi(async api =>
     {
@@ -39,8 +42,13 @@ public sealed class HelmChartTests : KubernetesProcesses
     [FactWithHelm]
     public Task Service_runs_no_Job_on_a_restart_or_a_reinstall_over_kept_volumes() => WithApi(async api =>
     {
-        Assert.Single((await Deploy(api, "service", "replicas=4"))["Job"]);
-        Assert.Empty((await Deploy(api, "service", "replicas=4,image=next"))["Job"]);
+        Assert.Equal(["service-init", "service-rollback"], JobsOf(await Deploy(api, "service", "replicas=4")).Keys);
+        Assert.Equal(["service-rollback"], JobsOf(await Deploy(api, "service", "replicas=4,image=next")).Keys);
+        var larger = await Deploy(api, "service", "replicas=4,storage.size=9Gi,podAnnotations.a=b,serviceAccount.name=own,"
+            + "envFrom[0].secretRef.name=keys,affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=rack");
+        Assert.All((string[])["data-service-3", "9Gi"], text => Assert.Contains(text, $"{JobsOf(larger)["service-resize"]}"));
+        Assert.All((string[])["8Gi", "\"a\": \"b\"", "\"own\"", "\"keys\"", "\"rack\"", "preStop"],
+            text => Assert.Contains(text, $"{larger["StatefulSet"].Single()}"));
         for (var pod = 0; pod < 4; pod++)
             await Apply(api, $$"""
                 apiVersion: v1
@@ -49,25 +57,24 @@ public sealed class HelmChartTests : KubernetesProcesses
                   name: data-service-{{pod}}
                 spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 8Gi } } }
                 """);
+        Assert.Contains("a restore needs new volumes", (await Upgrade("service", "backup.claim=files,restore.file=a")).Output);
         await Succeeds(Helm("uninstall", "service"));
         Assert.Contains("4 volumes were kept", (await Upgrade("service", "replicas=3")).Output);
-        Assert.Empty((await Deploy(api, "service", "replicas=4"))["Job"]);
+        Assert.Equal(["service-rollback"], JobsOf(await Deploy(api, "service", "replicas=4")).Keys);
     });
 
     [FactWithHelm]
     public Task Service_is_initialized_drained_and_scaled_out_over_the_drained_volume() => WithApi(async api =>
     {
-        var output = Repository.PathOf("samples/Bank/bin/Release/net10.0");
-        string[] bank = ["dotnet", $"{output}/Bank.dll", $"--contentRoot={output}"];
         var installed = await Deploy(api, "service", "replicas=3");
-        var scaleOut = (await Deploy(api, "service", "replicas=4"))["Job"].Single();
-        var scaleIn = (await Deploy(api, "service", "replicas=3,admin.drainTimeout=90s"))["Job"].Single();
+        var scaleOut = JobsOf(await Deploy(api, "service", "replicas=4"))["service-scale"];
+        var scaleIn = JobsOf(await Deploy(api, "service", "replicas=3,admin.drainTimeout=90s"))["service-scale"];
         using var pods = new ChartPods(Folder, installed);
-        for (var pod = 0; pod < 3; pod++) pods.Start(pod, bank);
+        for (var pod = 0; pod < 3; pod++) pods.Start(pod, Bank);
         for (var pod = 0; pod < 3; pod++) await Passes(pods, pod, "livenessProbe");
         Assert.Equal(1, (await pods.Run(scaleIn)).Code); // there is no cluster yet
         Assert.Equal(HttpStatusCode.Forbidden, await StatusOf(HttpMethod.Post, pods.Url(0, "http", "/paxos/placement/init")));
-        await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(installed["Job"].Single())).Code == 0);
+        await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(JobsOf(installed)["service-init"])).Code == 0);
         for (var pod = 0; pod < 3; pod++) await Passes(pods, pod, "readinessProbe");
         Assert.Equal(HttpStatusCode.OK, await StatusOf(HttpMethod.Post, pods.Url(1, "http", "/accounts/a/deposits?number=1&amount=742")));
 
@@ -77,14 +84,62 @@ public sealed class HelmChartTests : KubernetesProcesses
         await ScaleOut();
         Assert.Contains("742", await Http.GetStringAsync(pods.Url(3, "http", "/accounts/a")));
 
+        // A rollback runs the hook of the revision that it returns to.
+        Assert.Contains("is drained", await Succeeds(pods.Run(JobsOf(installed)["service-rollback"])));
+        foreach (var pod in (int[])[3, 2, 1]) await pods.Stop(pod);
+        await Until(() => "the scale-out does not undo the drain", async () =>
+            (await Succeeds(pods.Run(scaleOut))).Contains("warning: once service-3 runs", StringComparison.Ordinal));
+        await Succeeds(pods.Run(JobsOf(installed)["service-rollback"]));
+
         async Task ScaleOut()
         {
             await Succeeds(pods.Run(scaleOut));
-            pods.Start(3, bank);
+            pods.Start(3, Bank);
             await Passes(pods, 3, "readinessProbe");
             await Until(() => $"pod 3 gets no group: {pods.Log(3)}", () => HoldsGroups(pods, 3));
         }
     });
+
+    [FactWithHelm]
+    public Task Service_is_backed_up_and_restored_into_new_volumes_of_more_pods() => WithApi(async api =>
+    {
+        const string Backups = "backup.claim=files,backup.schedule=@daily,backup.suffix=night";
+        var installed = await Deploy(api, "service", $"replicas=3,{Backups}");
+        using var pods = new ChartPods(Folder, installed);
+        await Initialize(installed, 3);
+        Assert.Equal(HttpStatusCode.OK, await StatusOf(HttpMethod.Post, pods.Url(1, "http", "/accounts/a/deposits?number=1&amount=742")));
+        await Succeeds(pods.Run(installed["CronJob"].Single()));
+        for (var pod = 0; pod < 3; pod++)
+        {
+            await pods.Stop(pod);
+            Directory.Delete($"{Folder}/pod-{pod}", recursive: true);
+        }
+        await Succeeds(Helm("uninstall", "service"));
+
+        var restoring = await Deploy(api, "service", $"replicas=4,{Backups},restore.file=service-night.backup");
+        Assert.Equal(0, (int)restoring["StatefulSet"].Single()["spec"]!["replicas"]!);
+        for (var pod = 0; pod < 4; pod++)
+        {
+            Assert.Contains("the restore is not complete", (await Upgrade("service", $"replicas=4,{Backups}")).Output);
+            await Succeeds(pods.Run(JobsOf(restoring)[$"service-restore-{pod}"], pod, Bank));
+            using var done = new StringContent("""{ "status": { "succeeded": 1 } }""",
+                new MediaTypeHeaderValue("application/merge-patch+json"));
+            (await api.PatchAsync($"/apis/batch/v1/namespaces/default/jobs/service-restore-{pod}/status", done)).EnsureSuccessStatusCode();
+        }
+        await Initialize(await Deploy(api, "service", $"replicas=4,{Backups}"), 4);
+        Assert.Contains("742", await Http.GetStringAsync(pods.Url(3, "http", "/accounts/a")));
+        Assert.Contains("restored from a backup of cluster", (await pods.Exec(0, "admin", "akkapaxos", "status")).Output);
+
+        async Task Initialize(ILookup<string, JsonNode> objects, int count)
+        {
+            for (var pod = 0; pod < count; pod++) pods.Start(pod, Bank);
+            await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(JobsOf(objects)["service-init"])).Code == 0);
+            for (var pod = 0; pod < count; pod++) await Passes(pods, pod, "readinessProbe");
+        }
+    });
+
+    private static SortedDictionary<string, JsonNode> JobsOf(ILookup<string, JsonNode> objects) =>
+        new(objects["Job"].ToDictionary(job => $"{job["metadata"]!["name"]}"), StringComparer.Ordinal);
 
     private async Task<bool> HoldsGroups(ChartPods pods, int pod)
     {

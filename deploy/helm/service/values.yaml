@@ -7,6 +7,8 @@ init: true
 # Requires an even spread over at least three zones, and gives no zone two replicas of a group.
 # Pods need their node's label topology.kubernetes.io/zone, which the feature gate PodTopologyLabelsAdmission copies.
 zones: false
+# The cluster's name, which keeps an empty pod from joining another cluster. Empty: the service's default.
+clusterName: ""
 repairAfter: 5m
 port: 8080
 # The paths of MapHealthChecks, on a second port that the Service does not expose.
@@ -27,13 +29,32 @@ admin:
   kubectlImage: registry.k8s.io/kubectl:v1.34.3
   resources:
     requests: { cpu: 10m, memory: 64Mi }
+# An upgrade with a larger size expands the volumes, if their storage class allows it.
 storage: { size: 8Gi, className: "" }
+backup:
+  # An existing ReadWriteMany claim, which the sidecar mounts at /backups.
+  claim: ""
+  # A cron schedule, such as "0 3 * * *". Empty: no backups are saved.
+  schedule: ""
+  # The file is RELEASE-SUFFIX.backup, and this is the suffix as a format of `date`. By default, each day of the week has one file.
+  suffix: "%a"
+# A file in backup.claim. While this is set, no pod runs, and Jobs restore the file into new volumes.
+restore: { file: "" }
+# How long a pod keeps serving after its deletion, while the Service stops sending calls to it.
+preStopSeconds: 5
+terminationGracePeriodSeconds: 60
 # Admits only the release's pods to the peer ports.
 networkPolicy: true
 # Additions to the pod and its main container, for example for TLS.
 env: []
+envFrom: []
 volumes: []
 volumeMounts: []
 imagePullSecrets: []
 nodeSelector: {}
 tolerations: []
+affinity: {}
+podAnnotations: {}
+serviceAnnotations: {}
+# An existing service account for the pods. Its token is mounted only with automountToken.
+serviceAccount: { name: "", automountToken: false }

@@ -21,12 +21,105 @@
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 | default (include "service.volumes" .) }}
 {{- end }}
 
+{{/* `helm upgrade --reuse-values` does not add the defaults of a newer chart, so values that it has added are read through `dig`. */}}
+{{- define "service.restoreFile" -}}
+{{ dig "restore" "file" "" .Values.AsMap | default "" | trimPrefix "/backups/" }}
+{{- end }}
+
+{{- define "service.backupClaim" -}}
+{{ dig "backup" "claim" "" .Values.AsMap | default "" }}
+{{- end }}
+
+{{/* The file that the release was restoring before this upgrade; empty if there is none. */}}
+{{- define "service.restoredFile" -}}
+{{ lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "metadata" "annotations" "akkapaxos/restoring" "" }}
+{{- end }}
+
+{{/* The size in the StatefulSet's volume template, which cannot change. */}}
+{{- define "service.templateSize" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "volumeClaimTemplates" (list dict) | first }}
+{{- dig "spec" "resources" "requests" "storage" .Values.storage.size $live }}
+{{- end }}
+
+{{- define "service.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests: { storage: {{ include "service.templateSize" . }} }
+{{- end }}
+
+{{/* What the pods and the restore's Jobs share. Takes the root context and the labels by which they are spread. */}}
+{{- define "service.podSettings" -}}
+{{- $root := index . 0 }}
+{{- $values := $root.Values.AsMap -}}
+{{- with dig "serviceAccount" "name" "" $values -}}
+serviceAccountName: {{ quote . }}
+{{ end -}}
+automountServiceAccountToken: {{ dig "serviceAccount" "automountToken" false $values }}
+enableServiceLinks: false
+imagePullSecrets: {{ toJson $root.Values.imagePullSecrets }}
+nodeSelector: {{ toJson $root.Values.nodeSelector }}
+tolerations: {{ toJson $root.Values.tolerations }}
+affinity: {{ dig "affinity" dict $values | toJson }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch # keeps the files at mode 0600
+  seccompProfile: { type: RuntimeDefault }
+topologySpreadConstraints:
+  - topologyKey: kubernetes.io/hostname
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{ index . 1 }}
+  {{- if $root.Values.zones }}
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    minDomains: 3
+    whenUnsatisfiable: DoNotSchedule
+    labelSelector:
+      matchLabels: {{ index . 1 }}
+  {{- end }}
+{{- end }}
+
+{{/* The service's variables after POD_NAME. Takes the root context and the number of seed nodes. */}}
+{{- define "service.env" -}}
+{{- $root := index . 0 -}}
+- { name: ASPNETCORE_URLS, value: "http://*:{{ $root.Values.port }};http://*:{{ $root.Values.probes.port }}" }
+- { name: DOTNET_GCgen0size, value: "4000000" }
+- { name: Akka__Remote__DotNetty__Tcp__Hostname, value: "$(POD_NAME).{{ include "service.domain" $root }}" }
+- { name: Akka__Remote__DotNetty__Tcp__BindHostname, value: 0.0.0.0 }
+- { name: Akka__Remote__DotNetty__Tcp__Port, value: "4053" }
+{{- range until (index . 1) }}
+- name: Akka__Cluster__SeedNodes__{{ . }}
+  value: akka.tcp://akkapaxos@{{ $root.Release.Name }}-{{ . }}.{{ include "service.domain" $root }}:4053
+{{- end }}
+- { name: AkkaPaxos__DataDirectory, value: /var/lib/akkapaxos/data }
+- { name: AkkaPaxos__Placement__Bootstrap, value: "false" }
+- { name: AkkaPaxos__Placement__RepairAfter, value: {{ $root.Values.repairAfter | quote }} }
+{{- with $root.Values.clusterName }}
+- { name: AkkaPaxos__Placement__ClusterName, value: {{ quote . }} }
+{{- end }}
+{{- range $root.Values.env }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{- define "service.restricted" -}}
 { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
 {{- end }}
 
 {{/* The pod of a Job that runs a command in the first pod's sidecar. Takes the root context, followed by the command's words. */}}
 {{- define "service.adminPod" -}}
+{{ include "service.kubectlPod" (concat (list (first .) "exec" (printf "%s-0" (first .).Release.Name) "-c" "admin" "--") (rest .)) }}
+{{- end }}
+
+{{/* The pod of a Job that runs kubectl. Takes the root context, followed by the arguments. */}}
+{{- define "service.kubectlPod" -}}
 {{- $root := first . -}}
 spec:
   restartPolicy: Never
@@ -38,7 +131,7 @@ spec:
   containers:
     - name: kubectl
       image: {{ quote $root.Values.admin.kubectlImage }}
-      args: {{ concat (list "exec" (printf "%s-0" $root.Release.Name) "-c" "admin" "--") (rest .) | toJson }}
+      args: {{ rest . | toJson }}
       resources: {{ toJson $root.Values.admin.resources }}
       securityContext: {{ include "service.restricted" $root }}
 {{- end }}

@@ -15,6 +15,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
+  annotations: {{ dig "serviceAnnotations" dict .Values.AsMap | toJson }}
 spec:
   selector: {{ include "service.labels" . }}
   ports:

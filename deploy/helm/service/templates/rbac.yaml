@@ -1,4 +1,4 @@
-# The Jobs may run commands in the first pod, and nothing else.
+# The Jobs may run commands in the first pod. Only resize.yaml grants more.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,17 +1,27 @@
-{{- $current := include "service.currentReplicas" . }}
-{{- $new := toString (int .Values.replicas) }}
-{{- if and .Release.IsUpgrade (ne $current "0") (ne $current $new) }}
-# If this Job fails, the upgrade stops before it removes a pod.
+{{- define "service.scaleJob" -}}
+{{- $root := index . 0 }}
+# If this Job fails, Helm stops before it removes a pod.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-scale
+  name: {{ $root.Release.Name }}-{{ index . 1 }}
   annotations:
-    helm.sh/hook: pre-upgrade
+    helm.sh/hook: {{ index . 2 }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 2
   template:
-    {{- $arguments := list .Release.Name (include "service.domain" .) $current $new .Values.admin.drainTimeout }}
-    {{- include "service.adminPod" (concat (list . "sh" "-c" (.Files.Get "scale.sh") "scale.sh") $arguments) | nindent 4 }}
+    {{- $new := toString (int $root.Values.replicas) }}
+    {{- $arguments := list $root.Release.Name (include "service.domain" $root) (index . 3) $new $root.Values.admin.drainTimeout }}
+    {{- include "service.adminPod" (concat (list $root "sh" "-c" ($root.Files.Get "scale.sh") "scale.sh") $arguments) | nindent 4 }}
+{{- end }}
+
+{{- if not (include "service.restoreFile" .) }}
+{{- $current := include "service.currentReplicas" . }}
+{{- if and .Release.IsUpgrade (ne $current "0") (ne $current (toString (int .Values.replicas))) }}
+---
+{{- include "service.scaleJob" (list . "scale" "pre-upgrade" $current) }}
+{{- end }}
+---
+{{- include "service.scaleJob" (list . "rollback" "pre-rollback" "0") }}
 {{- end }}

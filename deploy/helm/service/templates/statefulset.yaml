@@ -8,9 +8,12 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
+  {{- with include "service.restoreFile" . }}
+  annotations: { akkapaxos/restoring: {{ quote . }} }
+  {{- end }}
 spec:
   serviceName: {{ .Release.Name }}-peers
-  replicas: {{ $replicas }}
+  replicas: {{ include "service.restoreFile" . | empty | ternary $replicas 0 }}
   # No pod is ready without a majority.
   podManagementPolicy: Parallel
   selector:
@@ -18,33 +21,10 @@ spec:
   template:
     metadata:
       labels: {{ include "service.labels" . }}
+      annotations: {{ dig "podAnnotations" dict .Values.AsMap | toJson }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 2379
-        runAsGroup: 2379
-        fsGroup: 2379
-        fsGroupChangePolicy: OnRootMismatch # keeps the files at mode 0600
-        seccompProfile: { type: RuntimeDefault }
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{ include "service.labels" . }}
-        {{- if .Values.zones }}
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          minDomains: 3
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels: {{ include "service.labels" . }}
-        {{- end }}
+      {{- include "service.podSettings" (list . (include "service.labels" .)) | nindent 6 }}
+      terminationGracePeriodSeconds: {{ dig "terminationGracePeriodSeconds" 60 .Values.AsMap | int }}
       {{- if .Values.zones }}
       # Without the label, each node would silently be its own zone.
       initContainers:
@@ -70,26 +50,21 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            - { name: ASPNETCORE_URLS, value: "http://*:{{ .Values.port }};http://*:{{ .Values.probes.port }}" }
-            - { name: DOTNET_GCgen0size, value: "4000000" }
-            - { name: Akka__Remote__DotNetty__Tcp__Hostname, value: "$(POD_NAME).{{ include "service.domain" . }}" }
-            - { name: Akka__Remote__DotNetty__Tcp__BindHostname, value: 0.0.0.0 }
-            - { name: Akka__Remote__DotNetty__Tcp__Port, value: "4053" }
-            {{- range until 3 }}
-            - name: Akka__Cluster__SeedNodes__{{ . }}
-              value: akka.tcp://akkapaxos@{{ $.Release.Name }}-{{ . }}.{{ include "service.domain" $ }}:4053
-            {{- end }}
-            - { name: AkkaPaxos__DataDirectory, value: /var/lib/akkapaxos/data }
-            - { name: AkkaPaxos__Placement__Bootstrap, value: "false" }
-            - { name: AkkaPaxos__Placement__RepairAfter, value: {{ .Values.repairAfter | quote }} }
             {{- if .Values.zones }}
             - name: AkkaPaxos__Placement__Zone
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
             {{- end }}
-            {{- range .Values.env }}
-            - {{ toJson . }}
+            {{- include "service.env" (list . 3) | nindent 12 }}
+          envFrom: {{ dig "envFrom" list .Values.AsMap | toJson }}
+          {{- with dig "preStopSeconds" 5 .Values.AsMap | int }}
+          lifecycle:
+            {{- if semverCompare ">=1.30.0-0" $.Capabilities.KubeVersion.Version }}
+            preStop: { sleep: { seconds: {{ . }} } }
+            {{- else }}
+            preStop: { exec: { command: [sleep, "{{ . }}"] } }
             {{- end }}
+          {{- end }}
           startupProbe:
             httpGet: { path: {{ quote .Values.probes.live }}, port: probes }
             periodSeconds: 2
@@ -125,8 +100,14 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/akkapaxos, readOnly: true }
             - { name: temporary, mountPath: /tmp }
+            {{- if include "service.backupClaim" . }}
+            - { name: backups, mountPath: /backups }
+            {{- end }}
       volumes:
         - { name: temporary, emptyDir: {} }
+        {{- with include "service.backupClaim" . }}
+        - { name: backups, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
         {{- range .Values.volumes }}
         - {{ toJson . }}
         {{- end }}
@@ -134,9 +115,4 @@ spec:
     - metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: { storage: {{ .Values.storage.size }} }
+        {{- include "service.claimSpec" . | nindent 8 }}
