@@ -40,8 +40,8 @@ internal sealed record PlacementCase(int Seed)
         """;
 
     private static readonly TimeSpan DefaultTime = TimeSpan.FromSeconds(15);
-    // A creation that a fault has stalled is abandoned only after 30 s.
-    private static readonly TimeSpan TimeToConverge = TimeSpan.FromSeconds(90);
+    // A creation that a fault has stalled is abandoned only after 30 s, and a node whose replica has failed gets no groups for a while.
+    private static readonly TimeSpan TimeToConverge = TimeSpan.FromSeconds(90) + FaultWatch.ProgressTimeout;
     private static readonly TimeSpan TimeToAnswer = TimeSpan.FromSeconds(60);
 
     public int? Nodes { get; init; }
