@@ -79,6 +79,10 @@ public sealed class RecoveredGroupTests
         Assert.Empty(Follow(node));
         ReportLeader();
         Assert.Equal(["erase"], Follow(node));
+        Assert.Equal(["accounts-1"], node.Context.Held.Replacing);
+        node.Context.Held.OnErased("accounts-1");
+        Follow(node);
+        Assert.Empty(node.Context.Held.Replacing);
     }
 
     [Fact]

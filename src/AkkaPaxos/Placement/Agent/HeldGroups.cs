@@ -30,7 +30,7 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     /// <summary>The groups whose fenced replica this node keeps, because it may have writes that their recovery lacks.</summary>
     public IReadOnlyCollection<string> Kept => _kept;
 
-    /// <summary>The groups whose recovered state this node has yet to store.</summary>
+    /// <summary>The recovered groups whose earlier replica this node is erasing, or replacing with the recovered state.</summary>
     public IEnumerable<string> Replacing =>
         _replacing.Where(group => _epochs.GetValueOrDefault(group.Key) < group.Value).Select(group => group.Key);
 
@@ -58,6 +58,7 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     public void OnErased(string name)
     {
         _stored.Remove(name);
+        _replacing.Remove(name);
         if (_erasing.Remove(name, out var departure)) _erased[name] = departure;
     }
 
@@ -83,7 +84,7 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
                 Stop(group);
                 if (recovery.Node == self.Id && record.HasMember(self.Id)) Replace(group.Name, recovery, agent);
                 else if (recovery.Absent.Contains(self.Id)) _kept.Add(group.Name);
-                else TryErase(group.Name, record, isConfirmed, agent);
+                else if (TryErase(group.Name, record, isConfirmed, agent)) _replacing[group.Name] = recovery.Epoch;
             }
             else if (!TryErase(group.Name, record, isConfirmed, agent)) StartOrStop(group, saved);
         }

@@ -208,7 +208,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 + "the recovery lacks, and gets no new one; copy its data directory if you need those, and then run "
                 + $"`akkapaxos placement discard {_self.Id}`";
         if (context.Held.Replacing.Any())
-            yield return $"node {_self.Id} has not stored the recovered state of {string.Join(", ", context.Held.Replacing)} yet; if this "
+            yield return $"node {_self.Id} has not finished the recovery of {string.Join(", ", context.Held.Replacing)} yet; if this "
                 + "lasts, see its log, and restart it if a command blocks the old replica";
     }
 
