@@ -82,6 +82,8 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("POST /placement/moves?action=pause", Operator, Operator),
         new("POST /placement/replicas?name=a&count=3", Operator, Operator),
         new("POST /placement/drop?name=a", Operator, Operator),
+        new("POST /placement/recover?action=plan", Operator, Operator),
+        new("POST /placement/discard?node=9", Operator, Operator),
         new("POST /v3/cluster/member/list", Nothing, LocalRequest),
         new("""POST /v3/cluster/member/add {"peerURLs":["akka.tcp://a@127.0.0.1:1"],"isLearner":true}""", Operator, Operator),
         new("""POST /v3/cluster/member/promote {"ID":"99"}""", Operator, Operator),

@@ -19,7 +19,7 @@ internal static class PlacementCommands
         var node = new Argument<string>("node") { Description = "The node's ID, or its Akka address as host:port.", HelpName = "NODE" };
         var cancel = new Option<bool>("--cancel") { Description = "Also cancel the moves in progress." };
         string NameIn(ParseResult parsed) => Uri.EscapeDataString(parsed.GetRequiredValue(name));
-        return new Command("placement", "Pauses moves, changes replicas, drops entity types and recovers groups.")
+        return new Command("placement", "Pauses moves, changes replicas, drops types, recovers groups.")
         {
             Posting(terminal, parsed => $"moves?action={(parsed.GetValue(cancel) ? "cancel" : "pause")}",
                 new("pause", "Starts no more moves, including repairs and drains.") { cancel }),

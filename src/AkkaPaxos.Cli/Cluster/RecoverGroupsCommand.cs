@@ -25,7 +25,7 @@ internal static class RecoverGroupsCommand
         var yes = new Option<bool>("--yes") { Description = "Recover the groups, and accept the loss of writes." };
         var timeout = CliOption.Duration("--timeout", "How long to wait. Default: 1h.");
         var command = new Command("recover", """
-            Recovers groups that have lost their majority, while the others serve.
+            Recovers groups without a majority, while the others serve.
 
             Without --yes, this is a dry run that shows each group's most recent source
             and what may be lost. Use it only if the missing nodes are permanently lost:

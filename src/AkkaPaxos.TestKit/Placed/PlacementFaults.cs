@@ -33,6 +33,9 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     // The placement changes the members itself, and its clients reconnect with their nodes.
     private static readonly string[] OfMemberLists = ["focus", "reconfiguration", "reconnect", "rolled-back-disk"];
 
+    // Long enough for a restarted node to give up hearing from the others.
+    private static readonly TimeSpan IsolatedStart = 1.5 * BootstrapGuard.ListenTime;
+
     private readonly HashSet<Machine> _drained = [];
     private readonly HashSet<Machine> _moved = [];
     private bool _hasEnded;
@@ -82,6 +85,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
             : cluster.Machines.Any(machine => HarmfulCopies(machine).Any()) ? "lost-map" : null;
         if (kind is null || !cluster.Faults.Has(kind) || !All.Single(fault => fault.Kind == kind).Inject(this, random)) return false;
         cluster.Faults.Count(kind);
+        if (kind == "lost-map") cluster.RunFor(IsolatedStart); // the check that follows heals the network
         return true;
     }
 
@@ -326,7 +330,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         return true;
     }
 
-    // The most harmful older copy tells the node to erase a group that it holds again.
+    // The most harmful older copy tells the node to erase a group that it holds again. The node acts on it only if it hears of no newer.
     private bool LoseMap(Random random)
     {
         var machine = Victim(random, machine => HarmfulCopies(machine).Any()) ?? Victim(random, machine => machine.SavedMaps.Count > 0);
@@ -334,6 +338,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         var (maps, harmful) = (machine.SavedMaps, OneOf(HarmfulCopies(machine), random));
         var kept = harmful is not null ? maps.LastIndexOf(harmful) + 1 : random.Next(2) * random.Next(maps.Count);
         cluster.Restart(machine, Seconds(random, 1));
+        if (harmful is not null)
+            cluster.Cut((from, to) => from == machine.Id || to == machine.Id, IsolatedStart, $"the isolation of {machine}");
         maps.RemoveRange(kept, maps.Count - kept);
         machine.HasLostMap = true;
         cluster.Note(kept == 0 ? $"{machine} loses its map" : $"{machine} gets back version {maps[^1].Version} of its map");

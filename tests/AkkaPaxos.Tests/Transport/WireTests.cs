@@ -146,6 +146,8 @@ public class WireTests : RoleTestBase
         new ReadBackup(ulong.MaxValue, "accounts-1", 7, BackupConsistency.PossiblyStale, ReadBackup.BarrierOnly),
         new BackupChunk(1L << 40, Bytes, true, "why"),
         new CloseBackup(ulong.MaxValue),
+        new RecoveryRequest(new() { Id = ulong.MaxValue, Cluster = 5, Group = "accounts-1", Prepares = true, Absent = { 2, 3 } }),
+        new RecoveryAnswer(new() { Identity = ulong.MaxValue, EndSlot = 1L << 40, IsBlocked = true, Warnings = { "why" } }),
         new Synod.ProposerRound(7),
         new Synod.AcceptorPromised(B(4, 2)),
         new Synod.AcceptorAccepted(new Synod.Proposal(B(4, 2), "X")),
@@ -323,6 +325,7 @@ public class WireTests : RoleTestBase
         null => "null",
         string or ValueType and (IFormattable or bool or Enum) => o.ToString()!,
         ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
+        Google.Protobuf.IMessage body => body.ToString()!,
         Value value => $"value {Convert.ToHexString(value.Encoded.Span)}",
         IEnumerable list => $"[{string.Join(", ", list.Cast<object>().Select(Show))}]",
         _ => $"{o.GetType().Name}({string.Join(", ", o.GetType().GetProperties().Where(p => !p.GetMethod!.IsStatic)
