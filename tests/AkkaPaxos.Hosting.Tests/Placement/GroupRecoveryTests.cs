@@ -11,8 +11,10 @@ public sealed class GroupRecoveryTests
     private static PlacedCluster NewCluster<T>() where T : Account =>
         new() { Groups = 2, Declare = paxos => paxos.AddEntities<T>(options => (options.Name, options.Groups) = ("accounts", 2)) };
 
+    // A node that has yet to load its placement lists no groups.
     private static Task AllLost(PlacedCluster cluster, int node) => Eventually.Holds(async () =>
-        (await cluster.Placement(node).GetStatusAsync()).Groups.All(group => group.State == PlacedGroupState.NoMajority), cluster.Describe);
+        (await cluster.Placement(node).GetStatusAsync()).Groups is { Count: > 0 } groups
+        && groups.All(group => group.State == PlacedGroupState.NoMajority), cluster.Describe);
 
     private static async Task<string> Save(PlacedCluster cluster, int node)
     {
