@@ -17,7 +17,7 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         {
             IgnoresProbe = (node, caller) => node.Map is not null && !node.HasAkkaMember(caller),
         },
-        new("joins-whoever-expects-it", "P3") { Joining = (context, now) => new JoinsWhoeverExpectsIt(context, now) },
+        new("joins-unproven-cluster", "P3") { Joining = (context, now) => new JoinsUnprovenCluster(context, now) },
         new("ignores-recovery", "P3") { Successors = context => new IgnoresRecovery(context) },
     ];
 
@@ -54,7 +54,7 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     }
 
     /// <summary>Takes the map of any cluster of its name that has probed its address.</summary>
-    private sealed class JoinsWhoeverExpectsIt(AgentContext context, TimeSpan startedAt) : JoinGuard(context, startedAt)
+    private sealed class JoinsUnprovenCluster(AgentContext context, TimeSpan startedAt) : JoinGuard(context, startedAt)
     {
         protected override string? WhyUnproven(Located offer, bool isMember, IReadOnlyList<Located> answers) => null;
     }

@@ -24,7 +24,9 @@ internal sealed class CombinedSource(IStateSource latest, BackupFile backup, IRe
         ? [.. latest.Warnings, $"{backup.Location} is not used, because none of its groups is missing or named by --roll-back"
             + (Survivor is null ? "" : ", or newer than the disks")]
         : [.. latest.Warnings, .. backup.Warnings, .. taken.Select(group =>
-            $"group {group} is taken from {backup.Location}; its writes after {backup.Info.Created?.ToString("u") ?? "that"} are lost")];
+            $"group {group} is taken from {backup.Location}; its writes after {SavedAt} are lost")];
+
+    private string SavedAt => backup.Info.Created is { } created ? BackupText.Time(created) : "that";
 
     public SourceGroup Read(string group) => SourceOf(group).Read(group);
 
