@@ -125,6 +125,9 @@ public sealed class HttpGateway : IAsyncDisposable
     /// <summary>How many watches follow the store's changes as they happen.</summary>
     internal int Watchers => _services.Watchers;
 
+    /// <summary>Whether a gRPC stream would be served without any setup.</summary>
+    internal bool IsPreparedForStreams => _grpc.Prepared.IsCompletedSuccessfully;
+
     // Starting -----------------------------------------------------------------------------------------------------------
 
     /// <summary>Binds the address; connections are refused until the gateway listens.</summary>
@@ -225,6 +228,7 @@ public sealed class HttpGateway : IAsyncDisposable
 
     private async Task Listen()
     {
+        await _grpc.Prepared;
         try
         {
             _checks.WhyClientPortIsClosed = null; // first, so that no request on that port sees the reason

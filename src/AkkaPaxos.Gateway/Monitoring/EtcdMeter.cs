@@ -33,7 +33,7 @@ internal sealed class EtcdMeter : IDisposable
     {
         _meter = backend.MeterOwner.CreateMeter(Name);
         _handled = _meter.CreateCounter<long>("grpc.server.handled", null, "completed calls, including unary JSON requests");
-        _handling = _meter.CreateHistogram<double>("grpc.server.handling", "s", "duration of unary calls");
+        _handling = _meter.CreateHistogram<double>("grpc.server.handling", "s", "duration of unary calls, except Lock and Campaign");
         _syncs = _meter.CreateHistogram<double>("etcd.disk.wal.fsync.duration", "s", "duration of journal syncs");
         _group = backend.Groups is [var first, ..] ? first : null;
         if (_group is not null) Journal.JournalCommits.Of(_group.Node.System).Timed += RecordSync;
@@ -65,7 +65,9 @@ internal sealed class EtcdMeter : IDisposable
     {
         RecordCall(path, "unary", code);
         var (service, method) = Split(path);
-        _handling.Record(seconds, new("grpc_method", method), new("grpc_service", service), new("grpc_type", "unary"));
+        // These wait for other clients, which etcd's alert for slow requests would take for a fault.
+        if (method is not ("Lock" or "Campaign"))
+            _handling.Record(seconds, new("grpc_method", method), new("grpc_service", service), new("grpc_type", "unary"));
         if (code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
             && method is "Put" or "DeleteRange" or "Txn" or "Compact" or "LeaseGrant" or "LeaseRevoke")
             Interlocked.Increment(ref _failedWrites);

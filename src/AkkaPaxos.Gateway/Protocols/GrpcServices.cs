@@ -25,8 +25,8 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
 
     private readonly Action<Exception, string> _log;
     private readonly EtcdMeter _meter;
-    // To set the library up takes a fifth of a node's start, so the first stream does that.
-    private readonly Lazy<Library> _library;
+    // Setting the library up takes a fifth of a node's start, so it runs while the node joins its cluster.
+    private readonly Task<Library> _library;
 
     /// <summary>gRPC's library, with the part of ASP.NET that it needs.</summary>
     /// <param name="Provider">Has the services.</param>
@@ -39,8 +39,11 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     {
         (_log, Unary) = (log, new UnaryCalls(services, settings, budget, meter, log));
         _meter = meter.Etcd;
-        _library = new(() => SetUp(services, settings));
+        _library = Task.Run(() => SetUp(services, settings));
     }
+
+    /// <summary>Must complete before the port opens. A first watch that waited for it would miss the writes in between.</summary>
+    public Task Prepared => _library;
 
     /// <summary>Serves the calls with one request and one response.</summary>
     public UnaryCalls Unary { get; }
@@ -95,7 +98,7 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     private Task ServeStream(HttpContext context)
     {
         UnaryCalls.AnnounceCompression(context);
-        var (provider, route, methods) = _library.Value;
+        var (provider, route, methods) = _library.Result;
         context.RequestServices = provider;
         if (!UnaryCalls.IsCall(context.Request)) return route(context); // the library refuses it with an HTTP status
         // ASP.NET's routing costs more than this, and ignores the case of a path, which gRPC does not.
@@ -109,7 +112,7 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _library.IsValueCreated ? _library.Value.Provider.DisposeAsync() : ValueTask.CompletedTask;
+    public async ValueTask DisposeAsync() => await (await _library).Provider.DisposeAsync();
 
     /// <inheritdoc/>
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
