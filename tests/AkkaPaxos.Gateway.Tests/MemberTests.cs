@@ -48,6 +48,25 @@ public sealed class MemberTests : ServedNodeTests
         Assert.Equal("akka.tcp://akkapaxos@127.0.0.1:4060", Served.Members.Find(new NodeId(9))!.Address);
     }
 
+    [Theory]
+    [InlineData("true", false)]
+    [InlineData("false", true)]
+    public async Task An_added_member_has_no_name_and_no_vote_until_it_starts(string isLearner, bool promotesItself)
+    {
+        Assert.Contains("""{"ID":"3","peerURLs":["https://Host:1"],"isLearner":true}""",
+            await Ok("add", $$"""{"peerURLs": ["https://Host:1"], "isLearner": {{isLearner}}}"""));
+        Assert.Equal(promotesItself, Served.Members.Find(new NodeId(3))!.Returns);
+    }
+
+    [Fact]
+    public async Task An_update_replaces_the_peer_URL_and_can_be_repeated()
+    {
+        foreach (var url in (string[])["http://a:1", "https://a:1", "https://a:1", "akka.tcp://akkapaxos@b:1"])
+            Assert.Contains($$"""{"ID":"1","name":"node-1","peerURLs":["{{url}}"]}""",
+                await Ok("update", $$"""{"ID": "1", "peerURLs": ["{{url}}"]}"""));
+        Assert.Equal(3, Served.Members.Version);
+    }
+
     [Fact]
     public async Task A_number_that_is_not_given_is_one_above_the_highest()
     {
@@ -68,8 +87,6 @@ public sealed class MemberTests : ServedNodeTests
     }
 
     [Theory]
-    [InlineData("add", """{"peerURLs": ["akka.tcp://akkapaxos@127.0.0.1:4053"]}""", 400, 3,
-        "isLearner: must be true; add the member as a learner, and promote it once it has caught up")]
     [InlineData("add", """{"isLearner": true}""", 400, 3,
         "etcdserver: given member URLs are invalid: expected one peer URL (the address of the member's actor system), found 0")]
     [InlineData("add", """{"peerURLs": ["http://10.0.0.4"], "isLearner": true}""", 400, 3,

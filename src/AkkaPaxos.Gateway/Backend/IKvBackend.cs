@@ -97,6 +97,9 @@ public interface IKvBackend
     internal bool SupportsLargeTransactions =>
         Groups.All(group => group.Settings.Placed is not null || group.Settings.Membership.Version.HasLargeTransactions);
 
+    /// <summary>Whether every member honors <see cref="Kv.Operation.MaxAnswerBytes"/>.</summary>
+    internal bool SupportsLargeAnswers => StoreGroup?.Settings.Membership.Version.HasMemberAttributes == true;
+
     /// <summary>The placement; null if no group has <c>replicas</c>.</summary>
     internal PaxosPlacement? Placement => null;
 

@@ -9,8 +9,8 @@ using Rpc = AkkaPaxos.Kv.Services;
 namespace AkkaPaxos.Gateway.Services;
 
 /// <summary>
-/// etcd's Cluster service: the members. A member's ID is its node's number, and its peer URL is the address of its actor system. Every node
-/// accepts changes, for the <see cref="SelectedGroup"/>.
+/// etcd's Cluster service: the members. A member's ID is its node's number. Without <see cref="MemberAttributes"/>, its name is
+/// <c>node-ID</c> and its peer URL is its Akka address. Every node accepts changes, for the <see cref="SelectedGroup"/>.
 /// </summary>
 internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.ClusterBase
 {
@@ -28,11 +28,16 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)
     {
-        if (!request.IsLearner)
-            throw Refusal.Invalid("isLearner: must be true; add the member as a learner, and promote it once it has caught up");
-        var group = new SelectedGroup(node, context);
-        var added = request.ID == 0 ? new NodeId(group.Members.Ids[^1].Value + 1) : Number(request.ID, "ID");
-        var members = await Change([new MemberChange(MemberChangeKind.Add, added, One(request.PeerURLs, group))], force: false, context);
+        var added = NodeId.None;
+        var members = await Change(group =>
+        {
+            // An earlier release would add a learner that is never promoted.
+            if (!request.IsLearner && group.Membership?.Version.HasMemberAttributes == false)
+                throw Refusal.Invalid("isLearner: must be true while a member may run an earlier release; add the member as a learner, "
+                    + "and promote it once it has caught up");
+            added = request.ID == 0 ? group.UnusedId : Number(request.ID, "ID");
+            return [AtUrl(MemberChangeKind.Add, added, request.PeerURLs, group) with { PromotesItself = !request.IsLearner }];
+        }, force: false, context);
         return new MemberAddResponse
         {
             Header = node.Header(),
@@ -43,14 +48,21 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
 
     public override async Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request, ServerCallContext context)
     {
-        var members = await Change([new MemberChange(MemberChangeKind.Remove, Number(request.ID, "ID"))], request.Force, context);
+        var members = await Change(_ => [new(MemberChangeKind.Remove, Number(request.ID, "ID"))], request.Force, context);
         return new MemberRemoveResponse { Header = node.Header(), Members = { members } };
     }
 
     public override async Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context)
     {
-        var (updated, address) = (Number(request.ID, "ID"), One(request.PeerURLs, new SelectedGroup(node, context)));
-        var members = await Change([new MemberChange(MemberChangeKind.Update, updated, address)], force: false, context);
+        var updated = Number(request.ID, "ID");
+        var members = await Change(group =>
+        {
+            var change = AtUrl(MemberChangeKind.Update, updated, request.PeerURLs, group);
+            // Start scripts repeat this with the same URL, which etcd accepts.
+            var isMade = change.Attributes.PeerUrl != "" && group.Members.Find(updated) is { } member
+                && Describe(group, member, null).PeerURLs[0] == change.Attributes.PeerUrl;
+            return isMade ? [] : [change];
+        }, force: false, context);
         return new MemberUpdateResponse { Header = node.Header(), Members = { members } };
     }
 
@@ -58,34 +70,43 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
     {
         List<MemberChange> changes = [new(MemberChangeKind.Promote, Number(request.ID, "ID"))];
         if (request.Replaces != 0) changes.Add(new MemberChange(MemberChangeKind.Remove, Number(request.Replaces, "replaces")));
-        return new MemberPromoteResponse { Header = node.Header(), Members = { await Change(changes, request.Force, context) } };
+        return new MemberPromoteResponse { Header = node.Header(), Members = { await Change(_ => changes, request.Force, context) } };
     }
 
     private static async Task<List<Member>> Members(SelectedGroup group, Configuration of, CancellationToken cancel)
     {
         var urls = await group.ClientUrls(cancel);
-        return
-        [
-            .. of.Members.Select(m => new Member
-            {
-                ID = (ulong)m.Id.Value,
-                Name = $"node-{m.Id}",
-                PeerURLs = { m.Address },
-                ClientURLs = { urls.GetValueOrDefault(m.Id.Value) is { } url ? [url] : Array.Empty<string>() },
-                IsLearner = !m.Votes,
-            }),
-        ];
+        return [.. of.Members.Select(member => Describe(group, member, urls.GetValueOrDefault(member.Id.Value)))];
     }
 
-    private Task<List<Member>> Change(IReadOnlyList<MemberChange> changes, bool force, ServerCallContext context) => node.Within(
+    private static Member Describe(SelectedGroup group, Consensus.Member member, string? announcedUrl)
+    {
+        var (logged, configured) = (member.Attributes, group.Membership?.Configured?.Of(member) ?? MemberAttributes.None);
+        // etcd's tools recognize a member that has never started by its empty name.
+        var isUnstarted = member is { Votes: false, Disk.Value: 0 } && logged.PeerUrl != "";
+        var (name, peerUrl, clientUrls) = logged.Name != "" || isUnstarted ? logged : logged.WithPublished(configured);
+        var published = clientUrls.Split(',', StringSplitOptions.RemoveEmptyEntries);
+        return new Member
+        {
+            ID = (ulong)member.Id.Value,
+            Name = name != "" || isUnstarted ? name : $"node-{member.Id}",
+            PeerURLs = { peerUrl != "" ? peerUrl : member.Address },
+            ClientURLs = { announcedUrl is null || published.Contains(announcedUrl) ? published : [announcedUrl] },
+            IsLearner = !member.Votes,
+        };
+    }
+
+    // The plan is made after the check of the caller's rights, by which a gateway catches up with earlier changes.
+    private Task<List<Member>> Change(Func<SelectedGroup, List<MemberChange>> plan, bool force, ServerCallContext context) => node.Within(
         async cancel =>
         {
             await node.RequireRoot(context, cancel);
             var group = new SelectedGroup(node, context);
+            var changes = plan(group);
             Configuration changed;
             try
             {
-                changed = await group.Reconfigure(changes, force, cancel);
+                changed = changes.Count == 0 ? group.Members : await group.Reconfigure(changes, force, cancel);
             }
             catch (ReconfigurationRefusedException e)
             {
@@ -124,10 +145,14 @@ internal sealed class ClusterService(AdministeredNode node) : Rpc.Cluster.Cluste
         : throw Refusal.Of(StatusCode.NotFound, "etcdserver: member not found",
             $"{field}: expected a node ID from 1 to {int.MaxValue}, found {number}");
 
-    private static string One(IReadOnlyList<string> peerURLs, SelectedGroup group) => peerURLs.Count == 1
-        ? Address(peerURLs[0], group.Members)
-        : throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid",
-            $"expected one peer URL (the address of the member's actor system), found {peerURLs.Count}");
+    private static MemberChange AtUrl(MemberChangeKind kind, NodeId member, IReadOnlyList<string> peerURLs, SelectedGroup group)
+    {
+        if (peerURLs is not [var url])
+            throw Refusal.Of(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid",
+                $"expected one peer URL (the address of the member's actor system), found {peerURLs.Count}");
+        var address = Address(url, group.Members);
+        return new(kind, member, address) { Attributes = new(PeerUrl: address == url ? "" : url.TrimEnd('/')) };
+    }
 
     // etcd's clients for Go accept only URLs with http and https. Such a URL gives the host and the port, and the rest of the address is
     // taken from another member.

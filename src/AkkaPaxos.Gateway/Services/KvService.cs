@@ -26,9 +26,19 @@ internal sealed class KvService(ServedNode node) : KV.KVBase
         return KvRules.Writes(op) ? node.Ask<TxnResponse>(op, context) : Read<TxnResponse>(op, context);
     }
 
-    // The store forgets compacted revisions at once, so there is nothing for `physical` to wait for.
-    public override Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context) =>
-        node.Ask<CompactionResponse>(new Operation { Compaction = request }, context);
+    public override async Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context)
+    {
+        var response = await node.Ask<CompactionResponse>(new Operation { Compaction = request }, context);
+        try
+        {
+            if (request.Physical) await node.FreeCompacted(context.CancellationToken);
+        }
+        catch (Node.OverloadedException)
+        {
+            // This error would tell the client that nothing was executed. The store frees the rest in the background.
+        }
+        return response;
+    }
 
     private Task<T> Read<T>(RequestOp request, ServerCallContext context) where T : class, IMessage
     {

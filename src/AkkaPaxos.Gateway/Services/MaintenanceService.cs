@@ -55,10 +55,12 @@ internal sealed class MaintenanceService(ServedNode node, GatewaySettings settin
         return response;
     }
 
-    // The store keeps no file that would have to give back the room of compacted revisions. As with etcd, the response is empty.
+    // As with etcd, this needs no majority, and the response is empty.
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
     {
         await node.Authorize(new AuthorizationRequest { Administer = true }, context);
+        await node.Examine(context.CancellationToken); // catches up with a compaction that another node has acknowledged
+        await node.FreeCompacted(context.CancellationToken);
         return new DefragmentResponse();
     }
 

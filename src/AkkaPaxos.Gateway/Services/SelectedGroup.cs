@@ -37,6 +37,12 @@ internal sealed class SelectedGroup
     /// <inheritdoc cref="IKvBackend.Members"/>
     public Configuration Members => Named?.Settings.Membership.Latest ?? Store.Backend.Members;
 
+    /// <summary>The group's membership; null for a custom backend.</summary>
+    public Membership? Membership => (Named ?? Store.Backend.StoreGroup)?.Settings.Membership;
+
+    /// <summary>An ID that no member has ever had, so that a repeated request about a removed member cannot hit its replacement.</summary>
+    public NodeId UnusedId => new((Membership?.HighestId ?? Members.Ids[^1]).Value + 1);
+
     /// <summary>The URLs that the members advertise, by node.</summary>
     public async Task<Dictionary<int, string?>> ClientUrls(CancellationToken cancel) =>
         (_node is ServedNode store ? await store.Backend.Status(cancel) : NodeReport.Of(await Named!.Status(cancel), Named.Settings))

@@ -19,7 +19,7 @@ internal sealed class ServedNode : AdministeredNode
     public ServedNode(IKvBackend backend, GatewaySettings settings) : base(settings.RequestTimeout)
     {
         Backend = backend;
-        Limits = new TxnLimits(settings.MaxTxnOps, backend);
+        Limits = new TxnLimits(settings.MaxTxnOps, settings.MaxRequestBytes, backend);
         Leader = new LeaderRequirement(backend);
         Authenticator = new Authenticator(settings,
             (name, cancel) => Ask<CredentialsResponse>(new Operation { Credentials = new() { Name = name } }, cancel), backend.Node);
@@ -157,6 +157,12 @@ internal sealed class ServedNode : AdministeredNode
     /// <exception cref="RpcException">The store refused the read.</exception>
     public async Task<T> AskHere<T>(Operation op, CancellationToken cancel) where T : class, IMessage =>
         Answer<T>(await Backend.Query(KvOperations.Encode(op), serializable: true, cancel));
+
+    /// <summary>Frees all compacted versions on this node. Each read of the size frees some, so commands run in between.</summary>
+    public async Task FreeCompacted(CancellationToken cancel)
+    {
+        while (!(await AskHere<SizeResponse>(new Operation { Size = new() }, cancel)).IsTidy) cancel.ThrowIfCancellationRequested();
+    }
 
     /// <summary>The changes that a watch asks for, as far as this node has executed them.</summary>
     public Task<EventsResponse> Changes(EventsRequest request, CancellationToken cancel) =>

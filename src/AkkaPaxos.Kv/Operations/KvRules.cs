@@ -21,8 +21,8 @@ public static class KvRules
     internal const long MaxSharedAnswerBytes = 2000 << 20;
 
     /// <summary>
-    /// The maximum response size of a request that can write. The response is one message, which replicas keep for retries. The limit is
-    /// not configurable: it decides whether a request is executed, so all nodes must agree on it.
+    /// The maximum response size of a request that can write. The response is one message, which replicas keep for retries. All nodes
+    /// must agree on the limit, so a higher one travels with the request, as <see cref="Operation.MaxAnswerBytes"/>.
     /// </summary>
     public const long MaxWriteAnswerBytes = 2 << 20;
 

@@ -11,16 +11,18 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private long _answerBytes;
     // For a read with in_process, the answer's size counted as the keyspace counts its own; null for any other operation.
     private long? _sharedSize;
+    private long _writeLimit;
 
-    public Result Execute(RequestOp op, bool isCommand, bool isInProcess)
+    public Result Execute(RequestOp op, Operation envelope, bool isCommand)
     {
-        (_answerBytes, _sharedSize) = (0, !isCommand && isInProcess ? 0 : null);
+        (_answerBytes, _sharedSize) = (0, !isCommand && envelope.InProcess ? 0 : null);
+        _writeLimit = Math.Clamp(isCommand ? envelope.MaxAnswerBytes : 0, KvRules.MaxWriteAnswerBytes, KvRules.MaxSharedAnswerBytes);
         var planned = IsTxn(op) ? Plan(op.RequestTxn) : null;
         if ((planned is null ? CheckLease(op) ?? CheckPut(op) ?? (op.RequestRange is { Revision: < 0 } ? null : CheckRange(op))
             : Check(planned, CheckPut) ?? Check(planned, CheckRange)) is { } refused)
             return new() { Error = refused };
-        if (KvRules.Writes(op) && AnswerBound(op, planned) is var bound && bound > KvRules.MaxWriteAnswerBytes)
-            return new() { Error = KvErrors.WriteAnswerTooLarge(bound, KvRules.MaxWriteAnswerBytes) };
+        if (KvRules.Writes(op) && AnswerBound(op, planned) is var bound && bound > _writeLimit)
+            return new() { Error = KvErrors.WriteAnswerTooLarge(bound, _writeLimit) };
         // A command is never answered with a shorter page: replicas of all releases must have the same result.
         if (!isCommand && op.RequestRange is { } range && RangePages.MayBeShortened(range))
             return new() { ResponseRange = Range(range, isPage: true) };
@@ -37,7 +39,7 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     }
 
     // A shared answer costs little as long as it is no larger than the store. Only a transaction that reads keys repeatedly can be.
-    private long AnswerLimit => _sharedSize <= keyspace.Size ? KvRules.MaxSharedAnswerBytes : KvRules.MaxAnswerBytes;
+    private long AnswerLimit => _sharedSize <= keyspace.Size ? KvRules.MaxSharedAnswerBytes : Math.Max(KvRules.MaxAnswerBytes, _writeLimit);
 
     private RangeResponse Range(RangeRequest range, bool isPage = false)
     {

@@ -140,7 +140,7 @@ public sealed class KvStateMachine
         _history.MinReadable = op.Rules > 0 ? Math.Min(_history.Start, Revision) : Revision;
         try
         {
-            var result = request is not null ? _keyRequests.Execute(request, isCommand: mayWrite, op.InProcess) : op.RequestCase switch
+            var result = request is not null ? _keyRequests.Execute(request, op, isCommand: mayWrite) : op.RequestCase switch
             {
                 RequestOneofCase.Compaction => _history.Compact(op.Compaction),
                 RequestOneofCase.LeaseGrant => _leaseRequests.Grant(op.LeaseGrant),

@@ -19,6 +19,9 @@ internal enum ProtocolVersion
 
     /// <summary>A node answers a heartbeat that names it as a suspect.</summary>
     PeerChecks = 6,
+
+    /// <summary>Members have attributes and can be added as voters. A write to the store can carry the limit of its response.</summary>
+    MemberAttributes = 7,
 }
 
 /// <summary>
@@ -30,7 +33,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.PeerChecks;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.MemberAttributes;
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
@@ -54,6 +57,13 @@ internal sealed class ClusterVersion(Membership membership)
     /// <summary>Whether the key-value store may get transactions with more than 128 operations.</summary>
     public bool HasLargeTransactions => IsAtLeast(ProtocolVersion.TypedRevision);
 
+    /// <summary>Whether the features of <see cref="ProtocolVersion.MemberAttributes"/> may be used.</summary>
+    public bool HasMemberAttributes => IsAtLeast(ProtocolVersion.MemberAttributes);
+
+    /// <summary>Whether a node, which need not be a member any more, has reported at least this version.</summary>
+    public bool IsSupportedBy(NodeId node, ProtocolVersion version) =>
+        Volatile.Read(ref _supported).GetValueOrDefault(node, ProtocolVersion.Initial) >= version;
+
     /// <summary>Records the highest version that a node supports, from its latest hello.</summary>
     public void SetSupported(NodeId node, ProtocolVersion version) =>
         ImmutableInterlocked.AddOrUpdate(ref _supported, node, version, (_, _) => version);
@@ -65,11 +75,8 @@ internal sealed class ClusterVersion(Membership membership)
         lock (_lock) _fixed = _fixed > version ? _fixed : version;
     }
 
-    private bool IsAtLeast(ProtocolVersion version) => _fixed >= version || IsSupportedByAll(version);
+    private bool IsAtLeast(ProtocolVersion version) =>
+        _fixed >= version || (version <= ProtocolVersion.MemberAttributes && membership.Latest.HasAttributes) || IsSupportedByAll(version);
 
-    private bool IsSupportedByAll(ProtocolVersion version)
-    {
-        var supported = Volatile.Read(ref _supported);
-        return membership.Latest.Ids.All(id => supported.GetValueOrDefault(id, ProtocolVersion.Initial) >= version);
-    }
+    private bool IsSupportedByAll(ProtocolVersion version) => membership.Latest.Ids.All(id => IsSupportedBy(id, version));
 }

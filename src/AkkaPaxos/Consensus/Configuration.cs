@@ -40,7 +40,11 @@ public sealed class Configuration : IEquatable<Configuration>
         if (_voters.Length == 0) throw new ArgumentException("at least one member must be a voter", nameof(members));
         if (Quorums.Against(_voters) is { } against) throw new ArgumentException(against, nameof(quorums));
         (Phase1, Phase2) = Quorums.Over(_voters);
+        HasAttributes = Members.Any(m => m.Attributes != MemberAttributes.None);
     }
+
+    /// <summary>Whether a member has attributes. A release without them would compute another checksum for this configuration.</summary>
+    internal bool HasAttributes { get; }
 
     /// <summary>All members, by id.</summary>
     public IReadOnlyList<Member> Members { get; }
@@ -107,7 +111,8 @@ public sealed class Configuration : IEquatable<Configuration>
             Address = m.Address,
             Learner = !m.Votes,
             Disk = m.Disk.Value,
-            Returns = m.Returns
+            Returns = m.Returns,
+            Attributes = m.Attributes.ToProto(),
         }) },
     };
 
@@ -119,7 +124,10 @@ public sealed class Configuration : IEquatable<Configuration>
         try
         {
             return new Configuration(
-                encoded.Members.Select(m => new Member(new NodeId(m.Id), m.Address, !m.Learner, new DiskId(m.Disk), m.Returns)),
+                encoded.Members.Select(m => new Member(new NodeId(m.Id), m.Address, !m.Learner, new DiskId(m.Disk), m.Returns)
+                {
+                    Attributes = MemberAttributes.FromProto(m.Attributes),
+                }),
                 encoded.Version, encoded.Window, QuorumSystem.FromText(encoded.Quorums));
         }
         catch (ArgumentException e)

@@ -19,9 +19,11 @@ public readonly record struct DiskId(ulong Value)
 /// <param name="Address">The Akka address of its actor system: <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>.</param>
 /// <param name="Votes">Whether it is a voter, which may also lead. A learner only executes decisions.</param>
 /// <param name="Disk">The disk that it votes with; <see cref="DiskId.None"/>: any.</param>
-/// <param name="Returns">Whether it voted before, with a disk that is lost: it is to vote again as soon as it has caught up.</param>
+/// <param name="Returns">Whether it is promoted once it has caught up, because it voted with a lost disk or was added as a voter.</param>
 public sealed record Member(NodeId Id, string Address, bool Votes = true, DiskId Disk = default, bool Returns = false)
 {
+    internal MemberAttributes Attributes { get; init; } = MemberAttributes.None;
+
     /// <summary><c>2 at akka.tcp://akkapaxos@10.0.0.2:4053</c>, followed by <c>(learner)</c> for a learner.</summary>
     public override string ToString() => $"{Id} at {Address}{(Votes ? "" : " (learner)")}";
 }

@@ -31,6 +31,12 @@ public enum MemberChangeKind
 /// </param>
 public sealed record MemberChange(MemberChangeKind Kind, NodeId Node, string Address = "", DiskId Disk = default)
 {
+    /// <summary>For an addition or update, the peer URL. For a readmission, what the member publishes, even with the same disk.</summary>
+    internal MemberAttributes Attributes { get; init; } = MemberAttributes.None;
+
+    /// <summary>For an addition, whether the learner promotes itself once it has caught up.</summary>
+    internal bool PromotesItself { get; init; }
+
     /// <summary>Applies changes to a configuration, in order.</summary>
     /// <param name="from">The other one.</param>
     /// <param name="changes">At least one.</param>
@@ -59,19 +65,27 @@ public sealed record MemberChange(MemberChangeKind Kind, NodeId Node, string Add
         {
             if (at >= 0) return $"node {Node} is already a member, at {members[at].Address}";
             if (Node.Value <= 0) return $"a node id must be positive, found {Node}";
-            members.Add(new Member(Node, Address, Votes: false, Disk));
+            members.Add(new Member(Node, Address, Votes: false, Disk, PromotesItself) { Attributes = Attributes });
             return "";
         }
         if (at < 0) return $"node {Node} is not a member; members are {string.Join(", ", members.Select(m => m.Id).Order())}";
-        var member = members[at];
+        var before = members[at];
+        var member = Kind switch
+        {
+            MemberChangeKind.Readmit => before with { Attributes = before.Attributes.WithPublished(Attributes) },
+            MemberChangeKind.Update when before.Address != Address || Attributes.PeerUrl != "" =>
+                before with { Address = Address, Attributes = before.Attributes with { PeerUrl = Attributes.PeerUrl } },
+            _ => before,
+        };
         switch (Kind)
         {
             case MemberChangeKind.Promote when member.Votes: return $"node {Node} is already a voter";
             case MemberChangeKind.Promote: members[at] = member with { Votes = true, Returns = false }; break;
-            case MemberChangeKind.Update when member.Address == Address: return $"node {Node} is already at {Address}";
-            case MemberChangeKind.Update: members[at] = member with { Address = Address }; break;
-            case MemberChangeKind.Readmit when member.Disk == Disk: return $"node {Node} already has disk {Disk}";
-            case MemberChangeKind.Readmit when member.Disk == DiskId.None: members[at] = member with { Disk = Disk }; break;
+            case MemberChangeKind.Update when member == before: return $"node {Node} is already at {Address}";
+            case MemberChangeKind.Update: members[at] = member; break;
+            case MemberChangeKind.Readmit when member.Disk == Disk && member == before: return $"node {Node} already has disk {Disk}";
+            case MemberChangeKind.Readmit when member.Disk == Disk || member.Disk == DiskId.None:
+                members[at] = member with { Disk = Disk }; break;
             case MemberChangeKind.Readmit:
                 members[at] = member with { Disk = Disk, Votes = false, Returns = member.Votes || member.Returns }; break;
             default: members.RemoveAt(at); break;

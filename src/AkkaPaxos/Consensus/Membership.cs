@@ -87,6 +87,12 @@ public sealed class Membership
     /// <summary>Whether a node was a member, but is not in the latest configuration.</summary>
     internal bool IsRemoved(NodeId node) => Latest.Find(node) is null && History.FindLast(node) is not null;
 
+    /// <summary>The highest id of any current or former member. Nodes keep the whole history on disk, and exchange it in hellos.</summary>
+    internal NodeId HighestId => History.Entries.Concat(Founding.Entries).Max(entry => entry.Configuration.Ids[^1]);
+
+    /// <summary>The attributes in this node's options; null if it has none.</summary>
+    internal ConfiguredAttributes? Configured { get; set; }
+
     /// <summary>The clocks of the other members.</summary>
     internal PeerClocks Clocks { get; }
 

@@ -30,13 +30,18 @@ internal sealed class MultiPaxosCodecs : ICodecs
                         Kind = (Proto.MemberChange.Types.Kind)c.Kind,
                         Node = c.Node.Value,
                         Address = c.Address,
-                        Disk = c.Disk.Value
+                        Disk = c.Disk.Value,
+                        Attributes = c.Attributes.ToProto(),
+                        PromotesItself = c.PromotesItself,
                     }),
                 },
                 Force = m.Force, Hops = m.Hops,
             },
-            p => new(p.Changes.Select(c => new MemberChange((MemberChangeKind)c.Kind, new(c.Node), c.Address, new(c.Disk))).ToArray(),
-                p.Force, p.Hops)),
+            p => new(p.Changes.Select(c => new MemberChange((MemberChangeKind)c.Kind, new(c.Node), c.Address, new(c.Disk))
+            {
+                Attributes = MemberAttributes.FromProto(c.Attributes),
+                PromotesItself = c.PromotesItself,
+            }).ToArray(), p.Force, p.Hops)),
         Codec.Of<Reconfigured, Proto.Reconfigured>("Reconfigured/1",
             m => new() { Refusal = m.Refusal, Configuration = m.Configuration?.ToProto(), Code = (int)m.Code },
             p => new(p.Refusal, p.Configuration is { } configuration ? Configuration.FromProto(configuration) : null)

@@ -119,6 +119,8 @@ internal static partial class MemberChanges
         (_, null) => false,
         (MemberChangeKind.Promote, var member) => member.Votes,
         (MemberChangeKind.Readmit, var member) => member.Disk == change.Disk,
+        (MemberChangeKind.Update, var member) when latest.HasAttributes && change.Attributes.PeerUrl != "" =>
+            member.Attributes.PeerUrl == change.Attributes.PeerUrl,
         (_, var member) => member.Address == change.Address,
     };
 

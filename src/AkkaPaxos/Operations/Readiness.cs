@@ -8,6 +8,10 @@ internal sealed record Readiness(NodeStatus Status, string? ReadFailure = null)
     /// <summary>Why the node is not ready; null if it is.</summary>
     public string? NotReady => Status.NotReady ?? ReadFailure;
 
+    /// <summary>Whether the node is a learner that has caught up, and lacks only an operator's promotion.</summary>
+    public bool AwaitsPromotion(Consensus.Configuration members) =>
+        Status.Problem is null && ReadFailure is null && members.Find(Status.NodeId) is { Votes: false, Returns: false };
+
     public static async Task<Readiness> ExamineAsync(GroupRuntime group, CancellationToken cancellationToken)
     {
         var status = await group.Status(cancellationToken).ConfigureAwait(false);

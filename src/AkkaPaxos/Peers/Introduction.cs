@@ -157,6 +157,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 }
                 Decide();
                 break;
+            case FindLink { WantsHello: true }: Sender.Tell(NewHello(isReply: true), Self); break;
             case FindLink find:
                 if (_linkPort is not { } port) break;
                 Sender.Tell(new LinkAt(port), Self);
@@ -226,11 +227,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             .ToDictionary(node => node, node => _problems[node]), _clientUrls.Known);
     }
 
-    private void SendHello(bool isReply = false)
-    {
-        _sentHelloAt = Context.System.Scheduler.MonotonicClock;
-        var hello = new Hello(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "",
-            _disk.Claim(), _own.ClientUrl)
+    private Hello NewHello(bool isReply) =>
+        new(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "", _disk.Claim(), _own.ClientUrl)
         {
             ReadsStamps = true,
             Version = ClusterVersion.OfThisRelease,
@@ -242,6 +240,11 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             Machine = _machines?.Own,
             IsReply = isReply,
         };
+
+    private void SendHello(bool isReply = false)
+    {
+        _sentHelloAt = Context.System.Scheduler.MonotonicClock;
+        var hello = NewHello(isReply);
         foreach (var member in Others.Select(m => m.Id).Concat(Reachable().Where(_settings.Membership.IsRemoved)))
             _others(member).Tell(hello, Self);
         // Otherwise they would not learn why this node ignores them.
@@ -260,7 +263,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             OnForeign(hello, foreign, isAtMembersAddress: known?.Address == hello.Address);
             return;
         }
-        if ((known is null && _disk.Memory is null) || (known?.Address != hello.Address && _disk.IsMemberOfTheirs(hello.Disk)))
+        var mayHaveChanged = _disk.Memory is null && (known is null || hello.Disk?.Configurations is not null);
+        if (known?.Address != hello.Address && (mayHaveChanged || _disk.IsMemberOfTheirs(hello.Disk)))
         {
             // This disk may know of changes of the members that the file does not have. Should the disk be empty or unreadable, the others'
             // claims still count.

@@ -261,7 +261,7 @@ public sealed class PaxosSettings
     /// <summary>Returns to the configured members. Those that a lost disk listed may belong to another cluster.</summary>
     internal void ResetMembership()
     {
-        Membership = new Membership(_configuredMembers) { Changed = Membership.Changed };
+        Membership = new Membership(_configuredMembers) { Changed = Membership.Changed, Configured = Membership.Configured };
         Membership.Changed?.Invoke();
     }
 

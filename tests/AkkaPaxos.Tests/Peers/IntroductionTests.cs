@@ -544,4 +544,16 @@ public sealed class IntroductionTests : RoleTestBase
         Hello(7, Claim(7, 7, since));
         Until(s => s is { IsOver: true, OthersSuffice: true });
     }
+
+    [Fact]
+    public void An_earlier_release_is_refused_once_the_log_has_names()
+    {
+        _introduction.Tell(Founded);
+        Hello(2, Claim(2, DiskStage.Member));
+        Assert.Empty(Told().OfType<Refused>());
+        var named = Map.Next(Map.Members.Select(member => member with { Attributes = new("a") }));
+        _settings.Membership.Learn(new ConfigurationHistory(Map).Decided(1, named));
+        Hello(2, Claim(2, DiskStage.Member));
+        Assert.EndsWith("upgrade it", Next<Refused>().Reason);
+    }
 }

@@ -10,7 +10,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// </summary>
 /// <remarks>
 /// The node becomes a learner with its new disk, and is promoted to a voter once it has caught up. This role is stateless: it retries via
-/// the local replica until the log shows the change.
+/// the local replica until the log shows the change. It publishes the node's name and URLs in the same way.
 /// </remarks>
 public class Admission : UntypedActor, IWithTimers
 {
@@ -61,8 +61,12 @@ public class Admission : UntypedActor, IWithTimers
     {
         var member = _context.Membership.Latest.Find(_context.Self);
         if (member is null || _context.Disk == DiskId.None) return null;
-        return member.Disk != _context.Disk ? new MemberChange(MemberChangeKind.Readmit, _context.Self, Disk: _context.Disk)
+        var own = _context.Membership is { Configured: { } configured, Version.HasMemberAttributes: true }
+            ? configured.Of(member) : MemberAttributes.None;
+        var readmit = new MemberChange(MemberChangeKind.Readmit, _context.Self, Disk: _context.Disk) { Attributes = own };
+        return member.Disk != _context.Disk ? readmit
             : member is { Votes: false, Returns: true } ? new MemberChange(MemberChangeKind.Promote, _context.Self)
+            : member.Attributes.WithPublished(own) != member.Attributes ? readmit
             : null;
     }
 
@@ -70,9 +74,9 @@ public class Admission : UntypedActor, IWithTimers
     {
         var known = _context.Membership.Latest.Find(_context.Self)!.Disk;
         if (needed.Kind == MemberChangeKind.Promote)
-            _log.Info("node {0} has been admitted with its disk {1}: it will vote again once it has caught up",
+            _log.Info("node {0} has been admitted with its disk {1}: it will vote once it has caught up",
                 _context.Self, _context.Disk);
-        else if (known != DiskId.None)
+        else if (known != DiskId.None && known != _context.Disk)
             _log.Warning("node {0} is registered with disk {1}, but has disk {2}: it does not vote until the new disk is admitted",
                 _context.Self, known, _context.Disk);
     }

@@ -63,7 +63,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         {
             var (what, client, askedAt) = asked;
             if (mustWait && !what.Force) continue; // a forced change does not wait behind one that waits for snapshots
-            var next = MemberChange.Apply(Decided.Latest, what.Changes, out var invalid);
+            var next = MemberChange.Apply(Decided.Latest, ForAllReplicas(what.Changes), out var invalid);
             var refusal = next is null ? new Reconfigured(invalid, null) : Objection(what, next);
             if (next is not null && refusal is null)
             {
@@ -78,6 +78,12 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
         }
         return null;
     }
+
+    // An earlier release would drop the attributes, and diverge. A removed node still executes the log for a while.
+    private IReadOnlyList<MemberChange> ForAllReplicas(IReadOnlyList<MemberChange> changes) =>
+        Decided.Latest.HasAttributes || Decided.Latest.Ids.Concat(_heard.Keys.Where(IsHeard))
+            .All(node => context.Membership.Version.IsSupportedBy(node, ProtocolVersion.MemberAttributes))
+            ? changes : [.. changes.Select(change => change with { Attributes = MemberAttributes.None })];
 
     // The members of a quiescent group report only once the request has woken it, so a refusal may be premature.
     private bool AwaitsReports(TimeSpan askedAt) => context.Ticks.MayQuiesce && Clock.MonotonicClock - askedAt < WakeUpDelay

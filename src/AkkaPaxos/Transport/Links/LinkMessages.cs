@@ -17,6 +17,9 @@ public sealed record FindLink : IPaxosMessage
 {
     /// <summary>The sender's own port for direct links; 0 if it reports none.</summary>
     internal int Port { get; init; }
+
+    /// <summary>Asks for the node's hello instead. Release 9942fe50 answers as usual, which tells it from a node that is down.</summary>
+    internal bool WantsHello { get; init; }
 }
 
 /// <summary>
@@ -39,7 +42,8 @@ internal sealed class LinkCodecs : ICodecs
     /// <inheritdoc/>
     public static IEnumerable<Codec> All { get; } =
     [
-        Codec.Of<FindLink, Proto.FindLink>("FindLink/1", m => new() { Port = m.Port }, p => new() { Port = p.Port }),
+        Codec.Of<FindLink, Proto.FindLink>("FindLink/1",
+            m => new() { Port = m.Port, WantsHello = m.WantsHello }, p => new() { Port = p.Port, WantsHello = p.WantsHello }),
         Codec.Of<LinkAt, Proto.LinkAt>("LinkAt/1", m => new() { Port = m.Port }, p => new(p.Port)),
     ];
 }
