@@ -18,7 +18,8 @@ RUN --mount=type=bind,source=.build/programs,target=/programs \
  && if test -f /programs/akkapaxos-$platform-native; \
     then install -m 755 /programs/akkapaxos-$platform-native /usr/local/bin/akkapaxos; \
     else ln -s akkapaxos-jit /usr/local/bin/akkapaxos; fi \
- && ln -s akkapaxos /usr/local/bin/etcd
+ && ln -s akkapaxos /usr/local/bin/etcd \
+ && ln -s akkapaxos /usr/local/bin/etcdutl
 
 # The JIT build unpacks its native libraries once. A 64 MiB gen0 budget saves a seventh of the CPU time.
 ENV DOTNET_BUNDLE_EXTRACT_BASE_DIR=/tmp/akkapaxos

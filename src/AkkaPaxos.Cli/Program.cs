@@ -119,7 +119,10 @@ internal static class Program
     /// <summary>Moves the command to the front of the arguments, as etcdctl takes options before it, too.</summary>
     private static string[] CommandFirst(Command root, string[] arguments)
     {
-        var options = root.Subcommands.SelectMany(c => c.Subcommands.Prepend(c)).SelectMany(c => c.Options).ToLookup(o => o.Name);
+        if (arguments is [EtcdutlCommand.Name, .. var rest] && root.Subcommands.FirstOrDefault(c => c.Name == arguments[0]) is { } tool)
+            return [tool.Name, .. CommandFirst(tool, rest)];
+        var options = root.Subcommands.SelectMany(c => c.Subcommands.Prepend(c)).SelectMany(c => c.Options)
+            .SelectMany(o => o.Aliases.Prepend(o.Name), (option, name) => (option, name)).ToLookup(o => o.name, o => o.option);
         var at = 0;
         while (at < arguments.Length && options.Contains(arguments[at].Split('=')[0]))
             at += options[arguments[at]].Any(o => o.Arity.MinimumNumberOfValues > 0) ? 2 : 1;
@@ -153,7 +156,7 @@ internal static class Program
             ("Data",
             [
                 ImportCommand.Create(terminal), SnapshotCommand.Create(terminal), JournalCommand.Create(terminal),
-                RecoverCommand.Create(terminal),
+                RecoverCommand.Create(terminal), EtcdutlCommand.Create(terminal),
             ]),
             ("Tests and experiments", LabCommands(terminal)),
         ];

@@ -8,7 +8,7 @@ using Rpc = AkkaPaxos.Kv.Services;
 
 namespace AkkaPaxos.Cli.Tests;
 
-/// <summary>Runs one node with etcd's flags.</summary>
+/// <summary>Runs nodes with etcd's flags.</summary>
 public sealed class EtcdCommandTests : NodeTestBase
 {
     [Fact]
@@ -50,6 +50,8 @@ public sealed class EtcdCommandTests : NodeTestBase
                 grpc_server_handling_seconds_bucket{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary",le="+Inf"} 2
                 """.Split('\n'), line => Assert.Matches(Regex.Escape(line).Replace(" N", " [1-9][0-9]*") + "\n", page));
             Assert.DoesNotContain("_count{To=\"4f\"}", page);
+            Assert.Contains("grpc_code=\"OK\",grpc_method=\"Lock\"", page);
+            Assert.DoesNotContain("grpc_server_handling_seconds_count{grpc_method=\"Lock\"", page);
         }
         finally
         {
@@ -57,6 +59,44 @@ public sealed class EtcdCommandTests : NodeTestBase
             await node;
         }
         Assert.Equal(0, await node);
+    }
+
+    [Fact]
+    public async Task A_learner_gets_an_unused_ID_and_finishes_starting_before_its_promotion()
+    {
+        var (first, second) = ($"http://127.0.0.1:{Ports.Free()}", $"http://127.0.0.1:{Ports.Free()}");
+        using var stop = new CancellationTokenSource();
+        using var channel = GrpcChannel.ForAddress($"http://{Endpoint}");
+        var cluster = new Rpc.Cluster.ClusterClient(channel);
+        List<Task<int>> nodes = [];
+        try
+        {
+            await Start("b", $"--listen-peer-urls {first} --listen-client-urls http://{Endpoint}");
+            var add = new MemberAddRequest { IsLearner = true, PeerURLs = { second } };
+            await cluster.MemberRemoveAsync(new() { ID = (await cluster.MemberAddAsync(add)).Member.ID });
+            await cluster.MemberAddAsync(add);
+            var log = await Start("a", $"--listen-peer-urls {second} --initial-cluster a={second},b={first} "
+                + "--listen-client-urls http://localhost:0 --advertise-client-urls http://a:1,http://a:2 --initial-cluster-state existing");
+            Assert.DoesNotContain(log.Lines, line => line.EndsWith(" is ready"));
+            var list = (await Run("member", "list", "-w", "json", "--endpoints", Endpoint)).Output;
+            Assert.Contains($$"""{"ID":1,"name":"b","peerURLs":["{{first}}"]""", list);
+            Assert.Contains(
+                $$"""{"ID":3,"name":"a","peerURLs":["{{second}}"],"clientURLs":["http://a:1","http://a:2"],"isLearner":true}""", list);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await Task.WhenAll(nodes);
+        }
+
+        async Task<LineWriter> Start(string name, string flags)
+        {
+            var log = new LineWriter(TestLogs.FileOf(name));
+            nodes.Add(Program.Run(Words($"etcd --name {name} --data-dir {Folder}/{name} {flags}"),
+                new Terminal(null, Stream.Null, TextWriter.Null, log), stop.Token));
+            await Eventually.Holds(() => log.Lines.Any(line => line.Contains("ready to serve")), () => string.Join('\n', log.Lines));
+            return log;
+        }
     }
 
     private static async Task Use(string url, int peerPort)
@@ -68,6 +108,8 @@ public sealed class EtcdCommandTests : NodeTestBase
         await Assert.ThrowsAsync<RpcException>(() => kv.PutAsync(new PutRequest()).ResponseAsync);
         using var snapshot = new Rpc.Maintenance.MaintenanceClient(channel).Snapshot(new());
         await foreach (var part in snapshot.ResponseStream.ReadAllAsync()) Assert.False(part.Blob.IsEmpty);
+        var lease = await new Rpc.Lease.LeaseClient(channel).LeaseGrantAsync(new() { TTL = 600 });
+        await new Rpc.Lock.LockClient(channel).LockAsync(new() { Name = Google.Protobuf.ByteString.CopyFromUtf8("l"), Lease = lease.ID });
         // Member 4e answers probes, and member 4f is down.
         foreach (var port in (int[])[peerPort, Ports.Free()])
             await new Rpc.Cluster.ClusterClient(channel).MemberAddAsync(

@@ -44,6 +44,7 @@ public sealed class EtcdOptionsTests : NodeTestBase
     [InlineData("--listen-client-urls http://[::1]:1", "gateway.host", "::1")]
     [InlineData("--listen-client-urls http://localhost:1,http://a:1", "gateway.host", "a")]
     [InlineData($"--name b {Three}", "node-id", "2")]
+    [InlineData($"--name b {Three},=http://d:2380 --initial-cluster-state existing", "bootstrap", "off")]
     [InlineData("--name node-7 --initial-cluster node-7=http://a:2380,b=http://b:2380", "node-id", "7")]
     [InlineData("--name a --initial-cluster a=http://a:2380,node-3=akka.tcp://akkapaxos@b:1", "node-id", "4")]
     public void Flags_become_valid_settings(string flags, string key, string value) =>
@@ -63,6 +64,7 @@ public sealed class EtcdOptionsTests : NodeTestBase
     [InlineData("--listen-client-urls https://a:1 --cert-file a --key-file b --client-cert-auth", "--client-cert-auth: pass")]
     [InlineData("--listen-metrics-urls https://a:1", "--listen-metrics-urls: https")]
     [InlineData("--initial-cluster-state existing", "--initial-cluster-state: there is no data")]
+    [InlineData($"--name b {Three},=http://d:2380", "--initial-cluster: expected")]
     [InlineData(Three, "--initial-cluster: no member is named default")]
     [InlineData($"--name a --initial-advertise-peer-urls http://b:2380 {Three}", "--initial-cluster: a has")]
     [InlineData("--name a --initial-cluster a=https://a:2380,b=https://b:2380", "--initial-cluster: https://a:2380 and")]
@@ -84,7 +86,7 @@ public sealed class EtcdOptionsTests : NodeTestBase
     {
         using (var folder = DataFolder.Take(Data, null)) folder.Assign(new(3), ["default"]);
         var etcd = Translate($"--name a --data-dir {Data} {Three}");
-        Assert.Contains("belongs to node 3", Assert.Single(etcd.Warnings));
+        Assert.False(etcd.Members.NeedsLookup);
         Assert.Equal(3, Validated(Translate($"--name unlisted --data-dir {Data} {Three}")).GetInt("node-id"));
         var config = Validated(etcd);
         Assert.Equal((3, 3), (config.GetInt("node-id"), config.GetValue("members").GetArray().Count));
@@ -120,12 +122,14 @@ public sealed class EtcdOptionsTests : NodeTestBase
     public void A_mistake_in_the_file_is_reported(string text, string error) =>
         Assert.Contains(error, Assert.Throws<CliException>(() => Translate(Yaml(text))).Message);
 
-    [Fact]
-    public async Task A_link_named_etcd_reports_the_version_of_etcd()
+    [Theory]
+    [InlineData("etcd", "--version", "etcd Version")]
+    [InlineData("etcdutl", "version", "etcdutl version")]
+    public async Task A_link_with_the_name_of_etcds_program_reports_its_version(string name, string argument, string label)
     {
-        var link = File.CreateSymbolicLink($"{Folder}/etcd", Path.Combine(AppContext.BaseDirectory, "AkkaPaxos.Cli")).FullName;
+        var link = File.CreateSymbolicLink($"{Folder}/{name}", Path.Combine(AppContext.BaseDirectory, "AkkaPaxos.Cli")).FullName;
         var dotnet = Path.GetDirectoryName(LocalNodeProcess.CommandOf(AppContext.BaseDirectory)[0])!;
-        var (_, output) = await Programs.Run(Folder, [link, "--version"], ("DOTNET_ROOT", dotnet));
-        Assert.StartsWith($"etcd Version: {HttpGateway.EtcdVersion}\n", output);
+        var (_, output) = await Programs.Run(Folder, [link, argument], ("DOTNET_ROOT", dotnet));
+        Assert.StartsWith($"{label}: {HttpGateway.EtcdVersion}\n", output);
     }
 }

@@ -109,6 +109,9 @@ public sealed class QueueCommandTests : IAsyncLifetime
         await Do("del a");
         await watch.Prints("PUT\na\n1\nPUT\na\n1\na\n2\nDELETE\na\n2\na\n\n");
         Assert.Equal(130, await watch.Stop());
+        using var json = Start("-w json watch a --rev 5");
+        await json.Prints("""{"Header":{"cluster_id":14841639068965178418,"member_id":2,"revision":5,"raft_term":7},"Events":"""
+            + """[{"type":1,"kv":{"key":"YQ==","mod_revision":5}}],"CompactRevision":0,"Canceled":false,"Created":false}""" + "\n");
         await Do("compaction 4");
         var late = await Run("watch", "a", "--rev", "2", "--endpoints", _gateway.Address);
         Assert.Equal((1, "akkapaxos: the required revision has been compacted: the oldest revision that can be watched is 4"),

@@ -69,6 +69,7 @@ public sealed class NativeProgramTests : RealProcesses
         await Expect("4", $"member add 4 {absent}:{Ports.Free()}");
         await Expect("4", $"member update 4 {absent}:{Ports.Free()}");
         await Expect("learner", "member list");
+        await Expect("\"peerURLs\"", "member list -w json");
         await Expect("node 4", "member promote 4 --timeout 100ms", code: 1);
         await Expect("4", "member remove 4");
         await Expect("node 5", $"member replace 3 5 {absent}:{Ports.Free()} --timeout 100ms", code: 1);

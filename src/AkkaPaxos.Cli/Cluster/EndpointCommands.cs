@@ -123,12 +123,7 @@ internal static class EndpointCommands
     {
         var endpointOptions = new EndpointOptions();
         var cluster = new Option<bool>("--cluster") { Description = "Query every member of the cluster, not only --endpoints." };
-        var form = new Option<string>("--write-out", "-w")
-        {
-            Description = "The output format.",
-            DefaultValueFactory = _ => "simple"
-        };
-        form.AcceptOnlyFromAmong("simple", "table", "json");
+        var form = AnswerForm.WithTable("The output format.");
         endpointOptions.AddTo(command);
         command.Add(cluster);
         command.Add(form);
@@ -160,7 +155,8 @@ internal static class EndpointCommands
 
     private static string Text(bool isSo) => isSo ? "true" : "false";
 
-    private static string Size(long bytes)
+    /// <summary>A size as etcdctl prints it.</summary>
+    public static string Size(long bytes)
     {
         string[] units = ["B", "kB", "MB", "GB", "TB"];
         var (size, unit) = ((double)bytes, 0);
@@ -169,8 +165,8 @@ internal static class EndpointCommands
         return $"{size.ToString(unit > 0 && size < 10 ? "0.0" : "0", CultureInfo.InvariantCulture)} {units[unit]}";
     }
 
-    // The table is etcdctl's: heads are centred, and other cells aligned to the right.
-    private static string Table(IReadOnlyList<string[]> rows)
+    /// <summary>A table as etcdctl prints it: heads are centered, and other cells aligned to the right.</summary>
+    public static string Table(IReadOnlyList<string[]> rows)
     {
         var widths = rows[0].Select((_, column) => rows.Max(row => row[column].Length)).ToList();
         var border = $"+{string.Join('+', widths.Select(width => new string('-', width + 2)))}+\n";

@@ -61,21 +61,44 @@ internal static class MemberCommand
     private static Command List(Terminal terminal)
     {
         var options = new GroupOptions();
+        var form = AnswerForm.WithTable("The output format. json and table are etcdctl's, with names and URLs; one per group.");
         var command = new Command("list", """
             Lists the members with their roles, disks and progress.
 
             The list comes from the endpoint with the latest configuration.
-            """);
+            """) { form };
         options.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoints = options.Open(parsed);
             var groups = await GroupOptions.Select(endpoints, options.IsAll(parsed), cancel);
+            if (parsed.GetValue(form) != "simple")
+            {
+                var (path, request) = ("/v3/cluster/member/list", new MemberListRequest());
+                foreach (var group in groups)
+                {
+                    // Only a write selects a group.
+                    var list = await (group.Group is null
+                        ? group.Read<MemberListResponse>(path, request, cancel) : group.Write<MemberListResponse>(path, request, cancel));
+                    terminal.Text.Write(parsed.GetValue(form) == "json" ? $"{KvJson.FormatNumbers(list)}\n" : EtcdTable(list));
+                }
+                return;
+            }
             var answers = await endpoints.GetAll<NodeReport>("/status", cancel);
             foreach (var group in groups) Print(terminal, Latest(group, answers), InGroup(group));
         });
         return command;
     }
+
+    private static string EtcdTable(MemberListResponse list) => EndpointCommands.Table(
+    [
+        ["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"],
+        .. list.Members.Select(member => (string[])
+        [
+            $"{member.ID:x}", member.Name == "" ? "unstarted" : "started", member.Name, string.Join(',', member.PeerURLs),
+            string.Join(',', member.ClientURLs), member.IsLearner ? "true" : "false",
+        ]),
+    ]);
 
     private static void Print(Terminal terminal, NodeReport report, string inGroup)
     {

@@ -22,7 +22,7 @@ internal static class JournalCommand
             Required = true
         };
         to.AcceptOnlyFromAmong("log", "sql");
-        var where = new NodeOptions();
+        var where = new NodeOptions(terminal);
         var convert = new Command("convert", """
             Converts a node's journal to the other format.
 

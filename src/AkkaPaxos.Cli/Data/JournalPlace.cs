@@ -14,6 +14,7 @@ internal sealed class JournalPlace : IDisposable
     private JournalPlace(string folder, PaxosSettings? settings)
     {
         if (!Directory.Exists(folder)) throw new CliException($"directory {Path.GetFullPath(folder)} does not exist", 2);
+        EtcdLeftovers.CheckDirectory(folder, _ => { });
         _owner = new FolderOwner(folder);
         _held = DataFolder.Take(folder, settings);
         Files = new JournalFiles(Path.GetFullPath(folder));
@@ -47,7 +48,8 @@ internal sealed class JournalPlace : IDisposable
     public static JournalPlace Of(NodeOptions options, ParseResult parsed)
     {
         options.LoadAssemblies(parsed);
-        return options.FolderWithoutFile(parsed) is { } folder ? Of(folder) : options.Read(parsed, Of);
+        return (options.FolderWithoutFile(parsed) ?? options.ReadEtcd(parsed)?.Folder) is { } folder
+            ? Of(folder) : options.Read(parsed, Of);
     }
 
     private static JournalPlace Of(Config config, bool isAlone)

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Cli;
 /// <summary><c>akkapaxos journal stats</c> and <c>verify</c>: show what a node's journal holds, and whether it can be read.</summary>
 internal static class JournalReport
 {
-    public static Command Stats(Terminal terminal) => Create("stats", """
+    public static Command Stats(Terminal terminal) => Create(terminal, "stats", """
         Shows statistics of a node's journal.
 
         For each actor: the number of entries, the first and last sequence numbers,
@@ -40,7 +40,7 @@ internal static class JournalReport
             terminal.Write(table);
         });
 
-    public static Command Verify(Terminal terminal) => Create("verify", """
+    public static Command Verify(Terminal terminal) => Create(terminal, "verify", """
         Checks that a node's journal can be read.
 
         Reads every entry and verifies its checksum, as the node does at startup,
@@ -91,9 +91,10 @@ internal static class JournalReport
     }
 
     /// <summary>A command that reads a journal. Its report is given the journal, a line about it, and the command line.</summary>
-    public static Command Create(string name, string description, Action<JournalPlace, IJournalContents, string, ParseResult> report)
+    public static Command Create(Terminal terminal, string name, string description,
+        Action<JournalPlace, IJournalContents, string, ParseResult> report)
     {
-        var where = new NodeOptions();
+        var where = new NodeOptions(terminal);
         var command = new Command(name, description);
         where.AddTo(command);
         command.SetAction(parsed =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using AkkaPaxos.Hocon;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Cli;
@@ -7,8 +8,6 @@ namespace AkkaPaxos.Cli;
 internal sealed class NewNodeOptions
 {
     private static readonly RestoreOptions Defaults = new();
-
-    private readonly NodeOptions _node = new();
 
     private readonly Option<string[]> _groups = CliOption.Of<string[]>("--group", "NAME",
         "Only this group; the others start empty. May be repeated. Default: all groups.");
@@ -41,7 +40,8 @@ internal sealed class NewNodeOptions
     public void AddTo(Command command, Terminal terminal,
         Func<ParseResult, Akka.Configuration.Config, RestoreOptions, CancellationToken, Task<RestoreResult>> fill, string ownCommand)
     {
-        _node.AddTo(command);
+        var target = new NodeOptions(terminal);
+        target.AddTo(command, isForNewNode: true);
         foreach (var option in (Option[])[_groups, _backup, _rolledBack, _revision, _markCompacted, _epoch]) command.Add(option);
         command.Validators.Add(parsed =>
         {
@@ -65,15 +65,21 @@ internal sealed class NewNodeOptions
                 WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",
                 OpenStores = (config, node) => Stores.Open(config, node, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),
             };
-            var (config, isAlone) = _node.Read(parsed, (config, isAlone) =>
+            var etcd = target.ReadEtcd(parsed);
+            var members = etcd is null ? null : new EtcdMembers(etcd.Value.Options, storedId: null, isRestore: true);
+            var (config, isAlone) = target.Read(parsed, (config, isAlone) =>
             {
                 PaxosSettings.OfGroups(config); // a mistake that is found here is reported with its line
                 return (config, isAlone);
-            });
+            }, members is null ? [] : [.. members.Settings, $"akkapaxos.data-directory={HoconText.Quote(etcd!.Value.Folder)}"]);
             JitBuild.RequireForStores(config);
             var result = await SnapshotCommand.Call(() => fill(parsed, config, options, cancel));
             foreach (var line in BackupText.Describe(result)) terminal.Text.WriteLine(line);
-            if (isAlone)
+            if (members is not null)
+                terminal.Text.WriteLine(members.Members.Count > 1 ? $"in the new cluster, {members.Numbering}"
+                    : "the restored cluster has only this member, because --initial-cluster lists no others; add them with "
+                        + "`etcdctl member add`, or empty the directory and repeat the command with the whole list");
+            else if (isAlone)
                 terminal.Text.WriteLine("the restored cluster has only this node, because neither --config nor AKKAPAXOS__MEMBERS lists "
                     + "others; for a larger cluster, empty the directory and repeat the command with the node's settings");
             foreach (var warning in result.Warnings) terminal.Error.WriteLine($"warning: {warning}");

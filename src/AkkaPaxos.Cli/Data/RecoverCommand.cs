@@ -43,6 +43,7 @@ internal static class RecoverCommand
 
     private static string ReadableFolder(string path)
     {
+        EtcdLeftovers.CheckDirectory(path, _ => { });
         var files = new JournalFiles(path);
         if (files.IsInSqlite || File.Exists(files.PathOf(isLog: false))) JitBuild.Require("recovering from a SQLite journal");
         return files.Folder;

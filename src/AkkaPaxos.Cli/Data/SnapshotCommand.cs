@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
@@ -90,45 +91,64 @@ internal static class SnapshotCommand
             && answers.All(page => page is { Etcdserver: not null, Groups: null or [_], Placed: null }) ? "/snapshot" : "/backup";
     }
 
-    private static Command Status(Terminal terminal)
+    public static Command Status(Terminal terminal)
     {
         var file = File("A file written by `akkapaxos snapshot save`.");
+        var form = AnswerForm.WithTable("The output format. json and table have etcdutl's fields, for a key-value store.");
         var command = new Command("status", """
             Shows a summary of a snapshot file.
 
             Exits with 1 if the file is corrupt.
-            """) { file };
+            """) { file, form };
         command.SetAction((parsed, cancel) => Call(() =>
         {
             using var backup = BackupFile.Open(parsed.GetRequiredValue(file), cancel);
-            foreach (var line in BackupText.Describe(backup.Location, backup.Info, group => DescribeStore(backup, group)))
-                terminal.Text.WriteLine(line);
+            if (parsed.GetValue(form) != "simple" || EtcdutlCommand.Runs(parsed))
+                terminal.Text.Write(EtcdStatus(backup, parsed.GetValue(form)));
+            else
+                foreach (var line in BackupText.Describe(backup.Location, backup.Info, group => DescribeStore(backup, group)))
+                    terminal.Text.WriteLine(line);
             return Task.FromResult(0);
         }));
         return command;
     }
 
     /// <summary>The revision and size of a key-value store; empty for another state machine.</summary>
-    private static string DescribeStore(BackupFile backup, BackupGroupInfo group)
+    private static string DescribeStore(BackupFile backup, BackupGroupInfo group) =>
+        LoadStore(backup, group) is { } store ? $"revision {store.Revision}, {BackupText.Number(store.Count)} keys, "
+        : group.StateMachine is null ? "not a key-value store, " : "";
+
+    private static string EtcdStatus(BackupFile backup, string? form)
     {
-        if (group.StateMachine is { } name && name != WireNameAttribute.Of(typeof(KvStateMachine))) return "";
+        var store = backup.Info.Groups.Select(group => LoadStore(backup, group)).FirstOrDefault(loaded => loaded is not null)
+            ?? throw new CliException($"{backup.Location} has no key-value store: run `akkapaxos snapshot status` without --write-out");
+        var (hash, bytes) = (unchecked((uint)store.Checksum), new FileInfo(backup.Location).Length);
+        string[] cells = [$"{hash:x}", $"{store.Revision}", $"{store.Count}", EndpointCommands.Size(bytes)];
+        var json = new JsonObject { ["hash"] = hash, ["revision"] = store.Revision, ["totalKey"] = store.Count, ["totalSize"] = bytes };
+        return form == "table" ? EndpointCommands.Table([["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], cells])
+            : $"{(form == "json" ? json.ToJsonString() : string.Join(", ", cells))}\n";
+    }
+
+    private static KvStateMachine? LoadStore(BackupFile backup, BackupGroupInfo group)
+    {
+        if (group.StateMachine is { } name && name != WireNameAttribute.Of(typeof(KvStateMachine))) return null;
         var store = new KvStateMachine();
         var state = new ReplicatedState(store, int.MaxValue, new ConfigurationHistory(new Configuration([new Member(new NodeId(1), "")])));
         try
         {
             foreach (var part in backup.Parts(group)) state.Restore(part);
             state.Restored();
-            return $"revision {store.Revision}, {BackupText.Number(store.Count)} keys, ";
+            return store;
         }
         catch (Exception e) when (e is FormatException or UnsupportedVersionException)
         {
             // A file that does not name its state machine may hold any.
-            return group.StateMachine is null ? "not a key-value store, "
+            return group.StateMachine is null ? null
                 : throw new BackupException($"group {group.Name} of {backup.Location} cannot be restored: {e.Message}");
         }
     }
 
-    private static Command Restore(Terminal terminal)
+    public static Command Restore(Terminal terminal)
     {
         var file = File("A file written by `akkapaxos snapshot save`.");
         var command = new Command("restore", """
@@ -140,9 +160,11 @@ internal static class SnapshotCommand
 
             Pass the settings that the node will start with. A relative data directory
             is resolved against the working directory, so start the node from there too.
+            For `akkapaxos etcd`, pass etcd's flags, variables or YAML file.
             """)
         {
             file,
+            new Option<bool>("--skip-hash-check") { Description = "Accepted for compatibility with etcd. The file is always verified." },
         };
         new NewNodeOptions().AddTo(command, terminal,
             (parsed, config, options, cancel) => PaxosBackup.RestoreAsync(parsed.GetRequiredValue(file), config, options, cancel),

@@ -13,9 +13,13 @@ internal static class EtcdCommand
     /// <summary>The command's entry in the program's help and in shell completion.</summary>
     public static Command Entry() => new(Name, Summary);
 
-    /// <summary>The arguments of this process, after the command's name if the program is a copy or link named <c>etcd</c>.</summary>
-    public static string[] PrependIfProgramName(string[] arguments) =>
-        Path.GetFileName(InvokedPath()) is Name or $"{Name}.exe" ? [Name, .. arguments] : arguments;
+    /// <summary>The arguments of this process, after the program's name if that is <c>etcd</c> or <c>etcdutl</c>.</summary>
+    public static string[] PrependIfProgramName(string[] arguments) => Path.GetFileName(InvokedPath()) switch
+    {
+        Name or $"{Name}.exe" => [Name, .. arguments],
+        EtcdutlCommand.Name or $"{EtcdutlCommand.Name}.exe" => [EtcdutlCommand.Name, .. arguments],
+        _ => arguments,
+    };
 
     // .NET reports only the target of a symbolic link.
     private static string? InvokedPath()
@@ -35,8 +39,7 @@ internal static class EtcdCommand
         if (arguments.Any(argument => argument is "--help" or "-help" or "-h")) return PrintHelp(terminal.Text);
         if (arguments.Any(argument => argument is "--version" or "-version")) return PrintVersion(terminal.Text);
         var etcd = new EtcdSettings(new EtcdOptions(arguments, terminal.Variables), NodeConfig.Load(null, []).Config);
-        string[] settings = [.. etcd.Settings];
-        return await NodeCommand.Run(settings, () => NodeConfig.Load(null, settings), etcd, terminal, cancellationToken);
+        return await NodeCommand.Run(etcd.Settings, () => NodeConfig.Load(null, etcd.Settings), etcd, terminal, cancellationToken);
     }
 
     private static int PrintVersion(TextWriter output)

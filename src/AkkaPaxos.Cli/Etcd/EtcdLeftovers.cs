@@ -31,10 +31,13 @@ internal static class EtcdLeftovers
         if (names.Count == 0) return;
         var line = $"`akkapaxos node` does not read etcd's variables ({string.Join(", ", names)}): run `akkapaxos etcd`, or unset them";
         var isNew = NodeConfig.IsAlone(user) && !user.Config.HasPath("akka.persistence") && !HasOwnData(directory);
-        if (isNew && names.Any(name => ServerFlags.Any(flag => EtcdFlag.OfVariable(name)!.Name.StartsWith(flag, StringComparison.Ordinal))))
-            throw new CliException(line, NodeCommand.CannotStart);
+        if (isNew && names.Any(IsServerVariable)) throw new CliException(line, NodeCommand.CannotStart);
         warn(line);
     }
+
+    /// <summary>Whether only an etcd server would have this variable.</summary>
+    public static bool IsServerVariable(string name) =>
+        EtcdFlag.OfVariable(name) is { } flag && ServerFlags.Any(prefix => flag.Name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static bool HasOwnData(string directory)
     {

@@ -1,26 +1,38 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Hocon;
 
 namespace AkkaPaxos.Cli;
 
-/// <summary>Derives node IDs and addresses from etcd's member names and peer URLs.</summary>
+/// <summary>The members in etcd's options, with the IDs that they would have in a new cluster.</summary>
 /// <remarks>
-/// A member named <c>node-N</c>, as in our member list, gets the ID N. The others follow in the order of their names, so all nodes derive
-/// the same IDs from any order of <c>--initial-cluster</c>.
+/// A member named <c>node-N</c> gets the ID N. The others follow in the order of their names, so all nodes derive the same IDs from any
+/// order of <c>--initial-cluster</c>. In an existing cluster, a node's ID comes from its data directory or <see cref="MemberLookup"/>.
 /// </remarks>
 internal sealed partial class EtcdMembers
 {
+    private readonly Dictionary<string, MemberAttributes> _attributes = [];
+    private readonly Dictionary<string, int> _ids;
+
     /// <param name="options">etcd's options.</param>
-    /// <param name="name">This member's name.</param>
     /// <param name="storedId">The ID in the data directory; null at the first start.</param>
-    public EtcdMembers(EtcdOptions options, string name, int? storedId)
+    /// <param name="isRestore">Whether a new cluster's directory is being filled, so that the node neither listens nor joins.</param>
+    public EtcdMembers(EtcdOptions options, int? storedId, bool isRestore = false)
     {
-        Listen = One(options["listen-peer-urls"]) ?? new("http", "localhost", 2380);
+        var (name, listen) = (options.Name, One(options["listen-peer-urls"]));
         var (advertised, cluster) = (One(options["initial-advertise-peer-urls"]), options["initial-cluster"]);
+        var state = isRestore ? null : options["initial-cluster-state"];
+        if (state is { Text: not ("new" or "existing") }) throw state.Expected("new or existing");
+        var joins = state?.Text == "existing";
+
+        Listen = listen ?? new("http", "localhost", 2380);
+        var urls = cluster is null ? [] : Parse(cluster, name, advertised, joins);
+        if (isRestore && listen is null) Listen = urls.GetValueOrDefault(name) ?? advertised ?? Listen;
         var local = Listen.IsWildcard ? Listen with { Host = "localhost" } : Listen;
-        var urls = cluster is null ? new() { [name] = advertised ?? local } : Parse(cluster, name, advertised);
-        if (urls.TryAdd(name, advertised ?? local) && (storedId is null || urls.Values.Count(url => url == urls[name]) > 1))
-            throw cluster!.Error($"no member is named {name}; add it, or correct --name");
+        if (urls.TryAdd(name, advertised ?? local) && cluster is not null
+            && (storedId is null || urls.Values.Count(url => url == urls[name]) > 1))
+            throw cluster.Error($"no member is named {name}; add it, or correct --name");
         if (urls.Count == 1)
         {
             // Test harnesses move only the listener, often to port 0, because no peer connects to a sole member.
@@ -31,38 +43,51 @@ internal sealed partial class EtcdMembers
             throw cluster!.Error($"{name} has the port {urls[name].Port}, but listens at {Listen}; use that port in --listen-peer-urls");
         else if (urls.Values.FirstOrDefault(url => url.IsTls != Listen.IsTls) is { } other)
             throw cluster!.Error($"{other} and --listen-peer-urls differ in their scheme; use https for all peers or for none");
+        if (joins && urls.Count == 1 && storedId is null)
+            throw state!.Error(
+                "there is no data and no other member to join; correct --data-dir, or list all members in --initial-cluster");
 
-        var state = options["initial-cluster-state"];
-        if (state is { Text: not ("new" or "existing") }) throw state.Expected("new or existing");
-        if (state?.Text == "existing" && urls.Count == 1 && storedId is null)
-            throw state.Error("there is no data and no other member to join; correct --data-dir, or list all members in --initial-cluster");
-
-        // `etcdctl member add` prints our addresses. The added member has the next ID, whatever its name.
-        var isAdded = cluster?.Text.Contains(EtcdUrl.AkkaPrefix, StringComparison.Ordinal) == true;
-        var ids = Number(urls.Keys, isAdded ? name : null);
-        Id = storedId ?? ids[name];
-        if (Id != ids[name])
-            Warning = $"--data-dir belongs to node {Id}, so this member is that node and not {ids[name]}; if it was just added with "
-                + "`member add`, give it an empty directory, and otherwise check --data-dir and --name";
-        else if (state?.Text == "existing" && storedId is null && !isAdded)
-            Warning = $"{name} joins as node {Id}, its place in --initial-cluster; if it was added with `member add`, it has a new ID, so "
-                + "start it with the variables that were printed, and an empty directory";
+        // With release 9942fe50, `etcdctl member add` prints Akka addresses, and the added member has the next ID whatever its name.
+        var isAdded = !isRestore && cluster?.Text.Contains(EtcdUrl.AkkaPrefix, StringComparison.Ordinal) == true;
+        _ids = Number(urls.Keys, isAdded ? name : null);
+        var (id, address) = (storedId ?? _ids[name], urls[name].MemberAddress);
         // After the bootstrap the log holds the members, and the list may have changed. It then only needs distinct IDs.
-        foreach (var (member, url) in urls)
-            Addresses[member == name ? Id : ids[member] == Id ? ids[name] : ids[member]] = url.MemberAddress;
+        Members = [.. urls.Select(url => new Member(
+            new NodeId(url.Key == name ? id : _ids[url.Key] == id ? _ids[name] : _ids[url.Key]), url.Value.MemberAddress))];
+        _attributes[address] = new(name, _attributes.GetValueOrDefault(address)?.PeerUrl ?? $"{urls[name]}",
+            string.Join(',', EtcdUrl.ParseAll(options["advertise-client-urls"]).Where(url => url.Port != 0)));
+        Attributes = new(new NodeId(id), address, _attributes);
+        NeedsLookup = storedId is null && urls.Count > 1;
     }
-
-    /// <summary>This node's ID.</summary>
-    public int Id { get; }
-
-    /// <summary>A line for the log if <see cref="Id"/> may not be the intended one; otherwise null.</summary>
-    public string? Warning { get; }
 
     /// <summary>The peer URL to listen at.</summary>
     public EtcdUrl Listen { get; }
 
-    /// <summary>The members' Akka addresses, by ID.</summary>
-    public SortedDictionary<int, string> Addresses { get; } = [];
+    /// <summary>The members, including this one.</summary>
+    public IReadOnlyList<Member> Members { get; private set; }
+
+    /// <summary>This node's ID, and the names and URLs.</summary>
+    public ConfiguredAttributes Attributes { get; private set; }
+
+    /// <summary>Whether the peers may know this node by another ID.</summary>
+    public bool NeedsLookup { get; private set; }
+
+    /// <summary>The node's ID and the members, as for <c>--set</c>.</summary>
+    public string[] Settings =>
+    [
+        $"akkapaxos.node-id={Attributes.Self}",
+        $"akkapaxos.members=[{string.Join(", ", Members.Select(m => $"{{ id = {m.Id}, address = {HoconText.Quote(m.Address)} }}"))}]",
+    ];
+
+    /// <summary>The IDs in a new cluster: <c>a is node 1, b is node 2</c>.</summary>
+    public string Numbering => string.Join(", ", _ids.OrderBy(id => id.Value).Select(id => $"{id.Key} is node {id.Value}"));
+
+    /// <summary>Takes the members of the running cluster, one of which has this node's address.</summary>
+    public void Adopt(IReadOnlyList<Member> members)
+    {
+        (Members, NeedsLookup) = (members, false);
+        Attributes = Attributes with { Self = members.Single(member => member.Address == Attributes.Address).Id };
+    }
 
     private static EtcdUrl? One(EtcdValue? value) => EtcdUrl.ParseAll(value) switch
     {
@@ -71,15 +96,19 @@ internal sealed partial class EtcdMembers
         _ => throw value!.Error("several peer URLs are not supported; keep the one that the other members use"),
     };
 
-    private Dictionary<string, EtcdUrl> Parse(EtcdValue cluster, string name, EtcdUrl? advertised)
+    private Dictionary<string, EtcdUrl> Parse(EtcdValue cluster, string name, EtcdUrl? advertised, bool joins)
     {
         Dictionary<string, EtcdUrl> urls = [];
         foreach (var item in cluster.Items)
         {
+            if (joins && item.StartsWith('=')) continue; // `etcdctl member add` lists other unstarted members without a name
             if (item.Split('=', 2) is not [not "" and var member, var text]) throw cluster.Expected("NAME=URL,...");
             var url = EtcdUrl.Parse(cluster with { Text = text.Replace(EtcdUrl.AkkaPrefix, $"{Listen.Scheme}://") });
             if (urls.ContainsValue(url)) throw cluster.Error($"{url} is listed twice; give each member its own URL");
             if (!urls.TryAdd(member, url)) throw cluster.Error($"several peer URLs are not supported; list {member} once");
+            // Tools compare URLs as text, so the spelling is kept.
+            if (!text.StartsWith(EtcdUrl.AkkaPrefix, StringComparison.Ordinal))
+                _attributes[url.MemberAddress] = new(member, text.TrimEnd('/'));
         }
         if (!urls.TryGetValue(name, out var own)) return urls;
         // Different hosts may be a name and its address.

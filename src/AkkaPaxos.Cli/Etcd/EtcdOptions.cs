@@ -30,6 +30,16 @@ internal sealed partial class EtcdOptions
     /// <summary>The value of a flag; null if it is not set, or empty.</summary>
     public EtcdValue? this[string flag] => _values.GetValueOrDefault(flag);
 
+    /// <summary>The member's name.</summary>
+    public string Name => this["name"]?.Text ?? "default";
+
+    /// <summary>The data directory. One in <paramref name="native"/> settings overrides only etcd's default.</summary>
+    public string DataDirectory(Akka.Configuration.Config native) => this["data-dir"]?.Text
+        ?? (native.GetString("akkapaxos.data-directory") is { Length: > 0 } configured ? configured : $"{Name}.etcd");
+
+    /// <summary>Sets a flag, even if there is a YAML file.</summary>
+    public void Override(string flag, string text) => _values[flag] = new($"--{flag}", text);
+
     private void ReadVariables(IReadOnlyDictionary<string, string> variables)
     {
         foreach (var (name, text) in variables)

@@ -12,6 +12,7 @@ internal sealed class EtcdSettings
     private static readonly Config Defaults = PaxosSettings.DefaultConfig().GetConfig("akkapaxos");
 
     private readonly EtcdOptions _options;
+    private readonly List<string> _settings = [];
 
     /// <param name="options">etcd's options.</param>
     /// <param name="native">The settings in <c>AKKAPAXOS__*</c> variables, which override etcd's defaults but not its options.</param>
@@ -19,11 +20,10 @@ internal sealed class EtcdSettings
     public EtcdSettings(EtcdOptions options, Config native)
     {
         (_options, Warnings) = (options, [.. options.Warnings]);
-        var name = options["name"]?.Text ?? "default";
-        var data = options["data-dir"]?.Text
-            ?? (native.GetString("akkapaxos.data-directory") is { Length: > 0 } configured ? configured : $"{name}.etcd");
+        var data = options.DataDirectory(native);
         Set("data-directory", data);
-        SetPeers(new EtcdMembers(options, name, DataFolder.FindOwner(data)?.Value));
+        Members = new EtcdMembers(options, DataFolder.FindOwner(data)?.Value);
+        SetPeers();
         SetClientPort();
         SetMetricsPort();
         SetCompaction(native);
@@ -33,7 +33,10 @@ internal sealed class EtcdSettings
     }
 
     /// <summary>The settings, as for <c>--set</c>.</summary>
-    public List<string> Settings { get; } = [];
+    public string[] Settings => [.. _settings, .. Members.Settings];
+
+    /// <summary>This member and its peers.</summary>
+    public EtcdMembers Members { get; }
 
     /// <summary>Lines for the log about options that are not used as in etcd.</summary>
     public List<string> Warnings { get; }
@@ -47,19 +50,15 @@ internal sealed class EtcdSettings
     /// <summary>Whether the log goes to standard output. etcd's default is standard error.</summary>
     public bool LogsToOutput { get; private set; }
 
-    private void Set(string key, object value) => Settings.Add($"akkapaxos.{key}={HoconText.Quote($"{value}")}");
+    private void Set(string key, object value) => _settings.Add($"akkapaxos.{key}={HoconText.Quote($"{value}")}");
 
-    private void SetPeers(EtcdMembers members)
+    private void SetPeers()
     {
-        Set("node-id", members.Id);
-        if (members.Warning is { } warning) Warnings.Add(warning);
         if (_options["initial-cluster-state"]?.Text == "existing") Set("bootstrap", "off");
-        var entries = members.Addresses.Select(member => $"{{ id = {member.Key}, address = {HoconText.Quote(member.Value)} }}");
-        Settings.Add($"akkapaxos.members=[{string.Join(", ", entries)}]");
-        Settings.Add($"{Tcp}.bind-hostname={HoconText.Quote(members.Listen.BindHost)}");
-        if (members.Listen.IsTls && _options["peer-trusted-ca-file"] is null)
+        _settings.Add($"{Tcp}.bind-hostname={HoconText.Quote(Members.Listen.BindHost)}");
+        if (Members.Listen.IsTls && _options["peer-trusted-ca-file"] is null)
             throw _options["listen-peer-urls"]!.Error("peers always authenticate each other over https; pass --peer-trusted-ca-file");
-        SetTls("tls", "peer-", members.Listen.IsTls ? _options["listen-peer-urls"] : null);
+        SetTls("tls", "peer-", Members.Listen.IsTls ? _options["listen-peer-urls"] : null);
     }
 
     private void SetClientPort()
@@ -71,9 +70,7 @@ internal sealed class EtcdSettings
             throw given!.Error("mixing http and https is not supported; use one scheme, and --listen-metrics-urls for plain probes");
         MoreClientUrls = SetListener("gateway.", urls);
         SetTls("gateway.tls", "", urls.Any(url => url.IsTls) ? given : null);
-        if (EtcdUrl.ParseAll(_options["advertise-client-urls"]) is not [var first, .. var others]) return;
-        if (first.Port != 0) Set("gateway.client-url", first);
-        if (others.Count > 0) Warnings.Add($"{_options["advertise-client-urls"]!.Source}: the member list shows only {first}");
+        if (EtcdUrl.ParseAll(_options["advertise-client-urls"]) is [{ Port: not 0 } first, ..]) Set("gateway.client-url", first);
     }
 
     private void SetMetricsPort()
@@ -138,7 +135,7 @@ internal sealed class EtcdSettings
         if (_options["max-request-bytes"]?.ToNumber(1, 512 << 20) is not { } bytes) return;
         Set("max-request-bytes", bytes);
         var defaultBytes = Defaults.GetByteSize("max-request-bytes");
-        if (bytes > defaultBytes) Settings.Add($"{Tcp}.maximum-frame-size={bytes + defaultBytes}b");
+        if (bytes > defaultBytes) _settings.Add($"{Tcp}.maximum-frame-size={bytes + defaultBytes}b");
     }
 
     private void SetTimeouts()

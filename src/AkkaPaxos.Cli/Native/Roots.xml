@@ -2,6 +2,7 @@
 <linker>
   <assembly fullname="AkkaPaxos.Cli">
     <type fullname="AkkaPaxos.Cli.NodeLogger" />
+    <type fullname="AkkaPaxos.Cli.MemberLookup/Receiver" />
   </assembly>
   <assembly fullname="DotNetty.Codecs">
     <type fullname="DotNetty.Codecs.ByteToMessageDecoder" />

@@ -107,15 +107,18 @@ internal static class NodeCommand
             throw new CliException(user.Describe(e), CannotStart);
         }
         JitBuild.RequireForStores(config);
-        using var spans = SpanExport.Begin(store);
         EtcdLeftovers.CheckDirectory(store.DataDirectory, Warn);
         if (etcd is null) EtcdLeftovers.CheckVariables(variables, user, store.DataDirectory, Warn);
-        foreach (var ignored in user.Warnings.Concat(etcd?.Warnings ?? [])) Warn(ignored);
         using var storage = Stores.Create(config, node, Warn);
-        storage.Lock();
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
         if (node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
+        // This opens sockets, so it follows their settings. It precedes the lock, which records the node's ID.
+        if (etcd is { Members.NeedsLookup: true })
+            return await LookUp(etcd.Members) ? await RunNode(NodeConfig.Load(null, etcd.Settings), etcd, variables, log, cancel) : 0;
+        foreach (var ignored in user.Warnings.Concat(etcd?.Warnings ?? [])) Warn(ignored);
+        using var spans = SpanExport.Begin(store);
+        storage.Lock();
         for (var isRestart = false; ; isRestart = true)
         {
             if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
@@ -132,6 +135,22 @@ internal static class NodeCommand
             }
             using var system = Start(bound, setup, isRestart);
             if (await RunOnce(system, bound, store, gatewaySettings, user, etcd, log, cancel) == Next.Exit) return 0;
+        }
+
+        async Task<bool> LookUp(EtcdMembers members)
+        {
+            try
+            {
+                var bound = await new NetworkWait(ReportWait, NetworkWait.DefaultTimeout)
+                    .RunAsync(config, node, gatewaySettings.Host, cancel);
+                members.Adopt(await new MemberLookup(members.Members, store.Address, store.MayBootstrap)
+                    .RunAsync(bound, store.Group, ReportWait, cancel));
+                return true;
+            }
+            catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+            {
+                return false;
+            }
         }
 
         ActorSystem Start(Config bound, ActorSystemSetup setup, bool isRestart)
@@ -152,8 +171,9 @@ internal static class NodeCommand
 
         void ReportWait(string reason)
         {
-            Warn($"node {node.NodeId} {reason}");
-            ServiceManager.ReportStatus($"node {node.NodeId} {reason}");
+            var line = etcd is { Members.NeedsLookup: true } ? $"this member {reason}" : $"node {node.NodeId} {reason}";
+            Warn(line);
+            ServiceManager.ReportStatus(line);
         }
     }
 
@@ -188,6 +208,7 @@ internal static class NodeCommand
             if (KeepsSqlite(config, user.Config))
                 log.Info("keeping the existing SQLite journal; writes are faster after `akkapaxos journal convert --to log`");
             var paxos = GetPaxos(system, user);
+            paxos.Settings.Membership.Configured = etcd?.Members.Attributes;
             // The library logs a warning about any weaker durability.
             if (paxos.Durability.Level == DurabilityLevel.Full) log.Info("durability is {0}", paxos.Durability);
             await using var backend = new PaxosBackend(paxos);
@@ -288,10 +309,11 @@ internal static class NodeCommand
 
     /// <summary>
     /// Opens the client port as soon as the node can serve, and logs that it is ready once <c>/readyz</c> passes. If either takes long, it
-    /// logs the reason.
+    /// logs the reason. A learner has started once it has caught up, because whoever promotes it may be waiting for that.
     /// </summary>
     private static async Task Serve(Paxos paxos, HttpGateway gateway, EtcdSettings? etcd, ILoggingAdapter log, CancellationToken ended)
     {
+        var hasStarted = false;
         try
         {
             var (listening, waited) = (Listen(), Stopwatch.StartNew());
@@ -299,6 +321,8 @@ internal static class NodeCommand
             string? said = null;
             while (await gateway.WhyNotReady(ended) is { } why && !listening.IsFaulted)
             {
+                if (!hasStarted && listening.IsCompletedSuccessfully && await AwaitsPromotion(paxos, ended))
+                    ReportStarted("caught up, and waiting to be promoted");
                 if (waited.Elapsed >= Soon && why != said)
                 {
                     log.Info("node {0} is not ready: {1}", paxos.Settings.NodeId, said = why);
@@ -308,8 +332,7 @@ internal static class NodeCommand
             }
             await listening;
             log.Info("node {0} is ready", paxos.Settings.NodeId);
-            if (etcd is not null) log.Info("ready to serve client requests"); // test harnesses wait for this line of etcd's
-            ServiceManager.ReportReady();
+            ReportStarted("ready");
         }
         catch (Exception e) when (ended.IsCancellationRequested || e is SchedulerException)
         {
@@ -320,6 +343,13 @@ internal static class NodeCommand
             throw new CliException(e.Message, CannotStart);
         }
 
+        void ReportStarted(string status)
+        {
+            if (etcd is not null && !hasStarted) log.Info("ready to serve client requests"); // test harnesses wait for this line of etcd's
+            hasStarted = true;
+            ServiceManager.ReportReady(status);
+        }
+
         async Task Listen()
         {
             await gateway.ListenOnceServing(ended);
@@ -328,6 +358,19 @@ internal static class NodeCommand
             log.Info("listening at {0} for clients{1}", gateway.Address, isClosed
                 ? " on this machine only (akkapaxos.gateway.host)" : "");
         }
+    }
+
+    /// <summary>Whether the node lacks only a promotion in some of its groups, and is ready in the others.</summary>
+    private static async Task<bool> AwaitsPromotion(Paxos paxos, CancellationToken cancellationToken)
+    {
+        var isLearner = false;
+        foreach (var group in paxos.Groups.Where(group => group.Settings.Placed is null && !group.Runtime.IsRemoved))
+        {
+            var readiness = await Readiness.ExamineAsync(group.Runtime, cancellationToken);
+            if (readiness.AwaitsPromotion(group.Settings.Membership.Latest)) isLearner = true;
+            else if (readiness.NotReady is not null) return false;
+        }
+        return isLearner;
     }
 
     private static ActorSystem StartSystem(Config config, PaxosSettings settings, ActorSystemSetup stores, NodeLogSetup output)

@@ -10,7 +10,7 @@ internal static class ServiceManager
     public static void ReportStatus(string status) => Notify($"STATUS={Program.OneLine(status)}");
 
     /// <summary>Lets <c>systemctl start</c> and <c>restart</c> return.</summary>
-    public static void ReportReady() => Notify("READY=1\nSTATUS=ready");
+    public static void ReportReady(string status) => Notify($"READY=1\nSTATUS={status}");
 
     /// <summary>Reports that an orderly shutdown has begun.</summary>
     public static void ReportStopping() => Notify("STOPPING=1\nSTATUS=stopping");

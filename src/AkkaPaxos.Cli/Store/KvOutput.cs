@@ -88,6 +88,11 @@ internal sealed class AnswerForm
         DefaultValueFactory = _ => "simple",
     };
 
+    /// <summary>The option <c>--write-out</c> of a command that can also print a table.</summary>
+    public static Option<string> WithTable(string description) =>
+        new Option<string>("--write-out", "-w") { Description = description, DefaultValueFactory = _ => "simple" }
+            .AcceptOnlyFromAmong("simple", "table", "json");
+
     public void AddTo(Command command)
     {
         _form.AcceptOnlyFromAmong("simple", "json");
@@ -97,5 +102,14 @@ internal sealed class AnswerForm
 
     /// <summary>The answer as JSON, or null where the command line does not ask for JSON.</summary>
     public string? Json(ParseResult parsed, IMessage answer) =>
-        parsed.GetValue(_form) == "json" ? KvJson.FormatNumbers(answer) : parsed.GetValue(_json) ? KvJson.Format(answer) : null;
+        parsed.GetValue(_form) == "json" ? AsInEtcdctl(answer) : parsed.GetValue(_json) ? KvJson.Format(answer) : null;
+
+    // For a watch, etcdctl prints the structure of Go's client instead of the message.
+    private static string AsInEtcdctl(IMessage answer)
+    {
+        if (answer is not WatchResponse watch) return KvJson.FormatNumbers(answer);
+        var events = watch.Events.Select(change => KvJson.FormatNumbers(change).Replace("\"type\":\"DELETE\"", "\"type\":1"));
+        return $"{{\"Header\":{KvJson.FormatNumbers(watch.Header ?? new())},\"Events\":[{string.Join(',', events)}],"
+            + $"\"CompactRevision\":{watch.CompactRevision},\"Canceled\":{(watch.Canceled ? "true" : "false")},\"Created\":false}}";
+    }
 }

@@ -25,6 +25,8 @@ internal static class QueueCommands
             Each change is printed as three lines: PUT or DELETE, the key and its value.
             """) { revision, prevKv, AnswerForm.Hex };
         keys.AddTo(command);
+        var form = new AnswerForm();
+        form.AddTo(command);
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
             terminal.WritesHex = parsed.GetValue(AnswerForm.Hex);
@@ -38,7 +40,9 @@ internal static class QueueCommands
             };
             await foreach (var response in new GatewayStore(endpoints).Watch(request, cancel))
             {
-                foreach (var change in response.Events) terminal.Print(change);
+                if (response is { Events.Count: 0, Canceled: false }) continue;
+                if (form.Json(parsed, response) is { } json) terminal.Text.WriteLine(json);
+                else foreach (var change in response.Events) terminal.Print(change);
                 if (response.Canceled)
                     throw new CliException(
                         $"the required revision has been compacted: the oldest revision that can be watched is {response.CompactRevision}");

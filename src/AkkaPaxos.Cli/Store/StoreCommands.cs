@@ -78,11 +78,13 @@ internal static class StoreCommands
 
             The lease is renewed whenever a third of its time to live has passed.
             """) { id, once };
+        var form = new AnswerForm();
+        form.AddTo(command);
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
             await Renew(endpoints, parsed.GetValue(id), async renewed =>
             {
-                terminal.Text.WriteLine($"lease {renewed.ID:x16} keepalived with TTL({renewed.TTL})");
+                terminal.Text.WriteLine(form.Json(parsed, renewed) ?? $"lease {renewed.ID:x16} keepalived with TTL({renewed.TTL})");
                 await terminal.Text.FlushAsync(cancel);
                 return !parsed.GetValue(once);
             }, cancel);
@@ -138,26 +140,31 @@ internal static class StoreCommands
         var revision = new Argument<long>("REVISION") { Description = "The lowest revision that can still be read afterwards." };
         var physical = new Option<bool>("--physical")
         {
-            Description = "Accepted for compatibility with etcdctl. Compaction is always complete when the command returns."
+            Description = "Wait until the node has freed the memory of the deleted history."
         };
         return KvCommands.Over<CompactionResponse>(new Command("compaction", "Deletes the history of keys before a revision.")
         { revision, physical }, terminal, "/v3/kv/compaction", parsed => (
-            new CompactionRequest { Revision = parsed.GetValue(revision) },
+            new CompactionRequest { Revision = parsed.GetValue(revision), Physical = parsed.GetValue(physical) },
             _ => terminal.Text.WriteLine($"compacted revision {parsed.GetValue(revision)}")));
     }
 
     public static Command Alarm(Terminal terminal)
     {
         var disarm = new Command("disarm", "Disarms all alarms.");
+        var form = new AnswerForm();
+        form.AddTo(disarm);
         new EndpointOptions().Bind(disarm, async (endpoints, parsed, cancel) =>
         {
+            var disarmed = new AlarmResponse();
             foreach (var alarm in (await endpoints.Read<AlarmResponse>(Alarms, new AlarmRequest(), cancel)).Alarms)
-                Print(await endpoints.Write<AlarmResponse>(Alarms, new AlarmRequest
+                disarmed.MergeFrom(await endpoints.Write<AlarmResponse>(Alarms, new AlarmRequest
                 {
                     Action = AlarmRequest.Types.AlarmAction.Deactivate,
                     Alarm = alarm.Alarm,
                     MemberID = alarm.MemberID
                 }, cancel));
+            if (form.Json(parsed, disarmed) is { } json) terminal.Text.WriteLine(json);
+            else Print(disarmed);
         });
         return new Command("alarm", """
             Lists and disarms alarms.

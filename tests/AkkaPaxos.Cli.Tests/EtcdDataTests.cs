@@ -1,0 +1,48 @@
+using AkkaPaxos.Node;
+using static AkkaPaxos.Cli.Tests.CommandLine;
+
+namespace AkkaPaxos.Cli.Tests;
+
+/// <summary>Commands that work on a data directory, with etcd's options.</summary>
+public sealed class EtcdDataTests : NodeTestBase
+{
+    private const string Three = "c=https://c:1,a=https://a:1,b=https://b:1";
+
+    private static async Task<string> Succeeds(string variables, string line)
+    {
+        var outcome = await RunIn(variables, Words(line));
+        Assert.True(outcome.Code == 0, outcome.Error);
+        return outcome.Output + outcome.Error;
+    }
+
+    [Fact]
+    public async Task Variables_flags_or_the_file_describe_the_node_unless_its_own_settings_do()
+    {
+        var (backup, variables) = ($"{Folder}/backup", $"ETCD_NAME=b ETCD_DATA_DIR={Folder}/b ETCD_INITIAL_CLUSTER={Three}");
+        await WhileNodeRuns(() => Succeeds("", $"snapshot save {backup} --endpoints {Endpoint}"));
+        Assert.Contains("\"revision\":1,\"totalKey\":0,", await Succeeds("", $"etcdutl -w json snapshot status {backup}"));
+
+        Assert.Contains("a is node 1, b is node 2, c is node 3", await Succeeds(variables, $"snapshot restore {backup}"));
+        Assert.Equal(2, DataFolder.FindOwner($"{Folder}/b")?.Value);
+        Assert.Contains($"{Folder}/b", await Succeeds(variables, "journal stats"));
+        Assert.Contains($"{Folder}/b", await Succeeds(variables, "etcdutl defrag"));
+        var own = await Succeeds(variables, $"journal stats --config {Config()}");
+        Assert.Contains(Data, own);
+        Assert.Contains("warning: ignoring ETCD_NAME", own);
+
+        await File.WriteAllTextAsync($"{Folder}/etcd.yaml", $"name: b\ndata-dir: {Folder}/b\ninitial-cluster: {Three}");
+        await Succeeds("", $"recover --from {Data} --config-file {Folder}/etcd.yaml --name a --data-dir {Folder}/a");
+        Assert.Equal(1, DataFolder.FindOwner($"{Folder}/a")?.Value);
+    }
+
+    [Theory]
+    [InlineData($"--initial-cluster {Three}", "no member is named default")]
+    [InlineData("--wal-dir wal", "--wal-dir: not supported")]
+    [InlineData("--name a --set akkapaxos.node-id=1", "--name cannot be combined")]
+    public async Task What_cannot_be_honored_is_refused_before_anything_is_written(string flags, string error)
+    {
+        var outcome = await Run(Words($"etcdutl snapshot restore backup --data-dir {Data} {flags}"));
+        Assert.Contains(error, Assert.Single(outcome.ErrorLines));
+        Assert.Equal((2, false), (outcome.Code, Directory.Exists(Data)));
+    }
+}
