@@ -32,6 +32,9 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The revision that parks failed work, and lets accepted work wait for room (X2).</summary>
     public const int ParkingRevision = 2;
 
+    /// <summary>The revision that gives an absent property its initializer also with a source-generated JSON contract (U3).</summary>
+    public const int InitializerRevision = 2;
+
     public const int LatestRevision = ParkingRevision;
 
     /// <summary>

@@ -60,7 +60,7 @@ internal sealed class Handler
     /// <summary>Decodes a command as its handler sees it.</summary>
     /// <remarks>A timer, and a caller that reports no version, may have nothing in place of a removed property, so it is kept.</remarks>
     public object DecodeCommand(Proto.Call call, AppliedAt at) =>
-        Decode(call.Content.Span, new CodecRules(call.Version > 0 ? at.Version : 1, at.Version, at.IsRevised));
+        Decode(call.Content.Span, new CodecRules(call.Version > 0 ? at.Version : 1, at.Version, at.Revision));
 
     /// <summary>The rest of an async lambda would run outside the command, at a different time on each node.</summary>
     public static void RequireSynchronous(Delegate handler, string subject)

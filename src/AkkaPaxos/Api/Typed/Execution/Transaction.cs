@@ -40,7 +40,7 @@ internal sealed class Transaction(StateStore store)
         get
         {
             var at = At;
-            return new(at.Version, at.Version, at.IsRevised, _verifies);
+            return new(at.Version, at.Version, at.Revision, _verifies);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Typed;
 
@@ -22,6 +23,8 @@ internal sealed class JsonFormat
         // A converter would restart the numbering of preserved references.
         _writing = rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
             ? new(Reading) { Converters = { new OrdinalOrderWriter() } } : Reading;
+        if (rules.Revision >= GroupVersion.InitializerRevision && template.TypeInfoResolver is { } users)
+            Reading = new(Reading) { TypeInfoResolver = new InitializerResolver(users).WithAddedModifier(Adapt) };
         RoundTrip = new RoundTripCheck(Reading, rules);
     }
 
@@ -45,6 +48,7 @@ internal sealed class JsonFormat
         type.Properties.Clear();
         foreach (var property in properties)
         {
+            if (property.AttributeProvider is FieldInfo field && JsonShape.IsFSharpBackingField(field)) continue; // public if mutable
             if (property is { Get: not null, Set: null, AssociatedParameter: null } && (property.Set = HiddenSetter(property)) is null)
                 continue;
             ApplyVersions(property);

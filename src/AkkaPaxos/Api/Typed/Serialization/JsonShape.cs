@@ -117,13 +117,24 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         if (type.IsVariableBoundArray) throw Refuse(type, "it has several dimensions; use an array of arrays");
         if (IsUnordered(type)) throw Refuse(type, UnorderedRemedy);
         var info = ContractOf(type);
+        if (IsInFSharpRecord && info.Converter.GetType().Name.StartsWith("UnsupportedType", StringComparison.Ordinal))
+            throw Refuse(type, "System.Text.Json does not support it; add a converter, or replace a union with an enum or a record");
         _enclosing.Add(type);
-        if (info.Kind == JsonTypeInfoKind.Object) AddObject(path, info);
+        // Outside a record, stored formats have an option of a scalar as "converted".
+        if (IsFSharpOption(type) && (IsInFSharpRecord || info.Kind != JsonTypeInfoKind.None)) Add(path, type.GenericTypeArguments[0]);
+        else if (info.Kind == JsonTypeInfoKind.Object) AddObject(path, info);
         else if (info.Kind != JsonTypeInfoKind.None) AddCollection(path, info);
         else if (type.IsEnum && !IsFromFramework(type)) AddEnum(path, type);
         else _lines.Add($"{path}: {NameOfValue(type)}");
         _enclosing.RemoveAt(_enclosing.Count - 1);
     }
+
+    private bool IsInFSharpRecord => _enclosing.Exists(type => type.GetFields(DeclaredMembers).Any(IsFSharpBackingField));
+
+    public static bool IsFSharpBackingField(FieldInfo field) => field.Name.EndsWith('@');
+
+    private static bool IsFSharpOption(Type type) =>
+        type is { Namespace: "Microsoft.FSharp.Core", Name: "FSharpOption`1" or "FSharpValueOption`1" };
 
     private JsonTypeInfo ContractOf(Type type)
     {
@@ -213,9 +224,9 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
 
     public static string StemOf(JsonPropertyInfo property) => Stem((property.AttributeProvider as MemberInfo)?.Name ?? property.Name);
 
-    // The common part of Name, _name, m_Name and the compiler's <Name>k__BackingField.
+    // The common part of Name, _name, m_Name and the compilers' <Name>k__BackingField and Name@.
     public static string Stem(string name) => name.StartsWith('<') ? Stem(name[1..name.IndexOf('>')])
-        : (name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).ToUpperInvariant();
+        : (name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).TrimEnd('@').ToUpperInvariant();
 
     private NotSupportedException Refuse(Type type, string why) =>
         new($"{type}{(_enclosing is [var outer, ..] && outer != type ? $" in {outer}" : "")} cannot be replicated: {why}");

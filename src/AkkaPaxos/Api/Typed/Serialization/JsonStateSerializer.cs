@@ -42,5 +42,5 @@ public sealed class JsonStateSerializer : IStateSerializer
     internal JsonFormat FormatFor(CodecRules rules) =>
         _formats.GetOrAdd(rules with { Verifies = false }, static (rules, template) => new JsonFormat(template, rules), _template);
 
-    private JsonFormat FormatAt(int version) => FormatFor(new(version, version, IsRevised: false));
+    private JsonFormat FormatAt(int version) => FormatFor(new(version, version, Revision: 0));
 }

@@ -24,7 +24,8 @@ internal sealed class TypeLayout
             || (IsOpaque && !type.IsGenericType && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == type);
         if (info is null || IsOpaque) return;
         Fields = [.. StoredFields(info, rules, isTuple)];
-        IsMutable = Fields.Any(stored => !stored.Field.IsInitOnly);
+        IsMutable = Fields.Any(stored => JsonShape.IsFSharpBackingField(stored.Field)
+            ? stored.Property?.AttributeProvider is PropertyInfo { CanWrite: true } : !stored.Field.IsInitOnly);
         if (!isSequence || IsConverted) return;
         Element = info.KeyType is null ? info.ElementType : typeof(KeyValuePair<,>);
         IsMaterialized = Is(type, typeof(ImmutableQueue<>)) || Is(type, typeof(ImmutableStack<>))
@@ -73,6 +74,7 @@ internal sealed class TypeLayout
     // All fields, except those that the type declares as not stored.
     private static IEnumerable<(FieldInfo, string, JsonPropertyInfo?)> StoredFields(JsonTypeInfo info, CodecRules rules, bool isTuple)
     {
+        if (info.Type.Namespace == "Microsoft.FSharp.Collections") yield break; // only their items count, as for .NET's collections
         var properties = info.Properties.ToLookup(JsonShape.StemOf);
         for (var type = info.Type; type is not null && (isTuple || !JsonShape.IsFromFramework(type)); type = type.BaseType)
             foreach (var field in type.GetFields(JsonShape.DeclaredMembers))
@@ -80,7 +82,7 @@ internal sealed class TypeLayout
                 var property = properties[JsonShape.Stem(field.Name)].MaxBy(candidate => candidate.Get is not null);
                 if (JsonShape.IsIgnored(field) || property is { Get: null, Set: null }
                     || (property is not null && !rules.Includes(JsonShape.VersionsOf(property)))) continue;
-                yield return (field, field.Name.TrimStart('<').Split('>')[0], property);
+                yield return (field, field.Name.TrimStart('<').Split('>', '@')[0], property);
             }
     }
 }

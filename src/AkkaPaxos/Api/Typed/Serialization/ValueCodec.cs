@@ -1,14 +1,18 @@
+using AkkaPaxos.StateMachine;
+
 namespace AkkaPaxos.Typed;
 
 /// <summary>How values are encoded or decoded.</summary>
 /// <param name="Oldest">Properties that this version or an earlier one removed are omitted.</param>
 /// <param name="Version">Properties that a later version added are omitted.</param>
-/// <param name="IsRevised">See <see cref="StateMachine.AppliedAt.IsRevised"/>.</param>
+/// <param name="Revision">See <see cref="GroupVersion.Revision"/>.</param>
 /// <param name="Verifies">Whether encoding fails if the value would not read back as written.</param>
-internal readonly record struct CodecRules(int Oldest, int Version, bool IsRevised = true, bool Verifies = false)
+internal readonly record struct CodecRules(int Oldest, int Version, int Revision = GroupVersion.LatestRevision, bool Verifies = false)
 {
     /// <summary>Keeps every property.</summary>
     public static CodecRules AllVersions { get; } = new(1, int.MaxValue);
+
+    public bool IsRevised => Revision > 0;
 
     /// <summary>Also keeps removed properties, which an upgrade step or an old timer's handler may need.</summary>
     public CodecRules WithRemoved => this with { Oldest = 1 };
