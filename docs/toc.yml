@@ -61,6 +61,7 @@
         - { name: TestKit reference, href: testkit.md }
         - { name: Host reference, href: host-reference.md }
         - { name: Other ways to embed a node, href: embedding.md }
+        - { name: In an existing application, href: existing-applications.md }
         - { name: Groups and leaders, href: groups.md }
         - { name: Low-level state machines, href: state-machines.md }
     - name: For operators

@@ -12,7 +12,7 @@ namespace AkkaPaxos.Hosting;
 
 /// <summary>
 /// The secret that makes a caller an operator if <c>MapPaxos</c> has no policy. Each start generates a new one. Its file is in the data
-/// directory, so it is readable only by users who can read the data anyway.
+/// directory, and only the service's user and administrators can read it.
 /// </summary>
 internal sealed class AdminToken : IExtension
 {
@@ -81,7 +81,7 @@ internal sealed class AdminToken : IExtension
         {
             var path = Path.GetFullPath(Path.Combine(directory(), AdminTokenOffer.FileName));
             File.Delete(path);
-            using (var file = PrivateFiles.CreateNew(path)) file.Write(Encoding.ASCII.GetBytes(_secret));
+            using (var file = PrivateFiles.CreateSecret(path)) file.Write(Encoding.ASCII.GetBytes(_secret));
             return path;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -42,6 +42,7 @@ public static class PaxosEndpoints
             _ = AdminPolicy.LogIfUnknownAsync(authorizationPolicy, endpoints.ServiceProvider);
             return group.RequireAuthorization(authorizationPolicy);
         }
+        if (Sandbox.IsInTool) return group;
         // Scripts read the file before their first request.
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => routes.Token.Save());
         return group;

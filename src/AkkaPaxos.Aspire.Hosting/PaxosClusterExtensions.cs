@@ -9,6 +9,8 @@ public static class PaxosClusterExtensions
     private const int MaxInstances = 9;
     private const int LinksOffset = 1000;
 
+    private sealed record ClusterName(string Name) : IResourceAnnotation;
+
     /// <summary>Runs a project that calls <c>AddPaxos</c> as a cluster on this machine, with fixed groups, placed ones or both.</summary>
     /// <remarks>Each instance is a resource, because Aspire's replicas have no stable address or directory.</remarks>
     /// <typeparam name="TProject">The service's project.</typeparam>
@@ -30,7 +32,33 @@ public static class PaxosClusterExtensions
         var options = new PaxosClusterOptions();
         configure?.Invoke(options);
         if (WhyInvalid(builder, options) is { } problem) throw new ArgumentException($"{name}: {problem}");
-        return [.. Enumerable.Range(1, options.Instances).Select(id => AddInstance<TProject>(builder, $"{name}-{id}", id, options))];
+        return [.. Enumerable.Range(1, options.Instances).Select(id => AddInstance<TProject>(builder, name, id, options))];
+    }
+
+    /// <summary>Lets service discovery resolve the cluster's name, as in <c>http://market</c>, to all of its instances.</summary>
+    /// <typeparam name="T">The client's resource.</typeparam>
+    /// <param name="builder">The client.</param>
+    /// <param name="cluster">The result of <see cref="AddPaxosCluster{TProject}"/>.</param>
+    public static IResourceBuilder<T> WithReference<T>(this IResourceBuilder<T> builder,
+        IReadOnlyList<IResourceBuilder<ProjectResource>> cluster) where T : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        foreach (var instance in cluster)
+            builder.WithReference(instance,
+                instance.Resource.TryGetLastAnnotation<ClusterName>(out var of) ? of.Name : instance.Resource.Name);
+        return builder;
+    }
+
+    /// <summary>Starts a resource once all instances of a cluster are ready.</summary>
+    /// <typeparam name="T">The client's resource.</typeparam>
+    /// <param name="builder">The client.</param>
+    /// <param name="cluster">The result of <see cref="AddPaxosCluster{TProject}"/>.</param>
+    public static IResourceBuilder<T> WaitFor<T>(this IResourceBuilder<T> builder,
+        IReadOnlyList<IResourceBuilder<ProjectResource>> cluster) where T : IResourceWithWaitSupport
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        foreach (var instance in cluster) builder.WaitFor(instance);
+        return builder;
     }
 
     private static string? WhyInvalid(IDistributedApplicationBuilder builder, PaxosClusterOptions options)
@@ -47,21 +75,23 @@ public static class PaxosClusterExtensions
             select $"{resource.Name} already has port {endpoint.Port}; set another FirstPort").FirstOrDefault();
     }
 
-    private static IResourceBuilder<ProjectResource> AddInstance<TProject>(
-        IDistributedApplicationBuilder builder, string name, int id, PaxosClusterOptions options) where TProject : IProjectMetadata, new()
+    private static IResourceBuilder<ProjectResource> AddInstance<TProject>(IDistributedApplicationBuilder builder, string cluster, int id,
+        PaxosClusterOptions options) where TProject : IProjectMetadata, new()
     {
-        var port = options.FirstPort + id - 1;
+        var (name, port) = ($"{cluster}-{id}", options.FirstPort + id - 1);
         // A launch profile would give all instances the same HTTP port. Peers must reach a node at its own address, without a proxy.
-        var instance = builder.AddProject<TProject>(name, project => project.ExcludeLaunchProfile = true)
-            .WithHttpEndpoint(name: "http")
+        var instance = builder.AddProject<TProject>(name, project => project.ExcludeLaunchProfile = project.ExcludeKestrelEndpoints = true)
+            .WithAnnotation(new ClusterName(cluster))
             .WithEndpoint(port: port, targetPort: port, scheme: "tcp", name: "akka", isProxied: false);
-        if (options.ReadinessPath is { } path) instance.WithHttpHealthCheck(path, endpointName: "http");
+        HttpEndpoints.AddTo(instance, new TProject());
+        if (options.ReadinessPath is { } path) instance.WithHttpHealthCheck(path, endpointName: HttpEndpoints.Plain);
         return instance.WithEnvironment(context =>
         {
             var variables = context.EnvironmentVariables;
             variables["DOTNET_ENVIRONMENT"] = builder.Environment.EnvironmentName;
             variables["AkkaPaxos__NodeId"] = $"{id}";
             variables["AkkaPaxos__DataDirectory"] = Path.GetFullPath(Path.Combine(builder.AppHostDirectory, options.DataDirectory, name));
+            variables["AkkaPaxos__OverrideRemoting"] = "true";
             variables["Akka__Remote__DotNetty__Tcp__Hostname"] = Loopback;
             variables["Akka__Remote__DotNetty__Tcp__Port"] = $"{port}";
             // These discard the lists of the service's own settings, which may be longer and name production nodes.

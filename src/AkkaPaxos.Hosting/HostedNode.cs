@@ -8,6 +8,7 @@ using AkkaPaxos.StateMachine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace AkkaPaxos.Hosting;
@@ -21,6 +22,8 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
     private readonly Lock _configuring = new();
     private AkkaConfigurationBuilder? _ownAkka;
     private HostSettings? _settings;
+    private NodeSettings? _node;
+    private bool _hasWaited;
     private volatile ActorSystem? _system;
 
     /// <summary>Whether the host has no <c>AddAkka</c>, so that the actor system exists only for the node.</summary>
@@ -87,17 +90,33 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         return services.GetService<HostedNode>()?.Start() ?? services.GetRequiredService<ActorSystem>();
     }
 
+    /// <summary>See <see cref="PredecessorWait"/>. The host must be configured.</summary>
+    public void WaitForPredecessor()
+    {
+        if (Interlocked.Exchange(ref _hasWaited, true)) return;
+        try
+        {
+            PredecessorWait.Run(_node!, PredecessorWait.Timeout, services.GetRequiredService<ILogger<Paxos>>(),
+                services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
+        }
+        catch (ConfigurationException e)
+        {
+            throw _settings!.Explain(e);
+        }
+    }
+
     private ActorSystem Start()
     {
         if (_system is { } running) return running;
         var (config, factory) = Describe(services);
+        WaitForPredecessor();
         try
         {
             // Mistakes are found before anything is opened.
             var groups = PaxosSettings.OfGroups(config, factory);
             if (OwnsActorSystem) RequireReceiversAndHandlers(CreateStateMachines(groups));
             var node = new NodeSettings(groups);
-            ClusterOfOne.RefuseIfDataIsElsewhere(node, config);
+            ClusterOfOne.RefuseIfDataIsElsewhere(node);
             var system = CreateActorSystem(node);
             if (!system.Settings.Setup.Get<NodeHostSetup>().HasValue)
                 throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
@@ -154,7 +173,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             if (Setups.TryGetValue(akka, out _))
                 throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
                     + "move its options to the configuration section AkkaPaxos");
-            _settings = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
+            (_settings, _node) = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
             AddSetup(akka, new NodeHostSetup(_ => HostOf(services)));
             if (builder.EffectHandlers.Any()) akka.AddSetup(builder.EffectSetupFor(services));
             HostLogger.AddTo(akka, services);

@@ -111,6 +111,7 @@ public sealed class PaxosBuilder
 
         static EffectSetup AddTo(EffectSetup setup, IServiceProvider services) => setup.With<TEffect>(async (effect, context, cancel) =>
         {
+            if (Sandbox.IsInTool) return null; // a build must not act on the outside world
             var scope = services.CreateAsyncScope();
             await using var disposal = scope.ConfigureAwait(false);
             return await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(effect, context, cancel).ConfigureAwait(false);

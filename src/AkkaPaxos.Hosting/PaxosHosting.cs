@@ -63,11 +63,11 @@ public static class PaxosHosting
             HostKeys.Refuse(system.Settings.Config, HostKeys.Policy.AllowOwnSections); // HOCON may have been added since
             return HostedNode.HostOf(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
         }));
-        // The braces keep the tasks from the host, whose start would wait for them.
+        // The braces keep the task from the host, whose start would wait for it.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>
         {
+            if (Sandbox.IsInTool) return;
             _ = FailureWatch.StopHostWithNodeAsync(NodeExtension.Of(system).Node, services.GetService<IServiceProvider>());
-            _ = ContentRootWatcher.ExcludeDataDirectoryAsync(NodeExtension.Of(system).Node, services.GetService<IServiceProvider>());
         });
     }
 

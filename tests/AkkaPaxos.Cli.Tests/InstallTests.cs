@@ -73,6 +73,8 @@ public sealed class InstallTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_folder, "Directory.Packages.props"),
             "<Project><PropertyGroup><ManagePackageVersionsCentrally>true</ManagePackageVersionsCentrally></PropertyGroup></Project>");
         await Run("dotnet", "new", "akkapaxos-service", "--output", "Shop.Orders");
+        Assert.Contains("\"../data/Shop.Orders/node-1\"",
+            await File.ReadAllTextAsync(Path.Combine(_folder, "Shop.Orders/Properties/launchSettings.json")));
         await Run("dotnet", "new", "akkapaxos-tests", "--output", "Shop.Orders.Tests");
         await Run("dotnet", "build", "Shop.Orders", "-o", "built");
         await ServesThoughOneIsKilled("built/Shop.Orders.dll", () => $"seats/{Guid.NewGuid()}/reserve?who=ann");

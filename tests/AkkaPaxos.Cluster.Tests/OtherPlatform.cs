@@ -20,6 +20,9 @@ internal sealed class OtherPlatform(string runtime, string folder, params string
 
     private readonly List<Process> _started = [];
 
+    /// <summary>Where commands run; null for the temporary directory.</summary>
+    public string? WorkingDirectory { get; set; }
+
     // Neither emulator supports the double mapping of generated code.
     private string[] Line(string[] command) => ["env", "DOTNET_EnableWriteXorExecute=0", .. emulator, .. command];
 
@@ -47,8 +50,8 @@ internal sealed class OtherPlatform(string runtime, string folder, params string
     /// <summary>Starts a command, with its output in NAME.log.</summary>
     public Process Start(string name, params string[] command)
     {
-        string[] arguments = ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", $"{name}.log", .. Line(command)];
-        _started.Add(Process.Start(new ProcessStartInfo("/bin/sh", arguments) { WorkingDirectory = folder })!);
+        string[] arguments = ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", Path.Combine(folder, $"{name}.log"), .. Line(command)];
+        _started.Add(Process.Start(new ProcessStartInfo("/bin/sh", arguments) { WorkingDirectory = WorkingDirectory ?? folder })!);
         return _started[^1];
     }
 

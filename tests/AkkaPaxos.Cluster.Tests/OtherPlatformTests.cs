@@ -22,7 +22,10 @@ public sealed class OtherPlatformTests : RealProcesses
         {
             var program = Path.Combine(await windows.Publish("src/AkkaPaxos.Cli"), "AkkaPaxos.Cli.exe");
             Assert.Contains("all checks passed", await windows.Run(program, "demo"));
-            await ServiceSurvivesKills(windows, Path.Combine(await windows.Publish("samples/Seats"), "Seats.exe"), program);
+            var service = Path.Combine(await windows.Publish("samples/Seats"), "Seats.exe");
+            windows.WorkingDirectory = Path.Combine(prefix, "drive_c/windows/system32"); // as for a Windows service
+            await ServiceSurvivesKills(windows, service, program);
+            Assert.True(File.Exists(Path.Combine(prefix, "drive_c/ProgramData/Seats/data/node-1/admin.token")));
         }
         finally
         {

@@ -23,12 +23,14 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         (_services, _log) = (services, log);
         HostedNode.Describe(services); // adds the node to the builder of a later AddAkka
+        services.GetRequiredService<HostedNode>().WaitForPredecessor(); // the next service's constructor may open the ports
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        if (Sandbox.IsInTool) return Task.CompletedTask;
         ScopedServices.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
         var node = NodeExtension.Of(system).Node;
@@ -41,14 +43,16 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
             new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
         _ = FailureWatch.StopHostWithNodeAsync(node, _services);
-        _ = ContentRootWatcher.ExcludeDataDirectoryAsync(node, _services);
-        if (ClusterOfOne.Is(node.Settings))
+        if (Sandbox.IsWanted(system.Settings.Config))
+            _log.LogWarning("AkkaPaxos:Sandbox is set, so the node ignores its cluster and its data directory, and stores nothing");
+        else if (ClusterOfOne.Is(node.Settings))
             _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
         return Task.CompletedTask;
     }
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
+        if (Sandbox.IsInTool) return Task.CompletedTask;
         var stopping = _stopping.Token;
         _background = Task.WhenAll(_masters.Select(master => master.RunAsync(stopping))
             .Concat(Paxos.GetAll(HostedNode.Start(_services)).Where(group => group.Settings.Placed is null)

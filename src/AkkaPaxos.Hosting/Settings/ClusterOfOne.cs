@@ -50,11 +50,11 @@ internal static class ClusterOfOne
     }
 
     /// <summary>Refuses to start an empty cluster of one next to the data of a node whose settings have probably gone missing.</summary>
-    public static void RefuseIfDataIsElsewhere(NodeSettings node, Config config)
+    public static void RefuseIfDataIsElsewhere(NodeSettings node)
     {
-        if (!Is(node) || node.IsInMemory || config.GetString("akkapaxos.data-directory") is { Length: > 0 }
-            || NodeConfiguration.HasData(node.DataDirectory) || !Directory.Exists("data")) return;
-        if (Directory.EnumerateDirectories("data", "node-*").FirstOrDefault(NodeConfiguration.HasData) is { } other)
+        if (!Is(node) || node.IsInMemory || node.HasExplicitDirectory
+            || NodeConfiguration.HasData(node.DataDirectory) || !Directory.Exists(DataLocation.DefaultParent)) return;
+        if (Directory.EnumerateDirectories(DataLocation.DefaultParent, "node-*").FirstOrDefault(NodeConfiguration.HasData) is { } other)
             throw new SettingException(NodeId, $"{NodeId} and {Members} are not set, but {Path.GetFullPath(other)} has the data of a "
                 + "cluster member; set them, or set akkapaxos.data-directory to start a new cluster of one");
     }

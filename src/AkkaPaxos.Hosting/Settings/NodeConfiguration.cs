@@ -20,7 +20,7 @@ internal static class NodeConfiguration
         ["akka.cluster.seed-nodes", "akka.cluster.split-brain-resolver", "akka.cluster.auto-down-unreachable-after"];
 
     /// <summary>For <c>AddPaxos</c>: the host's configuration and the builder override HOCON.</summary>
-    public static HostSettings Apply(AkkaConfigurationBuilder akka, PaxosBuilder builder, bool ownsActorSystem)
+    public static (HostSettings, NodeSettings) Apply(AkkaConfigurationBuilder akka, PaxosBuilder builder, bool ownsActorSystem)
     {
         var declared = ConfigurationFactory.ParseString($"akkapaxos {{\n{string.Join('\n', builder.Groups.Select(Hocon))}\n}}")
             .WithFallback(akka.Configuration.GetOrElse(Config.Empty));
@@ -34,12 +34,13 @@ internal static class NodeConfiguration
             if (GroupSections.Names(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
                 throw new ConfigurationException("the node has no state machine; call AddStateMachine or AddEntities after AddPaxos");
             RefuseOtherStateMachines(builder, settings);
-            config = WithIdentity(config, akka);
+            config = WithIdentity(config, akka, ownsActorSystem);
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
-            StrayKeys.Refuse(entries, config);
+            if (!Sandbox.IsWanted(config)) StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
-            foreach (var group in Complete(akka, config, ownsActorSystem).Groups) ClusterOfOne.RequireSelfSufficient(group);
-            return settings;
+            var node = Complete(akka, config, ownsActorSystem);
+            foreach (var group in node.Groups) ClusterOfOne.RequireSelfSufficient(group);
+            return (settings, node);
         }
         catch (ConfigurationException e)
         {
@@ -57,7 +58,8 @@ internal static class NodeConfiguration
         {
             var config = code.WithFallback(variables.Config).WithFallback(hocon);
             HostKeys.Refuse(config, HostKeys.Policy.AllowOwnSections);
-            RefuseMovedData(Complete(akka, WithIdentity(config, akka), ownsActorSystem: false), code.WithFallback(hocon));
+            config = WithIdentity(config, akka, ownsActorSystem: false);
+            RefuseMovedData(Complete(akka, config, ownsActorSystem: false), code.WithFallback(hocon));
         }
         catch (ConfigurationException e) when (variables.IsCauseOf(e))
         {
@@ -65,8 +67,9 @@ internal static class NodeConfiguration
         }
     }
 
-    private static Config WithIdentity(Config config, AkkaConfigurationBuilder akka) =>
-        PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, SystemNameOf(akka)));
+    private static Config WithIdentity(Config config, AkkaConfigurationBuilder akka, bool ownsActorSystem) =>
+        Sandbox.IsWanted(config) ? Sandbox.Isolate(config, SystemNameOf(akka), ownsActorSystem)
+            : PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, SystemNameOf(akka)));
 
     private static void RefuseOtherStateMachines(PaxosBuilder builder, HostSettings settings)
     {
@@ -94,6 +97,10 @@ internal static class NodeConfiguration
     {
         config = config.WithFallback(PaxosSettings.DefaultConfig()).WithFallback(NodeDefaults.AnySystem);
         var node = new NodeSettings(PaxosSettings.OfGroups(config, AnyConstructor));
+        if (HostKeys.IsOn(config, "akkapaxos.override-remoting")) config = MemberRemoting(config, node).WithFallback(config);
+        // Nothing else forms the Akka cluster of this actor system, even if the user has chosen its resolver.
+        if (ownsActorSystem && node is { HasPlacement: true, Members.Count: > 1 })
+            config = ConfigurationFactory.ParseString("akkapaxos.join-cluster = on").WithFallback(config);
         if (ownsActorSystem) config = config.WithFallback(NodeDefaults.OwnSystem);
         if (ownsActorSystem && (node.HasPlacement || (node.JoinCluster && !UserClusterKeys.Any(config.HasPath))))
             config = AkkaMembership.TakeOver(config.WithFallback(NodeDefaults.OwnCluster));
@@ -103,20 +110,31 @@ internal static class NodeConfiguration
                 akka.actor.provider = {{(node.JoinCluster || node.HasPlacement ? "cluster" : "remote")}}
                 akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(host)}}, port = {{port}} }
                 """);
-            if (ownsActorSystem && node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
             if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);
         }
-        akka.AddHocon(config, HoconAddMode.Prepend);
+        akka.AddHocon(config, HoconAddMode.Replace);
         return node;
+    }
+
+    // The service's own addresses would be the same for all local instances, and its seed nodes may be those of production.
+    private static Config MemberRemoting(Config config, NodeSettings node)
+    {
+        if (Address.Parse(node.Address) is not { Host: { } name, Port: { } port }) return Config.Empty;
+        var host = HoconText.Quote(name);
+        var seeds = node.HasPlacement || AkkaMembership.SeedsIn(config).Count > 0 ? node.Members : [];
+        return $$"""
+            akka.remote.dot-netty.tcp { hostname = {{host}}, public-hostname = {{host}}, port = {{port}}, public-port = {{port}} }
+            akka.cluster.seed-nodes = [{{string.Join(", ", seeds.Select(member => HoconText.Quote(member.Address)))}}]
+            """;
     }
 
     // Earlier releases ignored variables in a host, so a node may have run without this one. It must not start empty somewhere else.
     private static void RefuseMovedData(NodeSettings node, Config withoutVariables)
     {
         const string Key = "akkapaxos.data-directory";
-        var before = withoutVariables.GetString(Key) is { Length: > 0 } set ? set : Path.Combine("data", $"node-{node.NodeId}");
+        var before = withoutVariables.GetString(Key) is { Length: > 0 } set ? set : DataLocation.DefaultFor(node.NodeId);
         if (!node.IsInMemory && HasData(before) && !HasData(node.DataDirectory))
             throw new SettingException(Key, $"{Key}: {Path.GetFullPath(node.DataDirectory)} is empty, but this node has data in "
                 + $"{Path.GetFullPath(before)}; move the data there, or unset the variable");

@@ -44,7 +44,7 @@ internal sealed class NodeExtension : IExtension
         var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory));
         Dictionary<PaxosSettings, IStateMachine> machines = [];
         Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
-            Logging.GetLogger(system, typeof(Paxos)));
+            Logging.GetLogger(system, typeof(Paxos)), hosts?.DefaultName);
         AllGroups = [.. Node.AllGroups.Select(group => new Paxos(group, this, machines[group.Settings] as IWithUpkeep))];
         _apis = AllGroups.ToDictionary(group => group.Runtime);
         Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)

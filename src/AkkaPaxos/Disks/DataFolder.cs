@@ -14,12 +14,12 @@ namespace AkkaPaxos.Node;
 /// </summary>
 /// <remarks>
 /// The lock file names the node and one of its groups. It is written once, so that earlier releases can still read it. A second file lists
-/// every group that has data here. A third has the id of the locking process, because others cannot read a locked file.
+/// every group that has data here.
 /// </remarks>
 internal sealed partial class DataFolder : IDisposable
 {
-    private const string LockName = "node.lock";
-    private const string HolderName = "node.pid";
+    private const string LockName = FolderLock.Name;
+    private const string OwnStorageName = "node.own-storage";
     private const string GroupsName = "node.groups";
     private const string SharedName = "log.shared";
     private const string AsideName = "set-aside-";
@@ -33,8 +33,12 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>The name of the node's copy of the cluster map.</summary>
     public const string MapName = "node.placement";
 
-    // SQLite keeps files with longer names beside a database.
-    private static readonly string[] Stores = ["journal.db", "log", "snapshots.db", StateName];
+    /// <summary>The directory of a <see cref="MirroredSnapshotStore"/>.</summary>
+    public const string SnapshotCopyName = "snapshots.copy";
+
+    // SQLite keeps files with longer names beside a database. The application may have files here too, such as logs.
+    private static readonly string[] Stores =
+        ["journal.db*", "log", "log.ready", "log.building", "log.converted-*", SharedName, "snapshots.db*", $"{StateName}*"];
     // A disk that was lost this often will be lost again, and each copy takes as much space as the data.
     private const int MaxSetAside = 3;
     private readonly string _folder;
@@ -64,8 +68,7 @@ internal sealed partial class DataFolder : IDisposable
         try
         {
             PrivateFiles.CreateDirectory(folder);
-            held = Lock(folder);
-            File.WriteAllText(Path.Combine(folder, HolderName), $"{Environment.ProcessId}\n");
+            held = FolderLock.TakeAsHolder(Path.Combine(folder, LockName));
             if (!isRestoring) RequireNoUnfinishedRestore(folder); // one may have failed before this process got the lock
             var taken = new DataFolder(folder, held);
             var listsAllGroups = taken.ReadOwner();
@@ -75,7 +78,7 @@ internal sealed partial class DataFolder : IDisposable
         catch (Exception e)
         {
             held?.Dispose();
-            if (e is FileInUseException) throw Unusable($"{where} is in use{Holder(folder)}; each node needs its own data directory");
+            if (e is FileInUseException) throw FolderLock.InUse(folder);
             if (e is IOException or UnauthorizedAccessException) throw Unusable($"{where} cannot be written: {e.Message}");
             throw;
         }
@@ -91,12 +94,25 @@ internal sealed partial class DataFolder : IDisposable
     }
 
     /// <summary>Whether a name in the folder is that of the lock, the placement, the stores or a state machine's files.</summary>
-    public static bool IsOwnEntry(string name) => name is LockName or HolderName or GroupsName or "log" or "log.ready"
+    public static bool IsOwnEntry(string name) =>
+        FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or "log" or "log.ready"
         || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal)
         || name.StartsWith(StateName, StringComparison.Ordinal) || name.StartsWith(MapName, StringComparison.Ordinal);
 
-    /// <summary>Whether a name in the folder is that of a file that <see cref="Take"/> creates.</summary>
-    public static bool IsLockEntry(string name) => name is LockName or HolderName;
+    /// <summary>Whether a folder has files that a node writes there whichever plugins it uses.</summary>
+    public static bool HasStateOrMap(string folder) => File.Exists(Path.Combine(folder, MapName))
+        || (Directory.Exists(folder) && Directory.EnumerateDirectories(folder, $"{StateName}*").Any());
+
+    /// <summary>Whether <see cref="RecordOwnStorage"/> was called for a folder.</summary>
+    public static bool HasChosenOwnStorage(string folder) => File.Exists(Path.Combine(folder, OwnStorageName));
+
+    /// <summary>Records that the node uses this folder although its application has a journal, so that later starts ignore that.</summary>
+    public void RecordOwnStorage()
+    {
+        if (HasChosenOwnStorage(_folder)) return;
+        File.WriteAllBytes(Path.Combine(_folder, OwnStorageName), []);
+        DiskSync.SyncDirectory(_folder);
+    }
 
     /// <summary>Records the node and the groups that a restore has written.</summary>
     public void Assign(NodeId owner, IReadOnlyList<string> groups)
@@ -123,7 +139,7 @@ internal sealed partial class DataFolder : IDisposable
         }
         catch (FileInUseException)
         {
-            throw new IOException($"{Path.GetFullPath(folder)} is in use{Holder(folder)}");
+            throw new IOException($"{Path.GetFullPath(folder)} is in use{FolderLock.Holder(folder)}");
         }
     }
 
@@ -133,7 +149,7 @@ internal sealed partial class DataFolder : IDisposable
         if (!File.Exists(Path.Combine(folder, LockName))) return null;
         try
         {
-            using var locked = new DataFolder(folder, Lock(folder));
+            using var locked = new DataFolder(folder, FolderLock.Take(Path.Combine(folder, LockName)));
             locked.ReadOwner();
             return locked.Owner == NodeId.None ? null : locked.Owner;
         }
@@ -243,7 +259,7 @@ internal sealed partial class DataFolder : IDisposable
             File.WriteAllText(Path.Combine(aside, "why.txt"), $"{why}\n");
             if (Groups.Count > 0) ListGroupsIn(aside);
             // A database moves before its write-ahead log, because SQLite ignores the log of a missing database.
-            foreach (var entry in Stores.SelectMany(store => Directory.GetFileSystemEntries(_folder, store + "*"))
+            foreach (var entry in Stores.SelectMany(store => Directory.GetFileSystemEntries(_folder, store))
                 .Order(StringComparer.Ordinal))
                 // Directory.Move moves files as well.
                 Directory.Move(entry, Path.Combine(aside, Path.GetFileName(entry)));
@@ -261,33 +277,4 @@ internal sealed partial class DataFolder : IDisposable
     public void Dispose() => _lock.Dispose();
 
     private static SettingException Unusable(string why) => new("akkapaxos.data-directory", why);
-
-    // An actor system of this process may have just terminated: WhenTerminated does not wait for the callback that releases the lock.
-    private static FileStream Lock(string folder)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return LockFile.Take(Path.Combine(folder, LockName));
-            }
-            catch (FileInUseException) when (attempt < 50 && Holder(folder) == $" by process {Environment.ProcessId}")
-            {
-                Thread.Sleep(20);
-            }
-        }
-    }
-
-    private static string Holder(string folder)
-    {
-        try
-        {
-            return int.TryParse(File.ReadAllText(Path.Combine(folder, HolderName)), out var process)
-                ? $" by process {process}" : "";
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
 }

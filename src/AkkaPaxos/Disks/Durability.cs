@@ -80,14 +80,17 @@ public sealed record Durability(DurabilityLevel Level, string Detail)
     /// <exception cref="ConfigurationException">Only one of the stores outlives the process; one line that names both.</exception>
     internal static void RequireAlike(Config config)
     {
-        var (journal, snapshots) = (PluginOf(config, "journal"), PluginOf(config, "snapshot-store"));
-        var forgetsJournal = IsInMemory(journal) || Is<MemoryJournal>(config, journal);
-        if (forgetsJournal == (IsInMemory(snapshots) || Is<MemorySnapshotStore>(config, snapshots)) || IsAkkasDefault(config)) return;
+        var forgetsJournal = IsVolatile(config, "journal");
+        if (forgetsJournal == IsVolatile(config, "snapshot-store") || IsAkkasDefault(config)) return;
         var (forgets, keeps) = forgetsJournal ? ("journal", "snapshot-store") : ("snapshot-store", "journal");
         throw new SettingException($"akka.persistence.{keeps}.plugin",
             $"akka.persistence.{keeps}.plugin = {PluginOf(config, keeps)} outlives the process, but akka.persistence.{forgets}.plugin = "
                 + $"{PluginOf(config, forgets)} does not: set both or neither, or set akkapaxos.durability = memory");
     }
+
+    /// <summary>Whether a store is lost with the process.</summary>
+    internal static bool IsVolatile(Config config, string store) => PluginOf(config, store) is var plugin
+        && (IsInMemory(plugin) || Is<MemoryJournal>(config, plugin) || Is<MemorySnapshotStore>(config, plugin));
 
     // A user's own plugin may be made of Akka's.
     private static bool Is<TStore>(Config config, string plugin) =>

@@ -6,7 +6,6 @@ using Akka.Persistence;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
-using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
 
@@ -55,7 +54,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// count as the host's choice, because a node with half of its data cannot vote.
     /// </remarks>
     /// <exception cref="ConfigurationException">A store cannot be used, or only one of them outlives the process.</exception>
-    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null)
+    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null, string? service = null)
     {
         if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
         if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
@@ -68,11 +67,35 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
             unmanaged.Stores = new StoresSetup(new Durability(DurabilityLevel.InMemory,
                 "journal and snapshots in memory, lost with the process (akkapaxos.durability = memory)"), _ => false);
         }
-        else if (!Durability.IsAkkasDefault(system.Settings.Config)) Durability.RequireAlike(system.Settings.Config);
-        else return OpenDataDirectory(system, settings, log, Warn);
+        else
+        {
+            // Reading the application's journal must not start its snapshot store, which may create a directory.
+            PersistencePlugins.Of(system).Are("", "akka.persistence.no-snapshot-store");
+            var choice = new StorageChoice(system.Settings.Config, settings);
+            var claim = new JournalClaim(system, settings, service ?? system.Name, Warn);
+            if (choice.IsOwnAtStart(claim.Read)) return OpenDataDirectory(system, settings, log, Warn);
+            Durability.RequireAlike(system.Settings.Config);
+            PersistencePlugins.Of(system).Are("", choice.IsJournalShareable ? OpenHostJournal(system, settings, claim, Warn) : "");
+        }
         return unmanaged;
 
         void Warn(string line) => log.Warning("{0}", line);
+    }
+
+    /// <returns>The snapshot plugin; empty for the application's.</returns>
+    private static string OpenHostJournal(ExtendedActorSystem system, NodeSettings settings, JournalClaim claim, Action<string> warn)
+    {
+        const string Danger = "the application has a journal but no snapshot store, so half of the node's data depends on ./snapshots in "
+            + "the working directory; set akkapaxos.data-directory to a directory on a persistent disk";
+        var needsCopy = MirroredSnapshotStore.IsNeeded(system.Settings.Config);
+        if (needsCopy && !settings.HasExplicitDirectory && claim.Read() == JournalUse.None) throw StorageChoice.Refuse(Danger);
+        var held = claim.Take();
+        if (held is not null) system.RegisterOnTermination(held.Dispose);
+        if (!needsCopy) return "";
+        if (held is null || !settings.HasExplicitDirectory) warn($"node {settings.NodeId}: {Danger}");
+        if (held is null) return "";
+        system.Settings.InjectTopLevelFallback(MirroredSnapshotStore.Prepare(settings));
+        return MirroredSnapshotStore.PluginId;
     }
 
     private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log,
@@ -84,6 +107,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         try
         {
             storage._folder = storage.TakeFolder();
+            if (!Durability.IsAkkasDefault(system.Settings.Config)) storage._folder.RecordOwnStorage();
             storage.Open();
         }
         catch
@@ -110,14 +134,14 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         {StoreFiles.SnapshotsIn(SnapshotPlugin, folder)}
         """);
 
-    /// <summary>Whether the configuration puts a store in the node's data directory.</summary>
-    public static bool IsInDataDirectory(Config config, NodeSettings settings, string store)
+    /// <summary>Whether the configuration puts a store in the node's data directory, or in one file there.</summary>
+    public static bool IsInDataDirectory(Config config, NodeSettings settings, string store, string file = "")
     {
         var location = config.GetString(StoreCheck.LocationKey(Durability.PluginOf(config, store))) ?? "";
         var directory = settings.DataDirectory;
         return Has(directory) || Has(Path.GetFullPath(directory));
 
-        bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1], StringComparison.Ordinal);
+        bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1] + file, StringComparison.Ordinal);
     }
 
     /// <summary>Creates and locks the data directory, if a store is in it.</summary>
@@ -144,7 +168,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     {
         if (_whyLost is { } reason && _folder is not null)
         {
-            ClosePooledConnections();
+            StoreCheck.ClosePooledConnections(config);
             var aside = _folder.SetAside(reason);
             _whyLost = null;
             warn($"node {settings.NodeId} is rejoining with an empty disk, and has moved its old data to {aside}: {reason}");
@@ -162,24 +186,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public void Dispose()
     {
         if (_folder is null) return;
-        ClosePooledConnections();
+        StoreCheck.ClosePooledConnections(config);
         _folder.Dispose();
-    }
-
-    // A pooled connection keeps its file open, and would keep using that file after it was moved.
-    private void ClosePooledConnections()
-    {
-        foreach (var store in BothStores)
-            if (StoreCheck.SqliteDatabase(config, Durability.PluginOf(config, store)) is { } database)
-            {
-                try
-                {
-                    SqliteConnection.ClearPool(new SqliteConnection(database));
-                }
-                catch (ArgumentException)
-                {
-                    // The connection string is malformed, so it has no pool. Open has reported that.
-                }
-            }
     }
 }

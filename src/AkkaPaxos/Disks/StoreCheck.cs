@@ -3,6 +3,7 @@ using Akka.Configuration;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
+using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
 
@@ -67,6 +68,23 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
     public static string? SqliteDatabase(Config config, string plugin) =>
         config.GetString($"{plugin}.class") == SqliteSnapshotStore.Name || SqlProvider(config, plugin) is "SQLite" or "SQLite.MS"
             ? config.GetString(LocationKey(plugin)) : null;
+
+    /// <summary>A pooled connection keeps its file open, and would keep using that file after it was moved.</summary>
+    public static void ClosePooledConnections(Config config)
+    {
+        foreach (var store in (string[])["journal", "snapshot-store"])
+        {
+            if (SqliteDatabase(config, Durability.PluginOf(config, store)) is not { } database) continue;
+            try
+            {
+                SqliteConnection.ClearPool(new SqliteConnection(database));
+            }
+            catch (ArgumentException)
+            {
+                // The connection string is malformed, so it has no pool. Run reports that.
+            }
+        }
+    }
 
     /// <summary>The linq2db provider of an Akka.Persistence.Sql plugin that has a connection string; otherwise null.</summary>
     public static string? SqlProvider(Config config, string plugin) =>

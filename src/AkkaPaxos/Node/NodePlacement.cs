@@ -38,19 +38,20 @@ internal sealed class NodePlacement : IPlacementHost
         IsHost = Settings.Role == "" || cluster.SelfRoles.Contains(Settings.Role);
 
         var config = system.Settings.Config;
-        var joinsMembers = AkkaMembership.SeedsIn(config) is [] && (members.Length > 1 || group.Settings.JoinCluster);
-        var seeds = joinsMembers ? members : AkkaMembership.SeedsIn(config);
-        var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address)
-            && string.IsNullOrEmpty(config.GetString("akkapaxos.data-directory"));
+        var seedsAreMembers = AkkaMembership.SeedsIn(config) is [] && (members.Length > 1 || group.Settings.JoinCluster);
+        var mayJoin = AkkaMembership.IsManaged(config) || group.Settings.JoinCluster;
+        var seeds = seedsAreMembers ? members : AkkaMembership.SeedsIn(config);
+        var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address) && !node.Settings.HasExplicitDirectory;
         var context = new AgentContext(self, IsHost, Settings, groups, members.Length > 1 || origin is null ? members : origin.Members,
             group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)
         {
             Seeds = seeds,
+            MayLackAkkaCluster = seedsAreMembers && !mayJoin,
             Origin = origin,
             Environment = defaultName?.Environment ?? "",
             QuiescentSlot = group.QuiescentSlot,
             Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
-            UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(NodeIdentity.DefaultParent, self.Id, self.Sets) : null,
+            UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(DataLocation.DefaultParent, self.Id, self.Sets) : null,
         };
         _agent = system.ActorOf(Props.Create(typeof(PlacementAgent), context, new JoinGuard(context, system.Scheduler.MonotonicClock),
             new SuccessorWatch(context)), PlacementAgent.Name);
@@ -58,7 +59,7 @@ internal sealed class NodePlacement : IPlacementHost
         system.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
         system.ActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
         if (AkkaMembership.IsManaged(config)) system.ActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
-        else if (joinsMembers) cluster.JoinSeedNodes(members.Select(Address.Parse));
+        else if (seedsAreMembers && mayJoin) cluster.JoinSeedNodes(members.Select(Address.Parse));
     }
 
     public PlacementSettings Settings { get; }

@@ -16,7 +16,7 @@ internal static class NodeDefaults
 
     /// <summary>
     /// Makes DotNetty reserve 512 KiB instead of 16 MiB for each of its threads, which is enough beside direct links. It reads this setting
-    /// only from the environment, before the process's first connection.
+    /// only from the environment, before the process's first connection, so only a program that owns its process may call this.
     /// </summary>
     public static void ShrinkRemotingBuffers()
     {

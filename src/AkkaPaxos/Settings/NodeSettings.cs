@@ -17,6 +17,7 @@ internal sealed class NodeSettings
         var any = groups[0];
         (Groups, NodeId, Address, JoinCluster) = (groups, any.NodeId, any.Address, any.JoinCluster);
         (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
+        (HasExplicitDirectory, Storage) = (any.HasExplicitDirectory, any.Storage);
         _groupsBySet = groups.Select(group => group.PartOf).OfType<string>().CountBy(set => set).ToDictionary();
         foreach (var group in groups) group.Membership.Changed += InvalidateMembers;
     }
@@ -26,6 +27,8 @@ internal sealed class NodeSettings
     public string Address { get; }
     public bool JoinCluster { get; }
     public string DataDirectory { get; }
+    public bool HasExplicitDirectory { get; }
+    public StorageMode Storage { get; }
     public bool IsInMemory { get; }
     public bool IsDurabilityRelaxed { get; }
 

@@ -22,7 +22,7 @@ public sealed class PaxosSettings
     private static readonly string[] OfTheNode =
     [
         "data-directory", "durability", "gateway", "group", "groups", "join-cluster", "journal", "journal-log", "links", "links-port",
-        "load", "log", "memory", "node-id", "placement", "tls",
+        "load", "log", "memory", "node-id", "placement", "storage", "tls",
     ];
 
     private readonly string _path = "akkapaxos";
@@ -109,7 +109,16 @@ public sealed class PaxosSettings
             _ => throw section.Wrong("durability", "full, relaxed or memory"),
         };
         var directory = IsInMemory ? section.Text("data-directory") : section.DirectoryPath("data-directory");
-        DataDirectory = directory.Length > 0 ? directory : Path.Combine("data", $"node-{NodeId}");
+        HasExplicitDirectory = directory.Length > 0;
+        DataDirectory = HasExplicitDirectory ? DataLocation.Resolve(directory) : DataLocation.DefaultFor(NodeId);
+        Storage = KnownKeys.Fold(section.Text("storage")) switch
+        {
+            "auto" => StorageMode.Auto,
+            "own" => StorageMode.Own,
+            "host" => StorageMode.Host,
+            "takeover" => StorageMode.TakeOver,
+            _ => throw section.Wrong("storage", "auto, own, host or take-over"),
+        };
         if (isPlaced && !Recovers)
             throw Wrong("recover", " is manual, but nodes join groups with replicas by themselves; remove the setting");
         // Inherited settings are reported once, not for each group.
@@ -333,6 +342,10 @@ public sealed class PaxosSettings
 
     /// <summary>The directory of the journal and snapshots, unless other stores are set: <c>akkapaxos.data-directory</c>.</summary>
     public string DataDirectory { get; }
+
+    internal bool HasExplicitDirectory { get; }
+
+    internal StorageMode Storage { get; }
 
     /// <summary>A warning about settings that work but are unwise; otherwise null.</summary>
     public string? Warning { get; }

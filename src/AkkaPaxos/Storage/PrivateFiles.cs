@@ -1,3 +1,6 @@
+using System.Security.AccessControl;
+using System.Security.Principal;
+
 namespace AkkaPaxos.Storage;
 
 /// <summary>
@@ -26,6 +29,19 @@ internal static class PrivateFiles
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = ReadWrite;
         return new FileStream(path, options);
+    }
+
+    /// <summary>Like <see cref="CreateNew"/>, but on Windows only this user, administrators and the system get access.</summary>
+    public static FileStream CreateSecret(string path)
+    {
+        if (!OperatingSystem.IsWindows()) return CreateNew(path);
+        using var self = WindowsIdentity.GetCurrent();
+        var security = new FileSecurity();
+        security.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
+        SecurityIdentifier[] users =
+            [self.User!, new(WellKnownSidType.BuiltinAdministratorsSid, null), new(WellKnownSidType.LocalSystemSid, null)];
+        foreach (var user in users) security.AddAccessRule(new(user, FileSystemRights.FullControl, AccessControlType.Allow));
+        return new FileInfo(path).Create(FileMode.CreateNew, FileSystemRights.Write, FileShare.Read, 1, FileOptions.None, security);
     }
 
     /// <summary>Creates an empty SQLite database if it is missing. SQLite gives the database's mode to its other files.</summary>

@@ -40,6 +40,9 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     public ClusterInfo? Cluster => Info.Cluster;
 
+    /// <inheritdoc cref="BackupHeader.OwnStorage"/>
+    public bool HadOwnStorage { get; private set; }
+
     /// <summary>The sets of groups that exchanged messages in the saved cluster.</summary>
     public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; private set; } = [];
 
@@ -230,6 +233,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
             MissingGroups = header?.Missing ?? [],
             Warnings = header?.Warnings ?? [],
         };
+        HadOwnStorage = header?.OwnStorage == true;
         ConnectedGroups = header?.Connected ?? [];
     }
 

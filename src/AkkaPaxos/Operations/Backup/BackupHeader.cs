@@ -24,6 +24,9 @@ internal sealed partial record BackupHeader(int Format)
     /// <summary>Whether the state was saved without a majority.</summary>
     public bool PossiblyStale { get; init; }
 
+    /// <summary>Whether the node that saved the file is known to keep its stores in its data directory.</summary>
+    public bool? OwnStorage { get; init; }
+
     public IReadOnlyList<Entry>? Groups { get; init; }
 
     /// <summary>The groups that could not be saved; null if the backup is complete.</summary>

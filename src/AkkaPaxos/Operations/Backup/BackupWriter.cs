@@ -42,8 +42,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         try
         {
             var frozen = node.Outboxes is { } outboxes ? await FreezeConnectedAsync(outboxes, groups).ConfigureAwait(false) : [];
-            var cluster = node.Placement?.State.Map is { } map ? ClusterInfo.Of(map) : null;
-            return await WriteFileAsync(cluster, [.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
+            return await WriteFileAsync(node, [.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
         }
         finally
         {
@@ -81,13 +80,15 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         }
     }
 
-    private async Task<BackupInfo> WriteFileAsync(ClusterInfo? cluster, List<IGroupReader> groups, List<string> missing,
+    private async Task<BackupInfo> WriteFileAsync(PaxosNode node, List<IGroupReader> groups, List<string> missing,
         IReadOnlyList<IReadOnlyList<string>> connected)
     {
+        var cluster = node.Placement?.State.Map is { } map ? ClusterInfo.Of(map) : null;
         var header = new BackupHeader(BackupHeader.CurrentFormat)
         {
             Created = DateTimeOffset.UtcNow,
             Cluster = cluster,
+            OwnStorage = node.Storage.CanReopen,
             PossiblyStale = consistency == BackupConsistency.PossiblyStale,
             Groups = [.. groups.Select(group => group.Group)],
             Missing = missing.Count > 0 ? missing : null,

@@ -30,14 +30,17 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     private readonly CancellationToken _cancellationToken;
     private readonly FolderOwner _owner;
     private readonly string _mark;
+    private readonly bool _bypassesHostJournal;
     private DataFolder? _lock;
     private OfflineStores? _stores;
 
     /// <exception cref="BackupException">The node has no disk, or its directory is not empty.</exception>
-    public RestoreTarget(Config config, NodeSettings node, RestoreOptions options, CancellationToken cancellationToken)
+    public RestoreTarget(Config config, NodeSettings node, RestoreOptions options, bool hadOwnStorage, CancellationToken cancellationToken)
     {
         Folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(node.DataDirectory));
-        _config = Durability.IsAkkasDefault(config) ? NodeStorage.WithOwnStores(config, Folder) : config;
+        var isOwn = options.OpenStores is null && new StorageChoice(config, node).IsOwnAtRestore(hadOwnStorage);
+        _bypassesHostJournal = isOwn && !Durability.IsAkkasDefault(config);
+        _config = isOwn ? NodeStorage.WithOwnStores(config, Folder) : config;
         (_node, _options, _cancellationToken) = (node, options, cancellationToken);
         (_owner, _mark) = (new FolderOwner(Folder), Path.Combine(Folder, DataFolder.RestoreMarkName));
         if (node.IsInMemory || Durability.Unopened(_config).Level == DurabilityLevel.InMemory)
@@ -81,7 +84,7 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         _stores.Dispose();
         if (!wasMarked) File.Delete(_mark);
         throw BackupException.Usage($"the journal or the snapshot store already has data of node {used.NodeId} in group {used.Group}: "
-            + "configure empty stores");
+            + "configure empty stores" + (_options.OpenStores is null ? $", or set {StorageChoice.Key} = own" : ""));
     }
 
     /// <returns>Whether an earlier restore had left its mark.</returns>
@@ -114,15 +117,13 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         return ActorSystemSetup.Empty;
     }
 
-    private bool HasData(PaxosSettings group) =>
-        ((string[])["disk", "acceptor", "leader"])
-            .Any(role => Stores.HasEntries(RoleContext.PersistenceId(group.Group, group.NodeId, role)))
+    private bool HasData(PaxosSettings group) => Stores.HasEntries(group)
         || Stores.FindSnapshot(RoleContext.PersistenceId(group.Group, group.NodeId, "replica")) != SavedSnapshot.None;
 
     // The root of a new ext4 volume has lost+found. The lock's files hold no data.
     private List<FileSystemInfo> Contents() => !Directory.Exists(Folder) ? []
         : [.. new DirectoryInfo(Folder).EnumerateFileSystemInfos()
-            .Where(entry => entry.Name is not ("lost+found" or DataFolder.RestoreMarkName) && !DataFolder.IsLockEntry(entry.Name))];
+            .Where(entry => entry.Name is not ("lost+found" or DataFolder.RestoreMarkName) && !FolderLock.IsEntry(entry.Name))];
 
     /// <summary>Closes the stores and removes the mark, so that the node can start.</summary>
     /// <returns>Lines about what the node needs in order to find and open its data.</returns>
@@ -131,6 +132,7 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         Stores.Dispose();
         if (origin is not null) new MapFile(Folder).Save(origin);
         _lock!.Assign(_node.NodeId, groups);
+        if (_bypassesHostJournal) _lock.RecordOwnStorage();
         var ownership = _owner.HandOver();
         _cancellationToken.ThrowIfCancellationRequested();
         File.Delete(_mark);

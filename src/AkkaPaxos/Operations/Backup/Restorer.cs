@@ -76,7 +76,7 @@ internal sealed class Restorer
         var members = plan.SelectMany(step => step.Group.Membership.Latest.Ids).Distinct().Order().ToList();
         var required = placed.Values.SelectMany(holders => source.Survivor is null ? holders : holders.Take(1)).Select(m => m.Id).ToList();
         var share = plan.FindAll(step => placed.GetValueOrDefault(step.Group)?.Any(member => member.Id == Node.NodeId) != false);
-        using var target = new RestoreTarget(_config, Node, _options, _cancellationToken);
+        using var target = new RestoreTarget(_config, Node, _options, main is not BackupFile { HadOwnStorage: false }, _cancellationToken);
         try
         {
             target.RequireEmpty();

@@ -21,6 +21,9 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
     /// <summary>The addresses through which the node finds its cluster; empty if its actor system has another way.</summary>
     public required IReadOnlyList<string> Seeds { get; init; }
 
+    /// <summary>Whether the seeds are its member list, and only the application may join an Akka cluster, which it may never do.</summary>
+    public bool MayLackAkkaCluster { get; init; }
+
     /// <summary>What a restore or recovery has left on its disk; null if there was none.</summary>
     public Proto.Origin? Origin { get; init; }
 

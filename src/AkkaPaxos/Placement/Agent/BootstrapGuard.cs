@@ -52,7 +52,7 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
         if (context.Members.Except([context.Self.Address, .. members.All.Select(member => member.Address)]).FirstOrDefault() is { } absent)
             return "placement starts once every node of "
                 + $"{(context.Origin is null ? "akkapaxos.members has enabled it" : "the restore runs")}, "
-                + $"and {absent} has not joined the Akka cluster";
+                + $"and {absent} has not joined the Akka cluster" + (context.MayLackAkkaCluster ? " or answered with that list" : "");
         return now - startedAt < ListenTime ? "it is listening for the nodes of an existing cluster" : null;
     }
 

@@ -94,8 +94,18 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private bool StoresPlacementGroup => context.Held.Stored?.Contains(ClusterMap.PlacementGroup) == true;
 
+    // The nodes that bootstrap together. A node inside an Akka cluster objects until all listed members are in it, so they agree on the
+    // order.
+    private ClusterMembers Candidates => !context.MayLackAkkaCluster || !_members.All.IsEmpty ? _members : new(
+    [
+        .. _contacts.Answers
+            .Where(answer => context.Members.Contains(answer.Node.Address) && answer.Deployment?.HasSameSeeds(context.Deployment) == true)
+            .Select(answer => new ClusterMember(answer.Node.Address, answer.Presence?.IsRouter != true, true))
+            .Append(new(_self.Address, context.IsHost, true)).OrderBy(member => member.Address, StringComparer.Ordinal),
+    ]);
+
     // Recovered nodes may have joined the Akka cluster of their fenced predecessor, through its seed nodes.
-    private IEnumerable<ClusterMember> Hosts => _members.All.Where(member => member.IsHost)
+    private IEnumerable<ClusterMember> Hosts => Candidates.All.Where(member => member.IsHost)
         .ExceptBy(_contacts.Answers.Where(answer => answer.Presence?.IsFenced == true).Select(answer => answer.Node.Address),
             m => m.Address);
 
@@ -253,7 +263,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     }
 
     private Located Describe(bool forMaster) =>
-        new(_self, _map?.Cluster ?? 0, null, (_map is null ? _guard.Objection(_members, _contacts.Answers, Now) : null) ?? "")
+        new(_self, _map?.Cluster ?? 0, null, (_map is null ? _guard.Objection(Candidates, _contacts.Answers, Now) : null) ?? "")
         {
             Presence = new()
             {
@@ -300,7 +310,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
             && located.Node.Address != _self.Address)
             Refuse($"its data directory belongs to node {_self.Id}, which is running at {located.Node.Address}; if the directory is a "
                 + "copy, start this node with an empty one, and otherwise stop that process");
-        else if (located.Map is { } map && (_map is null ? joining.TryAccept(located, _members, [.. _contacts.Answers], Now)
+        else if (located.Map is { } map && (_map is null ? joining.TryAccept(located, Candidates, [.. _contacts.Answers], Now)
             : map.Cluster == _map.Cluster && map.Version > _map.Version && map.Rules >= _map.Rules)) Learn(map);
         else if (isNews) Follow();
     }
@@ -310,11 +320,12 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     /// <returns>What the bootstrap waits for.</returns>
     private string? TryBootstrap()
     {
-        if (joining.WhyMisdirected(_members, _contacts.Answers, Now) is { } reason) return reason;
-        if (_members.All.IsEmpty)
+        if (joining.WhyMisdirected(Candidates, _contacts.Answers, Now) is { } reason) return reason;
+        if (Candidates.All.IsEmpty)
             return "this node has found no cluster; check its discovery or akka.cluster.seed-nodes, whose first node starts a new one";
         var hosts = Hosts.ToList();
         var own = Describe(forMaster: false);
+        if (_members.All.IsEmpty && own.Objection.Length > 0) return own.Objection;
         _bootstrap ??= new ClusterBootstrap(_sets.Single(set => set.Name == ClusterMap.PlacementGroup),
             () => ClusterId.Create(Context.System.Scheduler.Now, context.Draw()));
         if (IsOldestHost) _bootstrap.Add(own, Now);

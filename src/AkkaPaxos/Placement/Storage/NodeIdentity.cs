@@ -13,12 +13,24 @@ namespace AkkaPaxos.Node;
 /// </remarks>
 internal static class NodeIdentity
 {
-    public const string DefaultParent = "data";
-
     private const string Prefix = "node-";
 
     public static NodeId OfAddress(string address) =>
         new((int)(100_000_000 + (XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address)) % 900_000_000)));
+
+    /// <summary>The id of a node whose data directory is set. While its previous process runs, only the map can be read.</summary>
+    public static NodeId InDirectory(string directory, string address)
+    {
+        try
+        {
+            return DataFolder.FindOwner(directory)
+                ?? new MapFile(directory).Load()?.Nodes.Values.FirstOrDefault(node => node.Address == address)?.Id ?? OfAddress(address);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return OfAddress(address); // the directory refuses a wrong id
+        }
+    }
 
     /// <summary>The id of a node that uses the default data directory.</summary>
     /// <param name="parent">The parent of default directories.</param>

@@ -42,8 +42,8 @@ internal static class PlacedIdentity
         var section = Section.Of(config.WithFallback(PaxosSettings.DefaultConfig()), "akkapaxos");
         if (section.Text("durability") == "memory") return NodeIdentity.OfAddress(address);
         return section.DirectoryPath("data-directory") is { Length: > 0 } directory
-            ? DataFolder.FindOwner(directory) ?? NodeIdentity.OfAddress(address)
-            : NodeIdentity.InDefaultDirectory(NodeIdentity.DefaultParent, address, GroupSections.Names(config));
+            ? NodeIdentity.InDirectory(DataLocation.Resolve(directory), address)
+            : NodeIdentity.InDefaultDirectory(DataLocation.DefaultParent, address, GroupSections.Names(config));
     }
 
     private static string? Tcp(Config config, string key) =>

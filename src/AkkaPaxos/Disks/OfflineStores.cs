@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Persistence;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
-using Microsoft.Data.Sqlite;
 
 namespace AkkaPaxos.Node;
 
@@ -16,7 +15,6 @@ internal sealed class OfflineStores : IDisposable
 {
     private const long FirstChunk = 1 << 20; // as SnapshotWriter numbers its first attempt
     private const long SnapshotNumber = 2;
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     // The host's extensions could start the node, or open ports.
     private static readonly Config Quiet = ConfigurationFactory.ParseString("""
@@ -50,14 +48,21 @@ internal sealed class OfflineStores : IDisposable
     public OfflineStores(ActorSystem node, CancellationToken cancellationToken) =>
         (_system, _cancellationToken, _isBorrowed) = (node, cancellationToken, true);
 
+    /// <summary>The limit of each call.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
+
     /// <summary>Passes each entry of a journal, with its sequence number, to an action.</summary>
     public void Replay(string persistenceId, Action<object, long> replayed) => Run(persistenceId, replayed, []);
 
     /// <summary>Whether a journal has ever had an entry.</summary>
     public bool HasEntries(string persistenceId) => Run(persistenceId, null, []) > 0;
 
+    /// <summary>Whether a group has ever journaled anything on its node.</summary>
+    public bool HasEntries(PaxosSettings group) =>
+        ((string[])["disk", "acceptor", "leader"]).Any(role => HasEntries(RoleContext.PersistenceId(group.Group, group.NodeId, role)));
+
     /// <summary>Appends records to a journal in one write.</summary>
-    public void Append(string persistenceId, params IPaxosRecord[] records) => Run(persistenceId, null, records);
+    public void Append(string persistenceId, params object[] records) => Run(persistenceId, null, records);
 
     /// <summary>The record that describes a replica's latest snapshot.</summary>
     public SavedSnapshot FindSnapshot(string replica) => Load(replica, long.MaxValue) is not { } found ? SavedSnapshot.None
@@ -115,7 +120,7 @@ internal sealed class OfflineStores : IDisposable
             var answer => answer,
         });
 
-    private long Run(string persistenceId, Action<object, long>? replayed, IPaxosRecord[] records) => Wait("journal", () =>
+    private long Run(string persistenceId, Action<object, long>? replayed, object[] records) => Wait("journal", () =>
     {
         // A plugin that cannot be loaded throws here, but would only stop the actor.
         Persistence.Instance.Apply(_system).JournalFor(PersistencePlugins.Of(_system).Journal);
@@ -144,16 +149,17 @@ internal sealed class OfflineStores : IDisposable
         if (_isBorrowed) return;
         _system.Terminate();
         _system.WhenTerminated.Wait(Timeout);
-        SqliteConnection.ClearAllPools(); // a pooled connection would keep its file open
+        StoreCheck.ClosePooledConnections(_system.Settings.Config);
     }
 
     /// <summary>Replays a journal, appends to it, reports its highest sequence number, and stops.</summary>
-    private sealed class JournalCall(string id, Action<object, long>? replayed, IPaxosRecord[] records, TaskCompletionSource<long> done)
+    private sealed class JournalCall(string id, Action<object, long>? replayed, object[] records, TaskCompletionSource<long> done)
         : UntypedPersistentActor
     {
         public override string PersistenceId => id;
 
-        public override Recovery Recovery { get; } = new(SnapshotSelectionCriteria.None);
+        public override Recovery Recovery { get; } =
+            new(SnapshotSelectionCriteria.None, long.MaxValue, replayed is null ? 0 : long.MaxValue);
 
         // The plugins must be named before recovery starts, and a primary constructor has no body.
         public override void AroundPreStart()

@@ -1,0 +1,146 @@
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace AkkaPaxos.Hosting.Tests.Guest;
+
+/// <summary>Where a node stores its data if the application has a journal.</summary>
+public sealed class HostJournalTests : GuestTestBase
+{
+    private const string OnHost = "AkkaPaxos:Storage=Host", OnOwn = "AkkaPaxos:Storage=Own";
+
+    private HostApplicationBuilder Orders(params string[] settings) => Service("orders", SqlStores, [In("orders"), .. settings]);
+
+    private void LoseDirectory() => Directory.Delete(Path.Combine(Folder, "orders"), recursive: true);
+
+    // An earlier release has no claim, and writes nothing to the data directory.
+    private async Task RunEarlierReleaseAsync(HostApplicationBuilder service)
+    {
+        Assert.Equal(1, await CountAsync(service));
+        Sql("DELETE FROM journal WHERE persistence_id LIKE '%-owner'");
+        LoseDirectory();
+    }
+
+    [Fact]
+    public async Task An_existing_node_stays_in_the_journal_and_no_other_service_gets_its_data()
+    {
+        await RunEarlierReleaseAsync(Orders(OnHost));
+        Assert.Equal(2, await CountAsync(Orders()));
+        LoseDirectory();
+
+        Assert.Contains("belongs to orders/Production", await WhyRefusedAsync(Service("billing", SqlStores, In("orders"))));
+        Assert.Contains("belongs to orders/Production", await WhyRefusedAsync(Service("orders", SqlStores, In("other"), OnHost)));
+        Assert.Equal(1, await CountAsync(Service("billing", SqlStores, In("billing"), OnOwn)));
+        Assert.Equal(3, await CountAsync(Orders()));
+        Assert.False(Directory.Exists(Path.Combine(Folder, "orders", "log")));
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_renamed_service_is_recognized_by_its_directory_or_takes_over()
+    {
+        var running = await Start(Orders(OnHost));
+        Assert.Equal(1, await AddAsync(running, 1));
+        Assert.Contains("is in use by process", await WhyRefusedAsync(Orders()));
+        await running.StopAsync();
+
+        Assert.Equal(2, await CountAsync(Service("renamed", SqlStores, In("orders"))));
+        Assert.Equal(3, await CountAsync(Service("moved", SqlStores, In("moved"), "AkkaPaxos:Storage=TakeOver")));
+        Assert.Contains("belongs to moved/Production", await WhyRefusedAsync(Service("renamed", SqlStores, In("orders"))));
+    }
+
+    [Fact]
+    public async Task A_node_keeps_its_directory_when_the_application_gets_a_journal()
+    {
+        Assert.Equal(1, await CountAsync(Service("orders", "", In("orders"))));
+        Assert.Contains("set own", await WhyRefusedAsync(Orders(OnHost)));
+        Assert.Equal(2, await CountAsync(Orders()));
+        Assert.Empty(Sql("SELECT persistence_id FROM journal"));
+        Database = "missing/application.db";
+        Assert.Equal(3, await CountAsync(Orders()));
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_node_neither_leaves_its_data_behind_nor_guesses_where_it_is()
+    {
+        await RunEarlierReleaseAsync(Orders(OnHost));
+        Assert.Equal(1, await CountAsync(Service("orders", "", In("orders"))));
+        Assert.Contains("have data of node 1; set host if", await WhyRefusedAsync(Orders()));
+        LoseDirectory();
+        Assert.Equal(2, await CountAsync(Orders()));
+        Assert.Contains("is in the application's Akka.Persistence journal", await WhyRefusedAsync(Orders(OnOwn)));
+        Assert.Contains("is in the application's Akka.Persistence journal", await WhyRefusedAsync(Service("orders", "", In("orders"))));
+    }
+
+    [Fact]
+    public async Task Snapshots_in_the_working_directory_survive_the_loss_of_either_directory()
+    {
+        var group = $"g{Guid.NewGuid():N}";
+        Assert.Contains("no snapshot store", await WhyRefusedAsync(Service("orders", SqlJournal)));
+        await RunEarlierReleaseAsync(JournalOnly(OnHost));
+        var running = await Start(JournalOnly());
+        Assert.Equal(2, await AddAsync(running, 1));
+        LoseWorkingDirectory();
+        await running.StopAsync();
+        LoseWorkingDirectory();
+        Assert.Equal(3, await CountAsync(JournalOnly()));
+        await Eventually.Holds(() => Files("snapshots").SequenceEqual(Files(Path.Combine(Folder, "orders", "snapshots.copy"))));
+        LoseWorkingDirectory();
+
+        HostApplicationBuilder JournalOnly(params string[] settings) =>
+            Service("orders", SqlJournal, [In("orders"), $"AkkaPaxos:Group={group}", .. settings]);
+
+        List<string> Files(string folder) => [.. new DirectoryInfo(folder).GetFiles($"*{group}*").Select(file => file.Name).Order()];
+
+        void LoseWorkingDirectory()
+        {
+            Assert.NotEmpty(Files("snapshots"));
+            Files("snapshots").ForEach(name => File.Delete(Path.Combine("snapshots", name)));
+        }
+    }
+
+    [Theory]
+    [InlineData(OnOwn, OnOwn)]
+    [InlineData(OnHost, OnHost)]
+    [InlineData(OnHost, OnOwn)]
+    [Trait("Circle", "outer")]
+    public async Task A_backup_is_restored_to_the_kind_of_storage_that_it_came_from_unless_another_is_set(string before, string after)
+    {
+        var (host, file) = (await Start(Orders(before)), Path.Combine(Folder, "backup"));
+        await AddAsync(host, 5);
+        await PaxosBackup.SaveToFileAsync(host.Services.GetRequiredService<ActorSystem>(), file);
+        await host.StopAsync();
+        if (before == after)
+        {
+            LoseDirectory();
+            Database = "new.db";
+        }
+
+        using var restoring = (before == after ? Orders() : Orders(after)).Build();
+        using var output = new StringWriter();
+        Assert.True(await PaxosCommands.RunAsync(restoring.Services, ["restore", file], output, output, default) == 0, $"{output}");
+
+        Assert.Equal(6, await CountAsync(Orders()));
+        Assert.Equal(after == OnOwn, Directory.Exists(Path.Combine(Folder, "orders", "log")));
+    }
+
+    [Fact]
+    public void An_unavailable_journal_is_not_taken_for_an_empty_one()
+    {
+        Database = "missing/application.db";
+        using var host = Orders().Build();
+        var (config, factory) = HostedNode.Describe(host.Services);
+        var (system, node) = (host.Services.GetRequiredService<ActorSystem>(), new NodeSettings(PaxosSettings.OfGroups(config, factory)));
+        var claim = new JournalClaim(system, node, "orders", _ => { }) { Timeout = TimeSpan.FromSeconds(1) };
+        Assert.Contains("cannot check the application's journal", Assert.ThrowsAny<ConfigurationException>(() => claim.Read()).Message);
+    }
+
+    [Theory]
+    [InlineData("Host", "AkkaPaxos:Storage: the application has no journal")]
+    [InlineData("disk", "auto, own, host or take-over")]
+    public async Task A_setting_that_cannot_be_followed_is_refused(string value, string message) =>
+        Assert.Contains(message, await WhyRefusedAsync(Service("orders", "", In("orders"), $"AkkaPaxos:Storage={value}")));
+}
