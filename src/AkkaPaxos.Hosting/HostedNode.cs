@@ -29,6 +29,9 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
     /// <summary>Whether the host has no <c>AddAkka</c>, so that the actor system exists only for the node.</summary>
     public bool OwnsActorSystem => _ownAkka is not null;
 
+    /// <summary>Whether the settings have been read. Mapping health checks does that if the host has <c>AddAkka</c>.</summary>
+    public bool IsConfigured => _settings is not null;
+
     /// <summary>Registers the node, and an actor system that a later <c>AddAkka</c> replaces.</summary>
     public static void Register(IServiceCollection services)
     {

@@ -49,7 +49,7 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
                     // Only the node's settings are read late enough to be corrected.
                     hidden = key.TrimStart('-', '/') is var setting && setting.StartsWith("AkkaPaxos:", StringComparison.OrdinalIgnoreCase)
                         ? (setting, value)
-                        : throw Wrong($"the host's configuration misses {key} after a path that starts with a slash; put FILE last");
+                        : throw Missed(key);
                     break;
             }
         }
@@ -67,6 +67,9 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
     private static long Number(string key, string value) =>
         long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
             : throw Wrong($"{key} needs a whole number, found \"{value}\"");
+
+    public static BackupException Missed(string key) =>
+        Wrong($"the host's configuration misses {key} after a path that starts with a slash; put FILE last");
 
     private static BackupException Wrong(string what) => BackupException.Usage($"{what}; see `paxos --help`");
 }

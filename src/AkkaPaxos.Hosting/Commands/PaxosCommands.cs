@@ -146,7 +146,11 @@ public static class PaxosCommands
 
     private static Task<RestoreResult> FillAsync(IServiceProvider services, CommandArguments command, CancellationToken cancellationToken)
     {
-        if (command.HiddenSetting is var (key, value)) services.GetRequiredService<IConfiguration>()[key] = value;
+        if (command.HiddenSetting is var (key, value))
+        {
+            if (services.GetService<HostedNode>() is { IsConfigured: true }) throw CommandArguments.Missed(key);
+            services.GetRequiredService<IConfiguration>()[key] = value;
+        }
         var (config, factory) = HostedNode.Describe(services);
         var options = command.Options with { StateMachines = factory };
         return command.Name == "restore" ? PaxosBackup.RestoreAsync(command.Source, config, options, cancellationToken)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Akka.Actor;
 using AkkaPaxos.Journal;
 using AkkaPaxos.MultiPaxos;
@@ -23,7 +24,7 @@ internal enum JournalUse
 /// </summary>
 /// <remarks>
 /// The owner is recognized by a file in its data directory, so it can be renamed, or by its name and settings, so that directory can be
-/// temporary. The file is also its lock.
+/// temporary. The file is also its lock. Each start claims again, which stops an earlier process (<see cref="FencedJournal"/>).
 /// </remarks>
 /// <param name="system">Has the journal as its default plugin.</param>
 /// <param name="node">The node's settings.</param>
@@ -33,7 +34,7 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    private sealed record Owner(string Token, string Name);
+    private sealed record Owner(string Token, string Start, string Name);
 
     /// <summary>The claim on a group, or on all groups of an entity type.</summary>
     private sealed record Claim(string Group, long LastSequenceNr, Owner? Owner);
@@ -45,6 +46,9 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
 
     /// <summary>How long the journal may be unavailable.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The position of each claim after <see cref="Take"/>, by persistence id.</summary>
+    public Dictionary<string, long> SequenceNrs => _claims.ToDictionary(claim => IdOf(claim.Group), claim => claim.LastSequenceNr);
 
     private string ProofOf(Owner owner, string folder) => Path.GetFullPath(Path.Combine(folder, FolderLock.ClaimOf(node, owner.Token)));
 
@@ -63,13 +67,23 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
     public FileStream? Take()
     {
         if (Read() == JournalUse.Foreign && node.Storage != StorageMode.TakeOver) throw Refuse(_claims.Find(IsForeign)!);
+        // Tests often get a new database for each run, and keep the default directory.
+        if (_use == JournalUse.None && node.HasExplicitDirectory
+            && FolderLock.FindClaims(node).FirstOrDefault(file => new FileInfo(file).Length > 0) is { } earlier)
+            throw StorageChoice.Refuse($"node {node.NodeId} has used the application's journal before, but that has none of its data; "
+                + $"check the connection string and the group names, or delete {Path.GetFullPath(earlier)} to start without the data");
         var token = _claims.Find(claim => claim.Owner is not null && !IsForeign(claim))?.Owner!.Token;
-        var self = new Owner(token ?? $"{Guid.NewGuid():N}", _name);
+        var self = new Owner(token ?? $"{Guid.NewGuid():N}", $"{Guid.NewGuid():N}", _name);
         var held = Lock(ProofOf(self, node.DataDirectory));
         try
         {
-            foreach (var claim in _claims.Where(claim => claim.Owner != self))
-                if (Retry(stores => Replace(stores, claim, self)) is var result && result.Owner != self) throw Refuse(result);
+            // The file names the last start in this directory, and the lock shows that it has ended.
+            var ended = held is null ? null : new StreamReader(held).ReadToEnd();
+            var mayOverlap = _claims.Exists(claim => claim.Owner is { } owner && owner.Start != ended);
+            _claims = _claims.ConvertAll(claim =>
+                Retry(stores => Replace(stores, claim, self)) is var result && result.Owner == self ? result : throw Refuse(result));
+            if (mayOverlap) Thread.Sleep(FencedJournal.Lease);
+            if (held is not null) RandomAccess.Write(held.SafeFileHandle, Encoding.ASCII.GetBytes(self.Start), fileOffset: 0);
         }
         catch
         {
@@ -94,18 +108,19 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
 
     private string IdOf(string group) => RoleContext.PersistenceId(group, node.NodeId, "owner");
 
-    // An entry is "NUMBER TOKEN NAME". It counts only at the sequence number that its writer expected, so one of two racing services wins.
+    // An entry is "NUMBER TOKEN START NAME". It counts only at the sequence number that its writer expected, so a race has one winner.
     private Claim ReadClaim(OfflineStores stores, string group)
     {
         var claim = new Claim(group, 0, null);
         stores.Replay(IdOf(group), (entry, number) => claim = new(group, number,
-            $"{entry}".Split(' ', 3) is [var expected, var token, var name] && expected == $"{number}" ? new(token, name) : claim.Owner));
+            $"{entry}".Split(' ', 4) is [var expected, var token, var start, var name] && expected == $"{number}"
+                ? new(token, start, name) : claim.Owner));
         return claim;
     }
 
     private Claim Replace(OfflineStores stores, Claim claim, Owner self)
     {
-        stores.Append(IdOf(claim.Group), $"{claim.LastSequenceNr + 1} {self.Token} {self.Name}");
+        stores.Append(IdOf(claim.Group), $"{claim.LastSequenceNr + 1} {self.Token} {self.Start} {self.Name}");
         return ReadClaim(stores, claim.Group);
     }
 

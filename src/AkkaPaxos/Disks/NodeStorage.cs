@@ -34,6 +34,9 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// <summary>What is known about the stores. Each <see cref="Open"/> makes a new instance.</summary>
     public StoresSetup Stores { get; private set; } = new(Durability.Unopened(config), _ => false);
 
+    /// <summary>Completes when another process takes the node's place in the application's journal; null for other storage.</summary>
+    public Task? Superseded { get; private set; }
+
     /// <summary>Whether both stores are files in the data directory.</summary>
     public bool IsAllInDataDirectory => BothStores.All(store => IsInDataDirectory(config, settings, store));
 
@@ -75,7 +78,12 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
             var claim = new JournalClaim(system, settings, service ?? system.Name, Warn);
             if (choice.IsOwnAtStart(claim.Read)) return OpenDataDirectory(system, settings, log, Warn);
             Durability.RequireAlike(system.Settings.Config);
-            PersistencePlugins.Of(system).Are("", choice.IsJournalShareable ? OpenHostJournal(system, settings, claim, Warn) : "");
+            if (choice.IsJournalShareable)
+            {
+                PersistencePlugins.Of(system).Are(FencedJournal.PluginId, OpenHostJournal(system, settings, claim, Warn));
+                unmanaged.Superseded = FencedJournal.Start(system, claim.SequenceNrs);
+            }
+            else PersistencePlugins.Of(system).Are("", "");
         }
         return unmanaged;
 

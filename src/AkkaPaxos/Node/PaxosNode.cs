@@ -73,6 +73,8 @@ internal sealed class PaxosNode : NodeRuntime
     public void Start(Placement.ClusterName? defaultName)
     {
         Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
+        Storage.Superseded?.ContinueWith(_ => Stop(new("another process has started as this node on the application's journal; run one "
+            + "process per node id")), TaskScheduler.Default);
         StartMonitor(Random.Shared.Next());
         if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
     }

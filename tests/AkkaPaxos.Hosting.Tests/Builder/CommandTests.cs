@@ -83,6 +83,19 @@ public sealed class CommandTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
+    public async Task A_setting_after_an_absolute_path_is_refused_if_the_node_has_read_its_settings()
+    {
+        string[] args = ["restore", "/x", In("restored")];
+        var builder = NewBuilder(args);
+        Declare(builder.AddPaxos());
+        using var host = builder.Build();
+        HostedNode.Describe(host.Services);
+        using var error = new StringWriter();
+        Assert.Equal(2, await PaxosCommands.RunAsync(host.Services, args, error, error, CancellationToken.None));
+        Assert.Contains("put FILE last", $"{error}");
+    }
+
+    [Fact]
     public async Task The_host_runs_unless_the_arguments_start_with_paxos()
     {
         foreach (var (args, starts) in ((string[], bool)[])[(["paxos", "--help"], false), (["--name", "paxos"], true)])

@@ -35,6 +35,26 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Equal(1, await CountAsync(Service("billing", SqlStores, In("billing"), OnOwn)));
         Assert.Equal(3, await CountAsync(Orders()));
         Assert.False(Directory.Exists(Path.Combine(Folder, "orders", "log")));
+        Database = "wrong.db";
+        Assert.Contains("check the connection string", await WhyRefusedAsync(Orders()));
+    }
+
+    [Fact]
+    public async Task A_new_container_stops_the_old_one_and_has_all_of_its_writes()
+    {
+        Sql("PRAGMA journal_mode = WAL");
+        using var old = Orders(OnHost).Build(); // not started, because its failure would set the exit code of this process
+        var acknowledged = await AddAsync(old, 1);
+        LoseDirectory();
+
+        var starting = Task.Run(() => Start(Orders(OnHost)));
+        await Assert.ThrowsAnyAsync<PaxosException>(async () =>
+        {
+            for (var end = DateTime.UtcNow + InTime; DateTime.UtcNow < end; await Task.Delay(100)) acknowledged = await AddAsync(old, 1);
+        });
+
+        Assert.Contains("another process has started as this node", (await PaxosOf(old).Failed.WaitAsync(InTime)).Message);
+        Assert.InRange(await AddAsync(await starting, 0), acknowledged, acknowledged + 1);
     }
 
     [Fact]
