@@ -142,9 +142,9 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         {
             return options.GetTypeInfo(type);
         }
-        catch (InvalidOperationException e) // its message may name only the type of a parameter
+        catch (InvalidOperationException e)
         {
-            throw Refuse(type, $"System.Text.Json rejects it ({e.OneLine()}); check its members and constructor parameters");
+            throw Refuse(type, e);
         }
     }
 
@@ -170,6 +170,10 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         catch (NotSupportedException)
         {
             throw Refuse(info.Type, "System.Text.Json cannot read it; use an array, a List, a Dictionary or a HashSet");
+        }
+        catch (InvalidOperationException e) // an item's contract may fail only now
+        {
+            throw Refuse(info.Type, e);
         }
         if (!IsFromFramework(info.Type) && info.Type.GetFields(DeclaredMembers).Any(f => f.Name.EndsWith(">k__BackingField")))
             throw Refuse(info.Type, "only its items would be stored; put the collection and the other properties in a record");
@@ -227,6 +231,10 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
     // The common part of Name, _name, m_Name and the compilers' <Name>k__BackingField and Name@.
     public static string Stem(string name) => name.StartsWith('<') ? Stem(name[1..name.IndexOf('>')])
         : (name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_')).TrimEnd('@').ToUpperInvariant();
+
+    // The serializer's message may name only the type of a parameter.
+    private NotSupportedException Refuse(Type type, InvalidOperationException rejection) =>
+        Refuse(type, $"System.Text.Json rejects it ({rejection.OneLine()}); check its members and constructor parameters");
 
     private NotSupportedException Refuse(Type type, string why) =>
         new($"{type}{(_enclosing is [var outer, ..] && outer != type ? $" in {outer}" : "")} cannot be replicated: {why}");
