@@ -66,9 +66,12 @@ internal sealed class FencedJournal : UntypedActor, IWithTimers
         {
             case Claims claims:
                 _claims = claims;
-                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, PollInterval);
+                Timers.TickAfter(PollInterval);
                 break;
-            case Tick: Check(); break;
+            case Tick:
+                Timers.TickAfter(PollInterval);
+                Check();
+                break;
             case Checked { IsLatest: false }:
                 _claims.Superseded.SetResult();
                 Become(_ => true);

@@ -22,6 +22,9 @@ internal sealed class StorageChoice(Config config, NodeSettings node)
         || NodeStorage.IsInDataDirectory(config, node, "journal", "journal.db")
         || NodeStorage.IsInDataDirectory(config, node, "snapshot-store", "snapshots.db");
 
+    // It expects to start empty, and may share its working directory with other tests.
+    private bool IsTest => Durability.IsVolatile(config, "journal") && Durability.IsVolatile(config, "snapshot-store");
+
     private bool HasOwnData => DiskFolder.HasSegments(StoreFiles.LogIn(_folder));
 
     /// <summary>Whether a starting node uses its data directory.</summary>
@@ -29,6 +32,7 @@ internal sealed class StorageChoice(Config config, NodeSettings node)
     /// <exception cref="SettingException">The setting cannot be followed, or the choice would be a guess.</exception>
     public bool IsOwnAtStart(Func<JournalUse> readJournal)
     {
+        if (IsTest && node is { HasExplicitDirectory: false, Storage: StorageMode.Auto }) return false;
         var hasUsedHost = FolderLock.FindClaims(node).Length > 0;
         var isOwn = IsOwnBySettings() ?? (HasOwnData ? KeepsOwnData(readJournal) : !hasUsedHost && IsNewWithDirectory(readJournal));
         if (isOwn && hasUsedHost && !HasOwnData)
@@ -60,10 +64,9 @@ internal sealed class StorageChoice(Config config, NodeSettings node)
             : throw Refuse($"both {_folder} and {Journal} have data of node {node.NodeId}; set host if the service has run with this "
                 + "journal before, and otherwise own");
 
-    // An application that keeps both stores in memory is a test, and expects to start empty.
     private bool IsNewWithDirectory(Func<JournalUse> readJournal) => node.HasExplicitDirectory && (IsJournalShareable
         ? DataFolder.HasChosenOwnStorage(_folder) || (!DataFolder.HasStateOrMap(_folder) && readJournal() == JournalUse.None)
-        : !Durability.IsVolatile(config, "snapshot-store"));
+        : !IsTest);
 
     public static SettingException Refuse(string why, Exception? cause = null) => new(Key, $"{Key}: {why}", cause);
 }

@@ -148,6 +148,18 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
+    public async Task Plugins_in_memory_are_used_unless_the_configured_directory_has_data()
+    {
+        const string Memory = """
+            akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
+            akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
+            """;
+        Assert.Equal(1, await CountAsync(Service("orders", Memory, In("orders"))));
+        Assert.Equal(1, await CountAsync(Service("orders", "", In("orders"))));
+        Assert.Equal(2, await CountAsync(Service("orders", Memory, In("orders"))));
+    }
+
+    [Fact]
     public void An_unavailable_journal_is_not_taken_for_an_empty_one()
     {
         Database = "missing/application.db";
