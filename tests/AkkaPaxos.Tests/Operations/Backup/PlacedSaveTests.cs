@@ -34,7 +34,7 @@ public sealed class PlacedSaveTests : PlacedTestBase
     [Fact]
     public async Task A_router_saves_all_groups_from_any_voter_and_reports_a_lost_voter_or_majority()
     {
-        var nodes = await StartHosts(Accounts(1));
+        var nodes = await StartHosts($"join-cluster = on\n{Accounts(1)}");
         var router = Start(Joining("router", nodes[0], $"{Notes}call-timeout = 15s"));
         await Eventually.Holds(() =>
             MapOf(router) is not null && nodes.All(node => Akka.Cluster.Cluster.Get(node).State.Members.Count == 4));
