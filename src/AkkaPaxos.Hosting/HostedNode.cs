@@ -58,7 +58,8 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
 
     public static NodeHost HostOf(IServiceProvider services) => new(StateMachineFactory.For(services),
         services.GetService<IHostEnvironment>() is { EnvironmentName.Length: > 0 } host
-            ? Placement.ClusterName.DefaultFor(host.ApplicationName, host.EnvironmentName) : null);
+            ? Placement.ClusterName.DefaultFor(host.ApplicationName, host.EnvironmentName) : null,
+        services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
 
     // NodeService starts and stops this system. A later AddAkka must not find its hosted service taken, or its health checks doubled.
     private static void AddActorSystem(IServiceCollection services)

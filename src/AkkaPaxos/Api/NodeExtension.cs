@@ -16,7 +16,8 @@ internal sealed class NodeHostSetup(Func<ActorSystem, NodeHost> prepare) : Setup
 
 /// <param name="StateMachines">The host's factory.</param>
 /// <param name="DefaultName">The cluster's name unless one is set; null if the host has no environment.</param>
-internal sealed record NodeHost(StateMachineSetup StateMachines, Placement.ClusterName? DefaultName);
+/// <param name="Stopping">Cancelled when the host stops.</param>
+internal sealed record NodeHost(StateMachineSetup StateMachines, Placement.ClusterName? DefaultName, CancellationToken Stopping);
 
 /// <summary>The background work of a group that calls other groups of its node.</summary>
 internal interface IConnectsGroups
@@ -44,7 +45,7 @@ internal sealed class NodeExtension : IExtension
         var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory));
         Dictionary<PaxosSettings, IStateMachine> machines = [];
         Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
-            Logging.GetLogger(system, typeof(Paxos)), hosts?.DefaultName);
+            Logging.GetLogger(system, typeof(Paxos)), hosts?.DefaultName, hosts?.Stopping ?? default);
         AllGroups = [.. Node.AllGroups.Select(group => new Paxos(group, this, machines[group.Settings] as IWithUpkeep))];
         _apis = AllGroups.ToDictionary(group => group.Runtime);
         Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)

@@ -110,8 +110,15 @@ internal sealed partial class DataFolder : IDisposable
     public void RecordOwnStorage()
     {
         if (HasChosenOwnStorage(_folder)) return;
-        File.WriteAllBytes(Path.Combine(_folder, OwnStorageName), []);
-        DiskSync.SyncDirectory(_folder);
+        try
+        {
+            File.WriteAllBytes(Path.Combine(_folder, OwnStorageName), []);
+            DiskSync.SyncDirectory(_folder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Unusable($"akkapaxos.data-directory {Path.GetFullPath(_folder)} cannot be written: {e.Message}");
+        }
     }
 
     /// <summary>Records the node and the groups that a restore has written.</summary>

@@ -46,14 +46,26 @@ internal static class FolderLock
         try
         {
             File.WriteAllText(Path.Combine(folder, ProcessName), $"{Environment.ProcessId}\n");
-            if (Read(folder, MachineName) != Environment.MachineName)
-                File.WriteAllText(Path.Combine(folder, MachineName), $"{Environment.MachineName}\n");
+            RecordMachine(folder);
             return held;
         }
         catch
         {
             held.Dispose();
             throw;
+        }
+    }
+
+    private static void RecordMachine(string folder)
+    {
+        try
+        {
+            if (Read(folder, MachineName) != Environment.MachineName)
+                File.WriteAllText(Path.Combine(folder, MachineName), $"{Environment.MachineName}\n");
+        }
+        catch (IOException)
+        {
+            // Earlier releases have no such file, and an upgraded node must start on a full disk to free it.
         }
     }
 

@@ -47,6 +47,9 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
     /// <summary>How long the journal may be unavailable.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>Ends the wait for the journal.</summary>
+    public CancellationToken Stopping { get; init; }
+
     /// <summary>The position of each claim after <see cref="Take"/>, by persistence id.</summary>
     public Dictionary<string, long> SequenceNrs => _claims.ToDictionary(claim => IdOf(claim.Group), claim => claim.LastSequenceNr);
 
@@ -56,9 +59,10 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
     public JournalUse Read() => _use ??= Retry(stores =>
     {
         _claims = [.. node.Groups.Select(group => group.PartOf ?? group.Group).Distinct().Select(group => ReadClaim(stores, group))];
+        var claimed = _claims.Where(claim => claim.Owner is not null).Select(claim => claim.Group).ToHashSet();
         return _claims.Exists(IsForeign) ? JournalUse.Foreign
-            : _claims.Exists(claim => claim.Owner is not null) ? JournalUse.Ours
-            : node.Groups.Any(stores.HasEntries) ? JournalUse.Unclaimed : JournalUse.None;
+            : node.Groups.Any(group => !claimed.Contains(group.PartOf ?? group.Group) && stores.HasEntries(group)) ? JournalUse.Unclaimed
+            : claimed.Count > 0 ? JournalUse.Ours : JournalUse.None;
     });
 
     /// <summary>Claims the node's persistence ids.</summary>
@@ -83,7 +87,7 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
             _claims = _claims.ConvertAll(claim =>
                 Retry(stores => Replace(stores, claim, self)) is var result && result.Owner == self ? result : throw Refuse(result));
             if (mayOverlap) Thread.Sleep(FencedJournal.Lease);
-            if (held is not null) RandomAccess.Write(held.SafeFileHandle, Encoding.ASCII.GetBytes(self.Start), fileOffset: 0);
+            if (held is not null) RecordStart(held, self.Start);
         }
         catch
         {
@@ -141,11 +145,23 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
         }
     }
 
+    private void RecordStart(FileStream held, string start)
+    {
+        try
+        {
+            RandomAccess.Write(held.SafeFileHandle, Encoding.ASCII.GetBytes(start), fileOffset: 0);
+        }
+        catch (IOException e)
+        {
+            warn($"node {node.NodeId} cannot write {held.Name} ({e.Message}), which protects it from a wrong database; check that disk");
+        }
+    }
+
     // A database often starts together with its service.
     private T Retry<T>(Func<OfflineStores, T> call)
     {
         var elapsed = Stopwatch.StartNew();
-        using var stores = new OfflineStores(system, CancellationToken.None) { Timeout = Timeout };
+        using var stores = new OfflineStores(system, Stopping) { Timeout = Timeout };
         for (var attempt = 1; ; attempt++)
         {
             try
@@ -158,7 +174,7 @@ internal sealed class JournalClaim(ActorSystem system, NodeSettings node, string
                     throw StorageChoice.Refuse($"node {node.NodeId} cannot check the application's journal for its data ({e.Message}); "
                         + "fix that journal, or set own if the node has never used it", e);
                 if (attempt == 1) warn($"node {node.NodeId} is waiting for the application's journal: {e.Message}");
-                Thread.Sleep(RetryInterval);
+                Stopping.WaitHandle.WaitOne(RetryInterval);
             }
         }
     }

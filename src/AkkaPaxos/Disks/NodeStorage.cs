@@ -57,7 +57,8 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// count as the host's choice, because a node with half of its data cannot vote.
     /// </remarks>
     /// <exception cref="ConfigurationException">A store cannot be used, or only one of them outlives the process.</exception>
-    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null, string? service = null)
+    public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null, string? service = null,
+        CancellationToken stopping = default)
     {
         if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
         if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
@@ -75,7 +76,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
             // Reading the application's journal must not start its snapshot store, which may create a directory.
             PersistencePlugins.Of(system).Are("", "akka.persistence.no-snapshot-store");
             var choice = new StorageChoice(system.Settings.Config, settings);
-            var claim = new JournalClaim(system, settings, service ?? system.Name, Warn);
+            var claim = new JournalClaim(system, settings, service ?? system.Name, Warn) { Stopping = stopping };
             if (choice.IsOwnAtStart(claim.Read)) return OpenDataDirectory(system, settings, log, Warn);
             Durability.RequireAlike(system.Settings.Config);
             if (choice.IsJournalShareable)

@@ -20,7 +20,7 @@ internal sealed class PaxosNode : NodeRuntime
 {
     /// <summary>Opens the disk and the links. The roles run after <see cref="Start"/>.</summary>
     public PaxosNode(ExtendedActorSystem system, NodeSettings settings, Func<PaxosSettings, Release> releaseOf, ILoggingAdapter logger,
-        Placement.ClusterName? defaultName) : base(system, settings, Waiter.RealTime, logger)
+        Placement.ClusterName? defaultName, CancellationToken stopping) : base(system, settings, Waiter.RealTime, logger)
     {
         var config = system.Settings.Config;
         PaxosSession.RequireSerializer(system);
@@ -32,7 +32,7 @@ internal sealed class PaxosNode : NodeRuntime
             foreach (var member in Settings.Groups.SelectMany(group => group.Membership.Members))
                 tls.Names.Remember(Address.Parse(member.Address).Host);
         var name = config.GetString("akkapaxos.placement.cluster-name") is { Length: > 0 } set ? set : defaultName?.Text;
-        Storage = NodeStorage.Of(system, Settings, logger, name);
+        Storage = NodeStorage.Of(system, Settings, logger, name, stopping);
         if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
         if (Settings.Groups.Select(group => group.FrameProblem(config)).FirstOrDefault(problem => problem is not null) is { } tooSmall)

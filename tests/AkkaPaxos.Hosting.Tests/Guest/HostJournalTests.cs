@@ -168,6 +168,10 @@ public sealed class HostJournalTests : GuestTestBase
         var (system, node) = (host.Services.GetRequiredService<ActorSystem>(), new NodeSettings(PaxosSettings.OfGroups(config, factory)));
         var claim = new JournalClaim(system, node, "orders", _ => { }) { Timeout = TimeSpan.FromSeconds(1) };
         Assert.Contains("cannot check the application's journal", Assert.ThrowsAny<ConfigurationException>(() => claim.Read()).Message);
+
+        using var stopping = new CancellationTokenSource();
+        claim = new JournalClaim(system, node, "orders", warn: _ => stopping.Cancel()) { Stopping = stopping.Token };
+        Assert.ThrowsAny<OperationCanceledException>(() => claim.Read());
     }
 
     [Theory]
