@@ -239,6 +239,23 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Theory, InlineData(true), InlineData(false)]
+    public async Task Only_a_member_may_exceed_the_frame_size_of_the_receiver(bool isMember)
+    {
+        var (sender, hub) = Node(isMember ? 1 : 0);
+        var (receiver, limited) = Node(2, settings: Settings with { MaxFrameBytes = 100_000 });
+        limited.Node(AddressOf(sender));
+        var (peer, probe) = (hub.Node(AddressOf(receiver)), CreateTestProbe(receiver));
+        receiver.ActorOf(Akka.TestKit.TestActors.ForwardActor.Props(probe), "acceptor");
+        var link = hub.Connect(peer, limited.Port);
+        await Until(() => peer.IsConnected);
+
+        peer.Actor("/user/acceptor").Tell(OfBytes(200_000), ActorRefs.NoSender);
+
+        if (isMember) await probe.ExpectMsgAsync<Accept>(InTime);
+        else Assert.True(await link.WaitAsync(InTime) && !probe.HasMessages);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
     public async Task Large_messages_by_remoting_are_limited_only_if_a_link_has_ended(bool hadLink)
     {
         var (_, _, peer) = await Pair();

@@ -23,6 +23,8 @@ internal sealed class LinkHub : IDisposable
     private const long SilenceMilliseconds = 5_000;
     // So many attempts in a row mean that a port is closed, and not that a node is starting.
     private const int ClosedAfter = 5;
+    // A member may have, or have had, the highest max-request-bytes. Refusing one of its values would block the log at that slot.
+    private const int MaxMemberFrameBytes = 513 << 20;
 
     private readonly ExtendedActorSystem _system;
     private readonly string _ownAddress;
@@ -153,7 +155,7 @@ internal sealed class LinkHub : IDisposable
             var peer = hello.Node != 0 ? Node(hello.From) : new LinkPeer(hello.From, _system.Provider, Traffic);
             if (hello.Node == 0) peer.Connected(connection, connection);
             else if (hello.Port != 0) _system.EventStream.Publish(new LinkOffered(hello.From, hello.Port));
-            await Receive(connection, peer).ConfigureAwait(false);
+            await Receive(connection, peer, isMember: hello.Node != 0).ConfigureAwait(false);
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
         {
@@ -188,7 +190,8 @@ internal sealed class LinkHub : IDisposable
             peer.Connected(small, large);
             if (_ownNode != 0) _system.EventStream.Publish(new LinkEstablished(peer.Address));
             // A link is whole or not there: where one connection ends, so does the other.
-            await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer))).ConfigureAwait(false);
+            await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer, isMember: _ownNode != 0)))
+                .ConfigureAwait(false);
             return !_disposed.IsCancellationRequested;
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
@@ -258,13 +261,14 @@ internal sealed class LinkHub : IDisposable
         }
     }
 
-    private async Task Receive(LinkConnection connection, LinkPeer peer)
+    private async Task Receive(LinkConnection connection, LinkPeer peer, bool isMember)
     {
         _connections.TryAdd(connection, 0);
         try
         {
             var senders = new Dictionary<string, IActorRef>();
-            await connection.Receive(_settings.MaxFrameBytes, body => _delivery.Deliver(body, peer, senders)).ConfigureAwait(false);
+            var maxBytes = Math.Max(_settings.MaxFrameBytes, isMember ? MaxMemberFrameBytes : 0);
+            await connection.Receive(maxBytes, body => _delivery.Deliver(body, peer, senders)).ConfigureAwait(false);
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
         {

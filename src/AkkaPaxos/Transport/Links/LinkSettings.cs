@@ -8,7 +8,7 @@ namespace AkkaPaxos.Links;
 /// <param name="IsDirect">Whether messages take direct links, and not Akka's remoting alone.</param>
 /// <param name="Host">The host that a node listens at.</param>
 /// <param name="Port">The port that a node listens at; 0: any free one.</param>
-/// <param name="MaxFrameBytes">The largest message.</param>
+/// <param name="MaxFrameBytes">The largest message between a client and a node.</param>
 /// <param name="WaitingBytes">Bytes of messages that may wait for one connection.</param>
 /// <param name="TakesOtherPort">Whether any free port will do where <paramref name="Port"/> is taken, as the others are told.</param>
 internal sealed record LinkSettings(
