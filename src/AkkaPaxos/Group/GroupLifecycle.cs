@@ -53,7 +53,8 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
             case OthersProgress others:
                 if (state.Gate.IsDismissed(others))
                     Stop(new NodeFailedException($"it is no longer a member: configuration {_settings.Membership.Latest.Version} has "
-                        + $"nodes {string.Join(", ", _settings.Membership.Latest.Ids)}", isRemoved: true));
+                        + $"nodes {string.Join(", ", _settings.Membership.Latest.Ids)}; to rejoin, add it and give it a new data directory",
+                        isRemoved: true));
                 break;
             case TurnedAway turned: Stop(new NodeFailedException(turned.Reason)); break;
             case StartAgain again: RequestRestart(again.Reason); break;

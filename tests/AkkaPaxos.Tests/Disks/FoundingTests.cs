@@ -89,10 +89,10 @@ public sealed class FoundingTests
     public void Whom_it_waits_for_is_one_line_that_says_what_to_do()
     {
         Assert.Equal("the cluster is not bootstrapped yet, which requires all initial members: waiting for nodes 2, 3; start them, or "
-            + "remove them from akkapaxos.members on every node",
+            + "if this cluster has never run, remove them from akkapaxos.members on every node",
             _one.Waits(_claims, new HashSet<NodeId>()));
         _claims[Two] = Claim(Empty(2));
-        Assert.EndsWith("waiting for node 3; start it, or remove it from akkapaxos.members on every node",
+        Assert.EndsWith("waiting for node 3; start it, or if this cluster has never run, remove it from akkapaxos.members on every node",
             _one.Waits(_claims, new HashSet<NodeId> { Two }));
         _claims[Three] = Claim(Empty(3));
         Assert.EndsWith("requires all initial members", _one.Waits(_claims, All));

@@ -268,7 +268,7 @@ public sealed class NodeTests : IAsyncLifetime
     {
         Paxos[] nodes = [Start(1), Start(2)];
         var write = nodes[0].Submit(Bytes("a"), Soon);
-        const string why = "waiting for node 3; start it, or remove it from akkapaxos.members on every node";
+        const string why = "waiting for node 3; start it, or if this cluster has never run, remove it from akkapaxos.members on every node";
         foreach (var node in nodes)
             await Until(async () => (await node.Status()).Problem?.Contains(why) == true, "it says whom it waits for");
         var aSecond = new CancellationTokenSource(TimeSpan.FromSeconds(1)).Token;

@@ -314,7 +314,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
 
     private string WaitsForAdmission(DiskMemory memory) => Latest.Find(Self) is { Disk: var known } && known != DiskId.None
         ? $"its disk {memory.Own!.Disk} is new, and it is registered with disk {known}: it does not vote or serve requests until the "
-            + "new disk is admitted"
+            + "new disk is admitted; if a majority has lost its disks, see `akkapaxos recover --help`"
         : $"its disk {memory.Own!.Disk} is new: it does not vote or serve requests until the disk is admitted";
 
     private string WaitsForWelcome(IReadOnlySet<NodeId> welcomedBy, IReadOnlySet<NodeId> heard,

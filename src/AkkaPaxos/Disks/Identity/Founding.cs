@@ -81,7 +81,7 @@ internal sealed class Founding(NodeId self, IReadOnlyList<Member> members, long 
         var (s, them) = missing.Count > 1 ? ("s", "them") : ("", "it");
         return missing.Count == 0 ? why
             : $"{why}: waiting for node{s} {string.Join(", ", missing)}; "
-                + $"start {them}, or remove {them} from akkapaxos.members on every node";
+                + $"start {them}, or if this cluster has never run, remove {them} from akkapaxos.members on every node";
     }
 
     private IEnumerable<Member> Others => members.Where(m => m.Id != self);
