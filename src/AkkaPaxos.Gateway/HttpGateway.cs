@@ -231,7 +231,9 @@ public sealed class HttpGateway : IAsyncDisposable
         await _grpc.Prepared;
         try
         {
-            _checks.WhyClientPortIsClosed = null; // first, so that no request on that port sees the reason
+            // In this order, no probe passes while connections are refused, and no request on this port sees the reason.
+            _port.Listen();
+            _checks.WhyClientPortIsClosed = null;
             await _server.StartAsync(new Application(this), CancellationToken.None);
             _backend.ServesAt(ClientUrl);
         }

@@ -41,8 +41,9 @@ public sealed class MetricsPortTests : IDisposable
         await Eventually.Holds(async () => await Record.ExceptionAsync(() => _http.GetStringAsync(livez)) is null);
         Assert.False(listening.IsCompleted);
         loaded.SetResult();
+        await Eventually.Holds(async () => await Status($"{gateway.MetricsAddress}/readyz") == 200);
+        Assert.Equal(200, await Status($"{gateway.Address}/readyz"));
         await listening;
-        Assert.Equal(200, await Status($"{gateway.MetricsAddress}/readyz"));
 
         await gateway.Drain(TimeSpan.Zero, TimeSpan.Zero);
         foreach (var (path, status) in new[] { ("/livez", 200), ("/readyz", 503), ("/health", 503) })

@@ -38,7 +38,11 @@ internal sealed class MetricsPort : IHttpApplication<HttpContext>, IDisposable
         _server = new KestrelServer(Options.Create(options), _port, NullLoggerFactory.Instance);
     }
 
-    public Task StartAsync() => _server.StartAsync(this, CancellationToken.None);
+    public Task StartAsync()
+    {
+        _port.Listen();
+        return _server.StartAsync(this, CancellationToken.None);
+    }
 
     public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
 

@@ -44,10 +44,12 @@ internal sealed class SharedPort(List<Socket> sockets, TimeSpan silence, Connect
     /// <summary>How many connections are open.</summary>
     public int Open => limit.Open;
 
+    /// <summary>Opens the port. Connections wait in the backlog until Kestrel starts.</summary>
+    public void Listen() => sockets.ForEach(socket => socket.Listen(Backlog));
+
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        sockets.ForEach(socket => socket.Listen(Backlog));
         var half = new Listener(this, endpoint);
         if (endpoint == Http1) _http1 = half;
         else if (endpoint == Http2) _http2 = half;
