@@ -26,6 +26,18 @@ public sealed class CheckHistoryCommandTests : IDisposable
         Assert.Contains("linearizable</h1>", File.ReadAllText(_page));
     }
 
+    [Theory]
+    [InlineData("--initial 0 --failed-cas ignore --order file", 0)]
+    [InlineData("--initial 0", 1)]
+    [InlineData("--failed-cas ignore", 1)]
+    [InlineData("--initial [", 2)]
+    [InlineData("--order time", 2)]
+    public async Task Options_set_the_meaning_of_a_file(string options, int code)
+    {
+        Write("0 :invoke :cas [0 1]", "0 :fail :cas [0 1]", "0 :invoke :read nil", "0 :ok :read 0");
+        Assert.Equal(code, (await CommandLine.Run(["check-history", _file, "--model", "cas-register", .. options.Split(' ')])).Code);
+    }
+
     [Fact]
     public async Task A_violation_is_printed_with_the_shortest_part_and_drawn()
     {
@@ -60,7 +72,7 @@ public sealed class CheckHistoryCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("stack", "60", "akkapaxos: --model: unknown model stack; expected one of register, cas-register, kv, queue, lock")]
+    [InlineData("stack", "60", "akkapaxos: --model: unknown model stack; expected one of register, cas-register, kv, queue, lock, mutex")]
     [InlineData("register", "-1", "akkapaxos: --time: -1 is not between 0 and 1000000")]
     [InlineData("register", "60", "akkapaxos: {0}:2: unknown function :cas; expected :read, :write")]
     public async Task What_cannot_be_checked_is_wrong_usage(string model, string time, string error)

@@ -29,6 +29,20 @@ internal static class CheckHistoryCommand
         };
         var time = CliOption.Of<double>("--time", "SECONDS", "The timeout, in seconds.", defaultValue: 60);
         var html = CliOption.Text("--html", "FILE", "Also write the result as an HTML page, with a chart of any violation.");
+        var initial = CliOption.Text("--initial", "VALUE", "The initial value of a register, as EDN, such as 0. Default: nil.");
+        var failedCas = new Option<FailedCas?>("--failed-cas")
+        {
+            Description = "What :fail means for a :cas that names no error. ignore: it did not happen; mismatch: it found another value. "
+                + "Default: ignore, but mismatch in JSON and in Porcupine's logs.",
+            HelpName = "ignore|mismatch",
+            CustomParser = given => Parsers.OneOf<FailedCas>(given, "meaning"),
+        };
+        var order = new Option<EventOrder?>("--order")
+        {
+            Description = "Order the events as in the file, or by their :time. By default a file is refused if that changes the verdict.",
+            HelpName = "file|time",
+            CustomParser = given => Parsers.OneOf<EventOrder>(given, "order"),
+        };
         var command = new Command("check-history", """
             Checks whether a client history is linearizable.
 
@@ -36,12 +50,13 @@ internal static class CheckHistoryCommand
             counterexample), and with 3 on timeout.
             """)
         {
-            file, model, time, html,
+            file, model, time, html, initial, failedCas, order,
         };
         command.SetAction(parsed =>
         {
             var path = parsed.GetRequiredValue(file);
-            var report = Check(path, parsed.GetRequiredValue(model), parsed.GetValue(time));
+            var report = Check(path, parsed.GetRequiredValue(model), parsed.GetValue(time),
+                new() { Initial = parsed.GetValue(initial), FailedCas = parsed.GetValue(failedCas), Order = parsed.GetValue(order) });
             terminal.Text.Write(HistoryWords.Of(report));
             if (parsed.GetValue(html) is { } page)
             {
@@ -59,7 +74,7 @@ internal static class CheckHistoryCommand
         return command;
     }
 
-    private static HistoryReport Check(string path, string model, double seconds)
+    private static HistoryReport Check(string path, string model, double seconds, HistoryOptions options)
     {
         if (!HistoryCheck.Models.Contains(model))
             throw new CliException($"--model: unknown model {model}; expected one of {string.Join(", ", HistoryCheck.Models)}", 2);
@@ -67,7 +82,7 @@ internal static class CheckHistoryCommand
         try
         {
             using var text = new StreamReader(path, StrictUtf8);
-            return HistoryCheck.Check(text, model, new CheckLimit { Time = TimeSpan.FromSeconds(seconds) });
+            return HistoryCheck.CheckWith(text, model, options with { Limit = new() { Time = TimeSpan.FromSeconds(seconds) } });
         }
         catch (HistoryFormatException e)
         {
@@ -76,6 +91,10 @@ internal static class CheckHistoryCommand
         catch (DecoderFallbackException)
         {
             throw new CliException($"{path}: the file is not UTF-8", 2);
+        }
+        catch (ArgumentException e) when (options.Initial is not null)
+        {
+            throw new CliException($"--initial: {e.Message}", 2);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,60 +1,12 @@
+using System.Diagnostics;
+
 namespace AkkaPaxos.TestKit.Linearizability;
-
-/// <summary>An operation as a report shows it.</summary>
-/// <param name="Client">The client that invoked it.</param>
-/// <param name="Call">The call.</param>
-/// <param name="Result">The result; null if there was none.</param>
-/// <param name="Invoked">The time or the number of the invocation.</param>
-/// <param name="Returned">The time or the number of the return; null if there was none.</param>
-public sealed record ReportedOperation(string Client, string Call, string? Result, long Invoked, long? Returned);
-
-/// <summary>The result of a check, formatted for display.</summary>
-/// <param name="Verdict">Whether the history is linearizable.</param>
-/// <param name="Count">The number of operations in the history.</param>
-/// <param name="Steps">The number of model steps.</param>
-/// <param name="Keys">On a violation, the keys involved; empty if the model has none.</param>
-/// <param name="Operations">On a violation, all operations on these keys.</param>
-/// <param name="LongestPrefix">The longest valid order found, as indexes into <paramref name="Operations"/>.</param>
-/// <param name="CannotFollow">The operations that would come next, each with the result that the model returns instead.</param>
-/// <param name="Unexplainable">The minimal counterexample, as indexes into <paramref name="Operations"/>.</param>
-public sealed record HistoryReport(
-    Verdict Verdict, int Count, long Steps, IReadOnlyList<string> Keys, IReadOnlyList<ReportedOperation> Operations,
-    IReadOnlyList<int> LongestPrefix,
-    IReadOnlyDictionary<int, string> CannotFollow, IReadOnlyList<int> Unexplainable)
-{
-    /// <summary>The number of lines of the file that were skipped: other output of a log, and events of the nemesis.</summary>
-    public int SkippedLines { get; internal init; }
-
-    /// <summary>Whether every operation of the file failed or is still open.</summary>
-    internal bool HasNoResult { get; init; }
-
-    /// <summary>Creates the report for a result.</summary>
-    /// <param name="model">The model of the check.</param>
-    /// <param name="count">The number of operations in the history.</param>
-    /// <param name="result">The result of the check.</param>
-    public static HistoryReport Of<TState, TCall, TResult>(
-        Model<TState, TCall, TResult> model, int count, LinearizabilityResult<TCall, TResult> result)
-    {
-        if (result.Violation is not { } violation)
-            return new(result.Verdict, count, result.Steps, [], [], [], new Dictionary<int, string>(), []);
-        var places = new Dictionary<object, int>(ReferenceEqualityComparer.Instance);
-        foreach (var operation in violation.Operations) places.Add(operation, places.Count);
-        return new(result.Verdict, count, result.Steps, [.. violation.Keys.Where(k => k.Length > 0)],
-            [
-                .. violation.Operations.Select(o => new ReportedOperation(
-                    o.Client, model.Describe(o.Call), o.IsOpen ? null : model.Describe(o.Call, o.Result!), o.Invoked, o.Returned)),
-            ],
-            [.. violation.LongestPrefix.Select(o => places[o])],
-            violation.CannotFollow.ToDictionary(c => places[c.Operation], c => model.Describe(c.Operation.Call, c.Expected)),
-            [.. violation.Unexplainable.Select(o => places[o])]);
-    }
-}
 
 /// <summary>Checks history files.</summary>
 public static class HistoryCheck
 {
     /// <summary>The names of the models.</summary>
-    public static IReadOnlyList<string> Models { get; } = ["register", "cas-register", "kv", "queue", "lock"];
+    public static IReadOnlyList<string> Models { get; } = ["register", "cas-register", "kv", "queue", "lock", "mutex"];
 
     /// <summary>Checks a history file; docs/lab/linearizability.md describes the formats.</summary>
     /// <param name="text">The content of the file.</param>
@@ -62,27 +14,99 @@ public static class HistoryCheck
     /// <param name="limit">The search limit; none by default.</param>
     /// <exception cref="HistoryFormatException">The file is not a valid history for that model.</exception>
     /// <exception cref="ArgumentException">There is no such model.</exception>
-    public static HistoryReport Check(TextReader text, string model, CheckLimit? limit = null)
+    public static HistoryReport Check(TextReader text, string model, CheckLimit? limit = null) =>
+        CheckWith(text, model, new HistoryOptions { Limit = limit ?? CheckLimit.None });
+
+    /// <summary>Like <see cref="Check"/>, with options for reading the file.</summary>
+    /// <exception cref="HistoryFormatException">The file is not a valid history for that model.</exception>
+    /// <exception cref="ArgumentException">There is no such model, or it cannot have that initial value.</exception>
+    public static HistoryReport CheckWith(TextReader text, string model, HistoryOptions options)
     {
         if (!Models.Contains(model))
             throw new ArgumentException($"unknown model {model}; expected one of {string.Join(", ", Models)}", nameof(model));
+        var register = new RegisterModel(InitialValue(model, options.Initial));
         var (events, skipped) = HistoryFile.Read(text);
         if (model != "kv") events = IndependentKeys.Apart(events); // the form of kv reads pairs itself
+        if (options.FailedCas is { } meaning) events = [.. events.Select(e => e with { FailedCas = meaning })];
         var report = model switch
         {
-            "register" => Check(new RegisterModel(), new RegisterForm(hasCompareAndSet: false), events, limit),
-            "cas-register" => Check(new RegisterModel(), new RegisterForm(hasCompareAndSet: true), events, limit),
-            "kv" => Check(new KvModel(missingIsEmpty: !events.Any(KvForm.TellsMissing)), new KvForm(), events, limit),
-            "queue" => Check(new QueueModel(), new QueueForm(), events, limit),
-            _ => Check(new LockModel(), new LockForm(), events, limit),
+            "register" => CheckOrders(register, new RegisterForm(hasCompareAndSet: false), events, options),
+            "cas-register" => CheckOrders(register, new RegisterForm(hasCompareAndSet: true), events, options),
+            "kv" => CheckOrders(new KvModel(missingIsEmpty: !events.Any(KvForm.TellsMissing)), new KvForm(), events, options),
+            "queue" => CheckOrders(new QueueModel(), new QueueForm(), events, options),
+            _ => CheckOrders(new LockModel(), new LockForm(hasOwners: model == "lock"), events, options),
         };
-        return report with { SkippedLines = skipped, HasNoResult = events.All(e => e.Type != HistoryEventType.Ok) };
+        return report with
+        {
+            SkippedLines = skipped,
+            HasNoResult = events.All(e => e.Type != HistoryEventType.Ok),
+            Notes = [.. report.Notes, .. Assumptions(report, model, events, options)],
+        };
     }
 
-    private static HistoryReport Check<TState, TCall, TResult>(
-        Model<TState, TCall, TResult> model, HistoryForm<TCall, TResult> form, IReadOnlyList<HistoryEvent> events, CheckLimit? limit)
+    private static string? InitialValue(string model, string? edn)
     {
-        var operations = form.Operations(events);
-        return HistoryReport.Of(model, operations.Count, LinearizabilityChecker.Check(model, operations, limit));
+        if (edn is null) return null;
+        if (model is not ("register" or "cas-register")) throw new ArgumentException($"only a register has an initial value, not {model}");
+        try
+        {
+            new HistoryNesting().ReadOn(edn, 0, 1);
+            return EdnGrammar.Value(edn, 1) is { } value ? HistoryValue.Text(value) : null;
+        }
+        catch (HistoryFormatException e)
+        {
+            throw new ArgumentException($"the initial value must be written as EDN, such as 0 or \"a\": {e.Message}", e);
+        }
+    }
+
+    // Neither order is always right: logs may have been concatenated, and times may come from different clocks.
+    private static HistoryReport CheckOrders<TState, TCall, TResult>(
+        Model<TState, TCall, TResult> model, HistoryForm<TCall, TResult> form, IReadOnlyList<HistoryEvent> events, HistoryOptions options)
+    {
+        if (options.Order == EventOrder.Time && WhyUnsortable(events) is { } problem) throw problem;
+        var elapsed = Stopwatch.StartNew();
+        var report = Search(options.Order ?? EventOrder.File, options.Limit);
+        if (options.Order is not null || FirstOutOfOrder(events) is not { Line: var line }) return report;
+        var sorted = WhyUnsortable(events) is not null ? Verdict.Unknown
+            : Search(EventOrder.Time, options.Limit with { Time = options.Limit.Time - elapsed.Elapsed, ExplanationSteps = 0 }).Verdict;
+        if ((report.Verdict, sorted) is (Verdict.Ok, Verdict.Violation) or (Verdict.Violation, Verdict.Ok))
+            throw new HistoryFormatException(line, ":time decreases here, and the history is linearizable only in the order of "
+                + $"{(sorted == Verdict.Ok ? "time" : "the file")}; use --order time if all times are from one clock, else --order file");
+        var holds = sorted == report.Verdict ? "is the same in the order of time" : "holds only for the order of the file; see --order";
+        return report with { Notes = [.. report.Notes, $":time decreases on line {line}, and the verdict {holds}"] };
+
+        HistoryReport Search(EventOrder order, CheckLimit limit)
+        {
+            var operations = form.Operations(events, order);
+            return HistoryReport.Of(model, operations.Count, LinearizabilityChecker.Check(model, operations, limit));
+        }
+    }
+
+    private static HistoryEvent? FirstOutOfOrder(IEnumerable<HistoryEvent> events)
+    {
+        var timed = events.Where(e => e.Time is not null);
+        return timed.Zip(timed.Skip(1)).FirstOrDefault(pair => pair.Second.Time < pair.First.Time).Second;
+    }
+
+    private static HistoryFormatException? WhyUnsortable(IReadOnlyList<HistoryEvent> events) =>
+        events.FirstOrDefault(e => e.Time is null) is { } untimed
+            ? new(untimed.Line, "the order of time needs a :time in every event, as a number or an ISO 8601 timestamp")
+        : events.GroupBy(e => e.Process).Select(FirstOutOfOrder).FirstOrDefault(e => e is not null) is { } early
+            ? new(early.Line, $"the :time of process {early.Process} decreases; record the times with a monotonic clock")
+        : null;
+
+    // The defaults on which the verdict may depend.
+    private static IEnumerable<string> Assumptions(
+        HistoryReport report, string model, IReadOnlyList<HistoryEvent> events, HistoryOptions options)
+    {
+        var failed = events.Where(e => options.FailedCas is null && e is { Type: HistoryEventType.Fail, Function: "cas", HasError: false })
+            .Select(e => e.FailedCas).ToHashSet();
+        if (report.Verdict == Verdict.Ok && failed.Contains(FailedCas.Ignore))
+            yield return "a :cas with :fail is ignored, as in Jepsen; if it means a failed comparison, use --failed-cas mismatch";
+        if (report.Verdict != Verdict.Violation) yield break;
+        if (failed.Contains(FailedCas.Mismatch))
+            yield return "a :cas with :fail counts as a failed comparison; if it only means that nothing happened, use --failed-cas ignore";
+        if (model == "lock" && events.All(e => e.Type != HistoryEventType.Invoke || e.Value is null))
+            yield return "only its owner can release a lock; if any process may, as in Knossos, use --model mutex";
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using static AkkaPaxos.TestKit.Linearizability.HistoryValue;
 
 namespace AkkaPaxos.TestKit.Linearizability;
@@ -32,6 +33,14 @@ internal sealed record HistoryEvent(
     /// <summary>Whether the event is a map without the key :value, as opposed to one whose value is nil.</summary>
     public bool LacksValueKey { get; private init; }
 
+    /// <summary>Its :time in any unit; null if it has none.</summary>
+    public decimal? Time { get; private init; }
+
+    public FailedCas FailedCas { get; init; }
+
+    /// <summary>For a failed compare-and-set, whether it has found another value.</summary>
+    public bool IsMismatch => FailedCas == FailedCas.Mismatch && !HasError;
+
     /// <summary>The event that a map describes; null: it belongs to no client, like those of Jepsen's nemesis.</summary>
     /// <exception cref="HistoryFormatException">The map describes no event.</exception>
     public static HistoryEvent? Of(HistoryMap map, int line)
@@ -46,8 +55,13 @@ internal sealed record HistoryEvent(
             isError || (map["error"] ?? map["exception"]) is not null)
         {
             LacksValueKey = value is null && !map.Entries.Any(e => e.Key == "value"),
+            Time = TimeOf(Content(map["time"])),
         };
     }
+
+    private static decimal? TimeOf(string? text) =>
+        decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
+        : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time.UtcTicks : null;
 
     /// <summary>
     /// The event that a tuple describes: process, type, function, value, and maybe an error. Null: it belongs to no client.

@@ -73,9 +73,9 @@ internal static partial class HistoryFile
             return !line.Contains('\e') ? line : isInString ? Color().Replace($"\"{line}", "$1")[1..] : Color().Replace(line, "$1");
         }
 
-        private void Add(HistoryEvent? e)
+        private void Add(HistoryEvent? e, FailedCas meaning = FailedCas.Ignore)
         {
-            if (e is not null) events.Add(e);
+            if (e is not null) events.Add(e with { FailedCas = meaning });
             else Skipped++;
         }
 
@@ -123,7 +123,7 @@ internal static partial class HistoryFile
             // known form.
             var isEvent = JepsenLine.IsEvent(line, out var fields);
             _isLog |= JepsenLine.IsOfLog(isEvent ? line.Trim()[..^fields.Length] : line);
-            if (isEvent) Add(JepsenLine.Event(fields, Line));
+            if (isEvent) Add(JepsenLine.Event(fields, Line), PorcupineLine().IsMatch(line) ? FailedCas.Mismatch : FailedCas.Ignore);
             else if (!_isLog) throw new HistoryFormatException(Line, $"unknown format; expected {Forms}");
             else if (JepsenLine.MayBeEvent(line))
                 throw new HistoryFormatException(Line, "this line may be an event, but is in no known format; correct or delete it, "
@@ -158,12 +158,13 @@ internal static partial class HistoryFile
 
         private void AddValue(string value, int line)
         {
-            Add((EdnGrammar.UsualMap(value) ?? (IsJson().IsMatch(value) ? Json(value, line) : EdnGrammar.Value(value, line))) switch
+            var isJson = IsJson().IsMatch(value);
+            Add((EdnGrammar.UsualMap(value) ?? (isJson ? Json(value, line) : EdnGrammar.Value(value, line))) switch
             {
                 HistoryMap map => HistoryEvent.Of(map, line),
                 HistoryList { Items.Count: >= 3 and <= 5 } tuple => HistoryEvent.Of(tuple, line),
                 _ => throw new HistoryFormatException(line, $"expected a map or a tuple of process, type, function, value: {Forms}"),
-            });
+            }, isJson ? FailedCas.Mismatch : FailedCas.Ignore);
         }
     }
 
@@ -192,6 +193,10 @@ internal static partial class HistoryFile
     // Matches an object whose first key is followed by a colon, and an array whose first item is followed by a comma and a string.
     [GeneratedRegex("""\A(?:\{\s*(?:"[^"\\]*"\s*:|\})|\[\s*(?:[0-9]+|"[^"\\]*")\s*,\s*")""", RegexOptions.CultureInvariant)]
     private static partial Regex IsJson();
+
+    // Porcupine's test data has this layout. Jepsen's own logs have a timestamp and a thread.
+    [GeneratedRegex(@"\AINFO\s+jepsen\.util\s+-")]
+    private static partial Regex PorcupineLine();
 
     // A log that was copied from a terminal has color codes. In a string, which group 1 matches, they are part of the value.
     [GeneratedRegex("""(\\["\\]|"(?:[^"\\]|\\.)*"?)|\e\[[0-9;]*[mK]""")]

@@ -26,26 +26,30 @@ internal abstract class HistoryForm<TCall, TResult>
         return false;
     }
 
-    /// <summary>The operations of a file, in the order of their invocations.</summary>
+    /// <summary>The operations of a file, with their events numbered in the given order.</summary>
     /// <exception cref="HistoryFormatException">An event does not fit the model, or its place in the history.</exception>
-    public IReadOnlyList<Operation<TCall, TResult>> Operations(IEnumerable<HistoryEvent> events)
+    public IReadOnlyList<Operation<TCall, TResult>> Operations(IReadOnlyList<HistoryEvent> events, EventOrder order)
     {
         var recorder = new HistoryRecorder<TCall, TResult>();
         var asked = new Dictionary<string, string>(); // the function that each process asked for last
+        var times = new Dictionary<object, (decimal? From, decimal? To)>(ReferenceEqualityComparer.Instance); // by call
         foreach (var e in events)
         {
             if (e.Type == HistoryEventType.Invoke)
             {
                 if (recorder.TryGetPending(e.Process, out _))
                     throw Wrong(e, $"process {e.Process} invokes an operation while another is pending");
-                recorder.Invoke(e.Process, Call(e)
-                    ?? throw Wrong(e, $"unknown function :{e.Function}; expected {string.Join(", ", Functions.Select(f => $":{f}"))}"));
+                var invoked = Call(e)
+                    ?? throw Wrong(e, $"unknown function :{e.Function}; expected {string.Join(", ", Functions.Select(f => $":{f}"))}");
+                recorder.Invoke(e.Process, invoked);
+                times[invoked] = (e.Time, null);
                 asked[e.Process] = e.Function;
                 continue;
             }
             if (!recorder.TryGetPending(e.Process, out var call)) throw Wrong(e, $"process {e.Process} has no pending operation");
             if (e.Function != asked[e.Process])
                 throw Wrong(e, $"process {e.Process} invoked :{asked[e.Process]}, but the response is for :{e.Function}");
+            times[call!] = times[call!] with { To = e.Time };
             switch (e.Type)
             {
                 case HistoryEventType.Ok: recorder.Ok(e.Process, Result(call!, e)); break;
@@ -54,7 +58,14 @@ internal abstract class HistoryForm<TCall, TResult>
                 default: recorder.Info(e.Process); break;
             }
         }
-        return recorder.Operations;
+        if (order == EventOrder.File) return recorder.Operations;
+        // Events with equal times get the same number, so that their operations overlap.
+        var sorted = events.Select(e => e.Time).Distinct().Order().ToList();
+        return [.. recorder.Operations.Select(o => o with
+        {
+            Invoked = sorted.BinarySearch(times[o.Call!].From) + 1,
+            Returned = o.IsOpen ? null : sorted.BinarySearch(times[o.Call!].To) + 1,
+        })];
     }
 
     /// <summary>An error in an event's line.</summary>
@@ -103,7 +114,7 @@ internal sealed class RegisterForm(bool hasCompareAndSet) : HistoryForm<Register
     public override bool IsAnswer(RegisterCall call, HistoryEvent fail, out RegisterResult result)
     {
         result = new RegisterResult(false);
-        return call is RegisterCompareAndSet && !fail.HasError;
+        return call is RegisterCompareAndSet && fail.IsMismatch;
     }
 
     private static string? Text(HistoryValue? value) => value is null ? null : HistoryValue.Text(value);
@@ -165,7 +176,7 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
     public override bool IsAnswer(KvCall call, HistoryEvent fail, out KvResult? result)
     {
         result = new KvCompared(false);
-        return call is KvCompareAndSet && !fail.HasError;
+        return call is KvCompareAndSet && fail.IsMismatch;
     }
 
     private static KvCall? Call(HistoryEvent e, string function, string? key, HistoryValue? value)
@@ -239,9 +250,9 @@ internal sealed class QueueForm : HistoryForm<QueueCall, QueueResult>
 
 /// <summary>
 /// The form of locks: <c>:acquire</c> and <c>:release</c>. Their value is the owner, by default the process. An answer of false says that
-/// the call was refused.
+/// the call was refused. A mutex has no owners, so any process can release it.
 /// </summary>
-internal sealed class LockForm : HistoryForm<LockCall, bool>
+internal sealed class LockForm(bool hasOwners) : HistoryForm<LockCall, bool>
 {
     /// <inheritdoc/>
     public override IReadOnlyList<string> Functions => ["acquire", "release"];
@@ -249,7 +260,7 @@ internal sealed class LockForm : HistoryForm<LockCall, bool>
     /// <inheritdoc/>
     public override LockCall? Call(HistoryEvent invocation)
     {
-        var owner = HistoryValue.Content(invocation.Value) ?? invocation.Process;
+        var owner = hasOwners ? HistoryValue.Content(invocation.Value) ?? invocation.Process : "";
         return invocation.Function switch
         {
             "acquire" => new Acquire(owner, invocation.Key ?? ""),

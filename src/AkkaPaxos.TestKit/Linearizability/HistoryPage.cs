@@ -62,9 +62,10 @@ public static class HistoryPage
                 $"<style>\n{Style}\n</style>\n</head>\n<body>\n<header><h1>{Escaped(title)}: {verdict}</h1>\n")
             .Append(CultureInfo.InvariantCulture, $"<p>{report.Count:N0} operations")
             .Append(report.Keys.Count > 0 ? Escaped($"; the violation involves {HistoryWords.KeysOf(report)}") : "")
+            .AppendJoin("", report.Notes.Select(note => $"<br>Note: {Escaped(note)}"))
             .Append("</p></header>\n");
         if (report.Verdict == Verdict.Violation) Violation(html, report);
-        else html.Append(CultureInfo.InvariantCulture, $"<h2>{Escaped(Heading(HistoryWords.Of(report).TrimEnd()))}</h2>\n");
+        else html.Append(CultureInfo.InvariantCulture, $"<h2>{Escaped(Heading(HistoryWords.WithoutNotes(report).TrimEnd()))}</h2>\n");
         return html.Append("</body>\n</html>\n").ToString().ReplaceLineEndings("\n");
     }
 
@@ -72,8 +73,7 @@ public static class HistoryPage
     {
         var part = report.Unexplainable;
         html.Append(CultureInfo.InvariantCulture, $"<h2>{Escaped(Heading(HistoryWords.Reason(report)))}</h2>\n")
-            .Append("<p>A minimal counterexample: these operations cannot be linearized, whatever the outcome of the "
-                + "others.</p>\n");
+            .Append("<p>These operations cannot be linearized, whatever the outcome of the others.</p>\n");
         Table(html, report);
         Chart(html, new HistoryChart(report, part, hasOrder: false));
         html.Append(CultureInfo.InvariantCulture,

@@ -10,7 +10,9 @@ public static class HistoryWords
     /// A report in words. The first line has the verdict. On a violation the shortest part that cannot be explained follows, with an
     /// operation in each line.
     /// </summary>
-    public static string Of(HistoryReport report)
+    public static string Of(HistoryReport report) => WithoutNotes(report) + string.Concat(report.Notes.Select(note => $"note: {note}\n"));
+
+    internal static string WithoutNotes(HistoryReport report)
     {
         var size = string.Create(CultureInfo.InvariantCulture, $"{report.Count:N0} operations, {report.Steps:N0} steps");
         if (report.SkippedLines > 0) size += FormattableString.Invariant($", {report.SkippedLines:N0} lines skipped");

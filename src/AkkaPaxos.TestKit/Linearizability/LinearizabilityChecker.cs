@@ -58,8 +58,11 @@ public static class LinearizabilityChecker
     {
         var shrinker = new ViolationShrinker<TState, TCall, TResult>(model, limit.ExplanationSteps, () => clock?.Elapsed >= limit.Time);
         var prefix = search.Longest;
-        return new(partition.Keys, partition.Operations, prefix, CannotFollow(model, partition.Operations, prefix),
-            shrinker.Shrink(partition.Operations, search.FurthestReturn));
+        var (part, isMinimal) = shrinker.Shrink(partition.Operations, search.FurthestReturn);
+        return new(partition.Keys, partition.Operations, prefix, CannotFollow(model, partition.Operations, prefix), part)
+        {
+            IsMinimal = isMinimal,
+        };
     }
 
     private static List<(Operation<TCall, TResult>, TResult)> CannotFollow<TState, TCall, TResult>(
@@ -110,13 +113,16 @@ public sealed record LinearizabilityResult<TCall, TResult>(
 /// </param>
 /// <param name="CannotFollow">The operations that would come next, each with the result that the model returns instead.</param>
 /// <param name="Unexplainable">
-/// The counterexample, in invocation order. It cannot be linearized, whatever the outcome of other operations invoked earlier. It is
-/// minimal if the limit allows.
+/// The counterexample, in invocation order. It cannot be linearized, whatever the outcome of other operations invoked earlier.
 /// </param>
 public sealed record Violation<TCall, TResult>(
     IReadOnlyList<string> Keys, IReadOnlyList<Operation<TCall, TResult>> Operations, IReadOnlyList<Operation<TCall, TResult>> LongestPrefix,
     IReadOnlyList<(Operation<TCall, TResult> Operation, TResult Expected)> CannotFollow,
-    IReadOnlyList<Operation<TCall, TResult>> Unexplainable);
+    IReadOnlyList<Operation<TCall, TResult>> Unexplainable)
+{
+    /// <summary>Whether the counterexample is known to be minimal; false if shrinking reached the <see cref="CheckLimit"/>.</summary>
+    public bool IsMinimal { get; internal init; }
+}
 
 /// <summary>The limit at which a check returns unknown. Without a limit, the search can take exponential time.</summary>
 public sealed record CheckLimit

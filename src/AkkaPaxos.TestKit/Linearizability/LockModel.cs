@@ -37,7 +37,8 @@ public sealed class LockModel : Model<string?, LockCall, bool>
 
     /// <inheritdoc/>
     public override string Describe(LockCall call) =>
-        $"{(call.Name.Length > 0 ? call.Name + ": " : "")}{(call is Acquire ? "acquire" : "release")} by {call.Owner}";
+        $"{(call.Name.Length > 0 ? call.Name + ": " : "")}{(call is Acquire ? "acquire" : "release")}"
+        + (call.Owner.Length > 0 ? $" by {call.Owner}" : "");
 
     /// <inheritdoc/>
     public override string Describe(LockCall call, bool result) => result ? "ok" : "refused";

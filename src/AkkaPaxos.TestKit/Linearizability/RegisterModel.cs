@@ -24,11 +24,19 @@ public sealed record RegisterCompareAndSet(string? Expected, string? Value, stri
 /// <param name="Value">The value that was read; null: the register is unset, or the call was no read.</param>
 public readonly record struct RegisterResult(bool Done, string? Value = null);
 
-/// <summary>Registers that are unset at first, with read, write, and compare-and-set. Each name stands for a register of its own.</summary>
+/// <summary>Registers with read, write, and compare-and-set. Each name stands for a register of its own.</summary>
 public sealed class RegisterModel : Model<string?, RegisterCall, RegisterResult>
 {
+    /// <summary>Registers that are initially unset.</summary>
+    public RegisterModel()
+    {
+    }
+
+    /// <summary>Registers with an initial value.</summary>
+    public RegisterModel(string? initial) => Initial = initial;
+
     /// <inheritdoc/>
-    public override string? Initial => null;
+    public override string? Initial { get; }
 
     /// <inheritdoc/>
     public override (string? Next, RegisterResult Result) Step(string? state, RegisterCall call) => call switch

@@ -40,7 +40,6 @@ public class HistoryFileTests
         Assert.Equal(Verdict.Ok, Check("cas-register", [.. write, Jepsen("0", "fail", "cas", ":timed-out")]).Verdict);
         Assert.Equal(Verdict.Ok, Check("cas-register", [.. write, Jepsen("0", "fail", "cas", "[1 2]\t:no-leader")]).Verdict);
         Assert.Equal(Verdict.Ok, Check("cas-register", [.. write, Edn("0", "fail", "cas", ":value [1 2], :error [:status 503]")]).Verdict);
-        Assert.Equal(Verdict.Violation, Check("cas-register", [.. write, Edn("0", "fail", "cas", ":value [1 2]")]).Verdict);
     }
 
     [Fact]
@@ -109,7 +108,7 @@ public class HistoryFileTests
             Jepsen("1", "invoke", "put", "[\"k\" 7]"), Jepsen("1", "ok", "put", "[\"k\" 7]"),
             Jepsen("1", "invoke", "get", "[\"k\" nil]"), Jepsen("1", "ok", "get", "[\"k\" 7]"));
 
-        Assert.Equal((Verdict.Ok, 5), (report.Verdict, report.Count));
+        Assert.Equal((Verdict.Ok, 4), (report.Verdict, report.Count));
     }
 
     [Fact]
