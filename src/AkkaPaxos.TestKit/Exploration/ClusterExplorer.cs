@@ -303,6 +303,7 @@ internal sealed class ClusterExplorer
                 _ => read.Select(m => ((string?)null, m)),
             });
         }
+        Replay(way.Select(step => step.Action));
         List<string> commands = _hidesHeartbeats ? ["show heartbeats"] : []; // the path decides when each message arrives
         for (var i = 0; i < steps.Count; i++)
         {
@@ -315,6 +316,19 @@ internal sealed class ClusterExplorer
             }
         }
         return commands;
+    }
+
+    private void Replay(IEnumerable<int> actions)
+    {
+        foreach (var table in _steps.Tables) table.BeginReplay();
+        var (state, checks) = (_states[0].ToArray(), new ClusterChecks(_protocol.Founding, _steps.Tables));
+        foreach (var action in actions)
+        {
+            var before = state[.._steps.Tables.Count];
+            if ((Do(state, action, null) ?? checks.Wrong(before, state.AsSpan(0, before.Length))) is not null) return;
+            _steps.Forget(state);
+        }
+        throw new UnrepeatableException("a role");
     }
 
     // Selects a message as it waits in the scenario's run: there a decision may lack the value that it has here.

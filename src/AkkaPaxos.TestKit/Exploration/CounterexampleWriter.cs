@@ -20,6 +20,7 @@ internal sealed class CounterexampleWriter(ScenarioFile file, Func<ScenarioFile,
     {
         var text = Text($"# Found by exploring {Path.GetFileName(file.Name)}:\n# {what}", [.. steps, .. end(Run(steps))]);
         var whole = run(ScenarioFile.Parse(file.Name, text));
+        if (whole.FailedCommand is not null) throw new UnrepeatableException("a role");
         return (whole.Rewritten, TextDiagram.Draw(whole.Diagram));
     }
 

@@ -58,7 +58,8 @@ public sealed class Explorer
     /// <param name="What">The violation in words.</param>
     /// <param name="State">The state before the last steps.</param>
     /// <param name="Last">The last steps, as commands.</param>
-    private sealed record Found(int Length, string What, int State, IReadOnlyList<string> Last);
+    /// <param name="ToLearners">The messages that these steps deliver to learners.</param>
+    private sealed record Found(int Length, string What, int State, IReadOnlyList<string> Last, IReadOnlyList<ushort>? ToLearners = null);
 
     internal Explorer(ScenarioFile file, ExplorationSettings settings)
     {
@@ -91,8 +92,15 @@ public sealed class Explorer
         if (file.Lines.All(l => l.Statement is Declaration or Heartbeats)) file = new ScenarioDraft(file).File;
         var protocol = ScenarioRun.Declared(file, settings.Doubles).Protocol;
         if (WhyUnsupported(protocol) is { } reason) throw new ScenarioException(file.Name, 1, 1, reason);
-        return protocol is MultiPaxosProtocol cluster
-            ? ClusterExplorer.Explore(file, settings, cluster) : new Explorer(file, settings).Run(settings);
+        try
+        {
+            return protocol is MultiPaxosProtocol cluster
+                ? ClusterExplorer.Explore(file, settings, cluster) : new Explorer(file, settings).Run(settings);
+        }
+        catch (UnrepeatableException e)
+        {
+            throw new ScenarioException(file.Name, 1, 1, $"the explorer cannot check these roles: {e.Message}");
+        }
     }
 
     /// <summary>Why the roles of a scenario cannot be explored; null if they can.</summary>
@@ -118,6 +126,7 @@ public sealed class Explorer
         var clock = Stopwatch.StartNew();
         var random = new RandomRuns(_roles, _placeOf, _leadMessages, _messages, _votes, _start);
         var found = random.Find(settings, runs, () => settings.IsExhausted(clock.Elapsed, 0));
+        Replay((found?.Moves ?? []).Select(move => move.Kind == MoveKind.Restart ? Restarted | move.Role : move.Message));
         return new ExplorationResult(random.Count, 0, 0, false, found?.Violation)
         {
             Bounds = Bounds(settings, "any losses"),
@@ -169,6 +178,7 @@ public sealed class Explorer
         var asked = _start.Tables.Values.Sum(t => t.Asked);
         var bounds = Bounds(settings, Counted(settings.Drops, "drop"));
         if (_shortest is null) return new ExplorationResult(_states.Count, _steps, asked, isComplete) { Bounds = bounds };
+        Replay([.. Origins(_shortest.State).Reverse().Select(origin => origin.Action), .. _shortest.ToLearners ?? []]);
         List<string> commands = [.. Path(_shortest.State), .. _shortest.Last];
         var (text, drawing) = _writer.Write(_shortest.What, commands, End);
         return new ExplorationResult(_states.Count, _steps, asked, false, _shortest.What, text, drawing)
@@ -302,7 +312,7 @@ public sealed class Explorer
         {
             var wrong = outcome.Failure
                 ?? (count.Chosen.Contains(outcome.Learned!) ? null : $"{outcome.Who} learns {outcome.Learned}, which is not chosen");
-            if (wrong is not null) Report(new Found(depth + outcome.Path.Count, wrong, number, [.. outcome.Path.Select(Deliver)]));
+            if (wrong is not null) Report(new(depth + outcome.Path.Count, wrong, number, [.. outcome.Path.Select(Deliver)], outcome.Path));
         }
     }
 
@@ -365,10 +375,24 @@ public sealed class Explorer
         yield return $"state {string.Join(' ', _protocol.Participants.Where(p => p.Role is "acceptor" or "learner").Select(p => p.Name))}";
     }
 
+    private void Replay(IEnumerable<int> actions)
+    {
+        var inputs = actions.Select(action => action >= Elected ? _leadMessages[action - Elected] : action).ToLookup(
+            action => action >= Restarted ? _roles[action - Restarted].Who.Name : _messages[(ushort)action].To,
+            action => action >= Restarted ? null : (ushort?)action);
+        foreach (var role in inputs) _start.Tables[role.Key].Replay(_start.States[role.Key], role);
+    }
+
+    // The steps that lead to a state, last first.
+    private IEnumerable<(int Parent, int Action)> Origins(int state)
+    {
+        for (var at = state; _states.Origin(at) is { Parent: >= 0 } origin; at = origin.Parent) yield return origin;
+    }
+
     private IEnumerable<string> Path(int state)
     {
         List<string> path = [];
-        for (var at = state; _states.Origin(at) is { Parent: >= 0 } origin; at = origin.Parent)
+        foreach (var origin in Origins(state))
         {
             var role = origin.Action & 0xffff;
             if (origin.Action >= Elected) path.Add($"elect {_roles[role].Who.Name}");

@@ -46,6 +46,7 @@ internal sealed class NodeRoleTable
     private readonly Dictionary<string, ushort> _knownFacts = [];
     private readonly Dictionary<long, NodeRoleStep> _steps = [];
     private readonly Dictionary<(ushort, int), ushort> _without = [];
+    private bool _isReplaying;
 
     /// <param name="protocol">The protocol, which makes the role's actor.</param>
     /// <param name="node">The node's number.</param>
@@ -98,9 +99,17 @@ internal sealed class NodeRoleTable
         return less;
     }
 
+    /// <summary>Ends the use of known steps. From now on, the actor that has reached a state takes the next step from it.</summary>
+    public void BeginReplay()
+    {
+        _isReplaying = true;
+        _ready.Clear();
+    }
+
     /// <summary>The step that the role takes when a message arrives.</summary>
     public NodeRoleStep Deliver(ushort state, int message)
     {
+        if (_isReplaying) return Take(_states[state], message);
         var key = ((long)state << 32) | (uint)message;
         if (!_steps.TryGetValue(key, out var step)) _steps.Add(key, step = Take(_states[state], message));
         return step;
@@ -128,7 +137,7 @@ internal sealed class NodeRoleTable
     private ActorStep Ask(int state, int message)
     {
         ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_actorSteps, ((long)state << 32) | (uint)message, out _);
-        if (known is not null) return known;
+        if (known is not null && !_isReplaying) return known;
         var before = _actors[state];
         if (!_ready.Remove(state, out var actor))
         {

@@ -91,6 +91,23 @@ internal sealed class RoleTable
         return step with { Violation = step.Violation ?? Wrong(_states[state], _states[step.Next]) };
     }
 
+    /// <summary>Repeats steps on one new actor. The table's own steps may come from actors that only seemed to be in one state.</summary>
+    /// <param name="state">The state before the first step.</param>
+    /// <param name="inputs">Messages, and null for a crash with a restart.</param>
+    /// <exception cref="UnrepeatableException">The actor does something else.</exception>
+    public void Replay(ushort state, IEnumerable<ushort?> inputs)
+    {
+        var actor = _bench.Take(crashes: true);
+        foreach (var input in _states[state].History) Do(actor, input);
+        foreach (var input in inputs)
+        {
+            var step = input is null ? Restart(state) : Deliver(state, input.Value);
+            state = step.Next;
+            var sent = Do(actor, input is null ? null : _messages[input.Value].Message);
+            if (!sent.SequenceEqual(step.Sent) || Known(actor, _states[state].History) != state) throw new UnrepeatableException(Who.Name);
+        }
+    }
+
     private RoleStep Ask(ushort state, object? input)
     {
         Asked++;

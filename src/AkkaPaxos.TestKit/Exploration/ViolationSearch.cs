@@ -155,8 +155,7 @@ public sealed class ViolationSearch
     private static Finding Found(SearchLevel level, ExplorationResult result)
     {
         var counterexample = level.Start.Then(result.Commands);
-        if (ScenarioRun.Of(counterexample.File).FailedCommand is not null)
-            throw new InvalidOperationException("a run does not repeat, so they depend on time, chance or state that it cannot see");
+        if (ScenarioRun.Of(counterexample.File).FailedCommand is not null) throw new UnrepeatableException("a role");
         return new Finding(Verdict.Violation, $"{result.Violation!.ReplaceLineEndings(" ").TrimEnd('.')}.", counterexample.Text);
     }
 }
