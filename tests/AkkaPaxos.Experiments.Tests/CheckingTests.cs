@@ -52,6 +52,16 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
+    public async Task Extensions_may_be_in_capitals()
+    {
+        var file = Path.Combine(_folder, "f.CONF");
+        File.Move(Conf(""), file);
+        await File.WriteAllTextAsync(Path.Combine(_folder, "f.SCENARIO"),
+            "protocol multipaxos\nclients c\nnodes n1 n2 n3\nexperiment f.CONF\nelect l1\nrun until quiet\n");
+        Assert.Contains("Prepare", (await Tool.Run(file, "--draw")).Output);
+    }
+
+    [Fact]
     public void A_real_node_refuses_a_mutant()
     {
         var file = Conf("""

@@ -1,7 +1,16 @@
 namespace AkkaPaxos.TestKit.Tests;
 
-public sealed class RoleTestBaseTests() : RoleTestBase("akka.test.default-timeout = 7s, mine.key = 1")
+public sealed class RoleTestBaseTests() : RoleTestBase("akka.test.default-timeout = 7s, mine.key = 1", virtualTime: true)
 {
+    [Fact]
+    public void Every_clock_follows_virtual_time()
+    {
+        var (clock, hour) = (Sys.Scheduler, TimeSpan.FromHours(1));
+        var later = (clock.Now + hour, clock.MonotonicClock + hour, clock.HighResMonotonicClock + hour);
+        Pass(hour);
+        Assert.Equal(later, (clock.Now, clock.MonotonicClock, clock.HighResMonotonicClock));
+    }
+
     [Fact]
     public void Probes_have_the_configured_timeouts_and_leave_the_configuration_alone()
     {

@@ -29,11 +29,11 @@ internal sealed record ExperimentFiles(string Conf, Config Config, ExperimentSce
         if (loaded.Warnings.FirstOrDefault() is { } skipped)
             throw new HoconFileException($"{skipped}; an experiment requires every file that it includes");
         var folder = Path.GetDirectoryName(conf) ?? "";
-        var confs = FilesIn(folder, "*.conf").ToList();
+        var confs = FilesIn(folder, ".conf").ToList();
         return new(conf, loaded.Config, Read(folder), Read(Path.Combine(folder, ExplorationsFolder)));
 
         ExperimentScenario[] Read(string from) =>
-            [.. Own(conf, confs, FilesIn(from, "*.scenario")).Select(file => new ExperimentScenario(file, File.ReadAllText(file)))];
+            [.. Own(conf, confs, FilesIn(from, ".scenario")).Select(file => new ExperimentScenario(file, File.ReadAllText(file)))];
     }
 
     public static ExperimentFiles Embedded(Assembly assembly, string name)
@@ -65,8 +65,10 @@ internal sealed record ExperimentFiles(string Conf, Config Config, ExperimentSce
         }
     }
 
-    private static IEnumerable<string> FilesIn(string folder, string pattern) => Path.GetFullPath(Path.Combine(folder, ".")) is var full
-        && Directory.Exists(full) ? Directory.EnumerateFiles(full, pattern).Select(f => Path.Combine(folder, Path.GetFileName(f))) : [];
+    private static IEnumerable<string> FilesIn(string folder, string extension) =>
+        new DirectoryInfo(Path.Combine(folder, ".")) is not { Exists: true } directory ? []
+            : directory.EnumerateFiles().Where(file => file.Extension.Equals(extension, StringComparison.OrdinalIgnoreCase))
+                .Select(file => Path.Combine(folder, file.Name));
 
     // NAME.scenario comes first. NAME-more.scenario belongs to the experiment with the longest matching name.
     private static IEnumerable<string> Own(string conf, IReadOnlyList<string> confs, IEnumerable<string> scenarios) =>

@@ -15,5 +15,5 @@ internal static class Variants
         : throw new CliException(
             $"unknown experiment {name}; available: plain, {string.Join(", ", ShippedExperiments.Names)}, or the path of a .conf file", 2);
 
-    public static bool IsFile(string name) => name.EndsWith(".conf", StringComparison.Ordinal);
+    public static bool IsFile(string name) => name.EndsWith(".conf", StringComparison.OrdinalIgnoreCase);
 }

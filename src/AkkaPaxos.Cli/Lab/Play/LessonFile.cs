@@ -70,7 +70,8 @@ internal sealed partial class LessonFile
         var current = path;
         try
         {
-            string[] files = Directory.Exists(path) ? Directory.GetFiles(path, $"*{Extension}") : [path];
+            string[] files = !Directory.Exists(path) ? [path]
+                : [.. Directory.GetFiles(path).Where(file => file.EndsWith(Extension, StringComparison.OrdinalIgnoreCase))];
             if (files.Length == 0) throw new CliException($"{path}: the directory has no {Extension} files", 2);
             Array.Sort(files, StringComparer.Ordinal);
             return [.. files.Select(file => new LessonFile(file, File.ReadAllText(current = file, StrictUtf8)))];

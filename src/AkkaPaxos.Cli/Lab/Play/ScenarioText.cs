@@ -9,6 +9,6 @@ internal static partial class ScenarioText
     public static string WithFullPaths(string text, string file) =>
         ExperimentPath().Replace(text, path => Path.GetFullPath(path.Value, Path.GetDirectoryName(Path.GetFullPath(file))!));
 
-    [GeneratedRegex(@"(?<=^[ \t]*experiment[ \t]+)\S.*\.conf(?=\s*$)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"(?<=^[ \t]*experiment[ \t]+)\S.*\.(?i:conf)(?=\s*$)", RegexOptions.Multiline)]
     private static partial Regex ExperimentPath();
 }
