@@ -39,6 +39,7 @@
     - { name: Scenarios, href: lab/scenarios.md }
     - { name: Scenario tests, href: lab/scenario-tests.md }
     - { name: Simulation, href: lab/simulation.md }
+    - { name: Guided search, href: lab/search.md }
     - { name: Linearizability checker, href: lab/linearizability.md }
     - { name: Experiments, href: lab/experiments.md }
     - { name: EPaxos, href: lab/epaxos.md }

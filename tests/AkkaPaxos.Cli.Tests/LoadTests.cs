@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using AkkaPaxos.Node;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.Emit;
 
 namespace AkkaPaxos.Cli.Tests;
 
@@ -65,11 +66,13 @@ public sealed class LoadTests : IDisposable
             .Where(dll => Path.GetFileName(dll) is var name && (name.StartsWith("System.", StringComparison.Ordinal)
                 || name is "netstandard.dll" or "Akka.dll" or "Akka.Persistence.dll" or "AkkaPaxos.dll"));
         var path = Write(file, "");
-        var compilation = CSharpCompilation.Create(Path.GetFileNameWithoutExtension(file), [CSharpSyntaxTree.ParseText(source)],
+        var compilation = CSharpCompilation.Create(Path.GetFileNameWithoutExtension(file),
+            [CSharpSyntaxTree.ParseText(source, path: "Source.cs", encoding: System.Text.Encoding.UTF8)],
             references.Concat(known).DistinctBy(Path.GetFileName).Where(dll => Path.GetFileName(dll) != Path.GetFileName(file))
                 .Select(dll => MetadataReference.CreateFromFile(dll)),
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary));
-        var result = compilation.Emit(path);
+        using FileStream code = File.Create(path), symbols = File.Create(Path.ChangeExtension(path, ".pdb"));
+        var result = compilation.Emit(code, symbols, options: new(debugInformationFormat: DebugInformationFormat.PortablePdb));
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)));
         return path;
     }
@@ -90,6 +93,34 @@ public sealed class LoadTests : IDisposable
         var (code, output) = await Run(Scenario());
         Assert.True(code == 0, output);
         Assert.Contains("my.scenario: ok", output);
+    }
+
+    [Theory, InlineData(true, "Source.cs:7, Source.cs:11"), OuterData(false, "Probed.Unused")]
+    public async Task A_search_names_the_code_that_never_ran(bool hasSymbols, string places)
+    {
+        var name = $"Probed{hasSymbols}";
+        var dll = Compile($"{name}.dll", """
+            class Probed(AkkaPaxos.MultiPaxos.RoleContext c) : AkkaPaxos.MultiPaxos.Leader(c)
+            {
+                protected override void OnCommand(object message)
+                {
+                    lock (this)
+                        if (message is System.Uri)
+                            Unused();
+                    base.OnCommand(message);
+                }
+                record Note(int Number);
+                void Unused() => System.Console.WriteLine(new Note(1));
+            }
+            class Mutant { void Run() { } }
+            """);
+        if (!hasSymbols) File.Delete(Path.ChangeExtension(dll, ".pdb"));
+
+        var outcome = await CommandLine.Run("simulate", "--search", "--seed", "2", "--profile", "light", "--time", "1s", "--load", dll,
+            "--role", $"leader=Probed,{name}");
+
+        Assert.Equal(0, outcome.Code);
+        Assert.Contains($"never ran: {places}\n", outcome.Error);
     }
 
     [Fact]

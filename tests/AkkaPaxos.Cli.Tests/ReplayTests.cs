@@ -69,6 +69,21 @@ public sealed class ReplayTests
     }
 
     [Fact]
+    public async Task Injections_are_replayed_and_one_that_is_never_triggered_is_reported()
+    {
+        var run = Calm with
+        {
+            Time = TimeSpan.FromSeconds(1),
+            OperationsFrom = TimeSpan.FromMilliseconds(800),
+            Injections = [FaultInjection.Parse("send:Accept/crash:peer,for=1.5ms"), FaultInjection.Parse("send:Acept/crash:all")],
+        };
+        Assert.Equal(run.Run().TraceHash, Parse(run).Run().TraceHash);
+        var outcome = await CommandLine.Run(["simulate", .. run.Arguments]);
+        Assert.Contains("faults: crash 1\n", outcome.Output);
+        Assert.StartsWith("warning: --inject send:Acept/crash:all was never triggered", outcome.Error);
+    }
+
+    [Fact]
     public async Task The_command_of_a_variant_reproduces_its_failure_also_after_shrinking()
     {
         Assert.Equal("W1", Variant.Run().Violation?.Invariant);

@@ -45,6 +45,16 @@ public sealed class ExperimentTests
         Assert.True(campaign.Answered > (Circles.AreAll ? 50 : 20) * Seeds, $"{campaign.Answered} operations were answered");
     }
 
+    [Theory, Trait("Circle", "outer")]
+    [MemberData(nameof(Simulated))]
+    [InlineData("plain")]
+    public void A_guided_search_finds_no_violation(string name)
+    {
+        var experiment = name == "plain" ? Experiment.Plain : ShippedExperiments.Named(name);
+        var failed = Campaign.Search(Enumerable.Range(1001, 6).Select(seed => experiment.Case(seed)), Environment.ProcessorCount).Failed;
+        Assert.True(failed is null, $"{failed?.Case}: {failed?.Violation}");
+    }
+
     /// <summary>
     /// 576: a replica asked its acceptor, which votes only since a change and has accepted nothing, again and again without end.
     /// 100: the simulation took what a leader passed on to its proxy for the latest word of the replica.

@@ -62,10 +62,10 @@ public sealed class PerKeyOrderTests
     public void A_read_must_see_the_acknowledged_writes_of_its_own_key_only()
     {
         var (executions, (entry, call)) = (_observer.Executions, SimulatedCalls.DecodeWrite(Write(1, 7)));
-        executions.Written("c1", entry, call, SimulatedStore.ReadAnswer(Store("n1").Apply(Write(1, 7))), [0]);
-        executions.Read("c2", new KvGet("k8"), default, executions.Floors(new KvGet("k8")));
+        executions.Written("c1", "n1", entry, call, SimulatedStore.ReadAnswer(Store("n1").Apply(Write(1, 7))), [0]);
+        executions.Read("c2", "n1", new KvGet("k8"), default, executions.Floors(new KvGet("k8")));
         Assert.Empty(_observer.Violations);
-        executions.Read("c2", new KvGet("k7"), default, executions.Floors(new KvGet("k7")));
+        executions.Read("c2", "n1", new KvGet("k7"), default, executions.Floors(new KvGet("k7")));
         Assert.Equal("linearizability", Assert.Single(_observer.Violations).Invariant);
     }
 

@@ -38,10 +38,26 @@ internal static class SimulateCommand
                 + "--nodes, --groups, --time, --without, --mutant and --threads.",
         };
 
+        public Option<bool> Search { get; } = new("--search")
+        {
+            Description = $"Follow each seed with {GuidedSearch.RunsPerSeed} short runs whose faults aim at the roles' messages, journal "
+                + "events and timers, as experiment --check does.",
+        };
+
+        public Option<string[]> Inject { get; } = new("--inject")
+        {
+            Description = "Faults that an event triggers, such as send:Accept,from=2s/crash:peer,for=50ms. May be repeated. "
+                + "docs/lab/search.md has the syntax.",
+            HelpName = "EVENT/FAULT",
+        };
+
+        public Option<TimeSpan?> OperationsFrom { get; } =
+            CliOption.Duration("--operations-from", "The virtual time at which clients begin their operations.");
+
         public IEnumerable<Option> All =>
         [
             Runs, Seed, Profile, Journal, Nodes, Groups, Files, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, Clients, Operations,
-            From, Until, OldRelease, .. Study.All, .. Variant.All,
+            OperationsFrom, From, Until, OldRelease, Search, Inject, .. Study.All, .. Variant.All,
         ];
     }
 
@@ -50,7 +66,7 @@ internal static class SimulateCommand
     internal static (IReadOnlyList<Option> Options, Func<ParseResult, SimulationCase?> Case) OfOneRun()
     {
         var options = NewOptions();
-        return ([.. options.All.Except([options.Runs, options.Mutants, options.Threads, options.Keep])],
+        return ([.. options.All.Except([options.Runs, options.Mutants, options.Threads, options.Keep, options.Search])],
             parsed => parsed.GetValue(options.Seed) is { } seed ? options.Variant.Read(parsed)(Case(options, parsed, seed)) : null);
     }
 
@@ -70,8 +86,9 @@ internal static class SimulateCommand
             {
                 Description =
                     "Which faults to inject. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with the "
-                    + "bootstrap handshake and disk rollbacks in every seed; moderate: occasional ones; calm: none. Default: swarm.",
-                HelpName = "swarm|liveness|all|moderate|calm",
+                    + "bootstrap handshake and disk rollbacks in every seed; moderate: occasional ones; light: few, with a light load "
+                    + "at every node; calm: none. Default: swarm.",
+                HelpName = "swarm|liveness|all|moderate|light|calm",
                 CustomParser = a => Parsers.OneOf<SimulationProfile>(a, "profile"),
             },
             new("--journal")
@@ -136,6 +153,7 @@ internal static class SimulateCommand
         // The runs have a thread of their own, as Ctrl-C reaches an action only once it has returned its task.
         command.SetAction((parsed, cancel) => Task.Run(() =>
         {
+            if (parsed.GetValue(options.Search)) BranchInstrumenter.Enable(terminal.Error);
             load.Load(parsed);
             return Run(terminal, options, parsed, cancel);
         }, cancel));
@@ -165,8 +183,19 @@ internal static class SimulateCommand
             terminal.Error.WriteLine($"warning: only custom roles read --set, so the standard roles ignore {string.Join(", ", ignored)}");
         var count = runs ?? (seed is null ? RunsUnlessTold : 1);
         var cases = Enumerable.Range(0, count).Select(i => variant(Case(options, parsed, unchecked(first.Seed + i))));
-        var campaign = report.Watch(count, advance => Campaign.Run(cases, threads, advance, cancel));
+        var untriggered = first.Injections.Select(injection => $"{injection}").ToHashSet();
+        if (untriggered.Count > 0 && parsed.GetValue(options.Search))
+            throw new CliException("--inject cannot be combined with --search, which chooses the injections", 2);
+        var campaign = parsed.GetValue(options.Search)
+            ? report.Watch(count * (GuidedSearch.RunsPerSeed + 1), advance => Campaign.Search(cases, threads, advance, cancel))
+            : report.Watch(count, advance => Campaign.Observe(cases, threads, outcome =>
+            {
+                untriggered.ExceptWith(outcome.Triggered.Select(fired => $"{fired.Injection}"));
+                advance();
+            }, cancel));
         report.Print(campaign, first, count);
+        foreach (var injection in campaign.Failed is null ? untriggered : [])
+            terminal.Error.WriteLine($"warning: --inject {injection} was never triggered; check the event's name and time");
         // A shrunk run may need no operation, and its replay is a regression test.
         if (campaign.IsInconclusive && first.Operations != 0)
             throw new CliException("no client operation completed, so this is not a pass; run more seeds, or check that your roles "
@@ -232,10 +261,24 @@ internal static class SimulateCommand
             OldRelease = parsed.GetValue(options.OldRelease),
             Without = without,
             Operations = AtLeast(options.Operations, parsed.GetValue(options.Operations), 0),
+            OperationsFrom = parsed.GetValue(options.OperationsFrom) ?? default,
+            Injections = [.. (parsed.GetValue(options.Inject) ?? []).Select(Injection)],
             MessageFaultsFrom = parsed.GetValue(options.From),
             MessageFaultsUntil = parsed.GetValue(options.Until),
             Mutant = mutant,
         };
+    }
+
+    private static FaultInjection Injection(string text)
+    {
+        try
+        {
+            return FaultInjection.Parse(text);
+        }
+        catch (FormatException e)
+        {
+            throw new CliException($"--inject {text}: {e.Message}", 2);
+        }
     }
 
     private static int Mutants(Terminal terminal, JournalModel journal, int seed, int runs, int threads, CancellationToken cancel)

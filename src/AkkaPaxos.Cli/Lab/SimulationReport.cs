@@ -46,7 +46,7 @@ internal sealed partial class SimulationReport(Terminal terminal)
         if (campaign.Failed is null) WarnOfUnchecked(terminal.Error, first, campaign);
     }
 
-    /// <summary>Names the invariants of a variant that no run of the campaign has checked.</summary>
+    /// <summary>Names the invariants of a variant that no run of the campaign has checked, and what no run has reached.</summary>
     internal static void WarnOfUnchecked(TextWriter text, SimulationCase run, Campaign campaign)
     {
         if (run.Roles is not null && InvariantNames.Standard.Except(campaign.Checks.Keys).ToList() is [_, ..] standard)
@@ -54,6 +54,7 @@ internal sealed partial class SimulationReport(Terminal terminal)
         if (run.NeverChecked(campaign.Checks) is [_, ..] names)
             text.WriteLine($"warning: never checked: {string.Join(", ", names)}; run more seeds, or make sure that {run.Checker!.Name} "
                 + "calls Check with each name");
+        foreach (var line in campaign.Unreached) text.WriteLine(line);
     }
 
     /// <summary>Prints the numbers of runs, operations, faults and checks.</summary>
@@ -96,6 +97,8 @@ internal sealed partial class SimulationReport(Terminal terminal)
         var small = shrinker.Smallest.Case.Run(LastEvents);
         text.WriteLine($"shrunk in {shrinker.Runs} runs, from {Size(failed)} to {Size(small)}:");
         text.WriteLine($"{small.Case}\n  {FirstLine(small)}");
+        if (shrinker.IsOver) text.WriteLine("shrinking reached its limit, so this run may not be minimal");
+        foreach (var (injection, node, at) in small.Triggered) text.WriteLine($"{at.TotalMilliseconds:0.###} ms at {node}: {injection}");
         if (small.Unexplained is { } history) text.WriteLine(HistoryWords.Of(history).TrimEnd());
         // The cause can lie long before the last events.
         if (small.Hanging is null && long.TryParse(NamedSlot().Match(FirstLine(small)).Groups[1].Value, out var named)

@@ -188,6 +188,7 @@ public sealed partial class Experiment
     {
         Nodes = nodes ?? Nodes,
         Quorums = RequireQuorums(nodes ?? Nodes),
+        MayUseFewerNodes = nodes is null && UsesDefaultQuorums(GuidedSearch.SmallCluster) && _quorums == QuorumSystem.Majority,
         Journal = seed % 2 == 0 ? JournalModel.Sql : JournalModel.Log,
         Roles = mutant?.Roles ?? Roles,
         Config = Config,

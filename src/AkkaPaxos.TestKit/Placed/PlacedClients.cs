@@ -25,7 +25,7 @@ internal sealed class PlacedClients(PlacementObserver observer)
         Call(node, group, call, operation, CallKind.Command, done, (executions, answer, floors) =>
         {
             var response = SimulatedStore.ReadAnswer(answer);
-            executions.Written($"{node.Machine}", entry, call, response, floors);
+            executions.Written($"{node.Machine}", "a replica", entry, call, response, floors);
             return response.Result;
         });
     }
@@ -38,7 +38,7 @@ internal sealed class PlacedClients(PlacementObserver observer)
         {
             var (state, value) = SimulatedStore.ReadValue(answer);
             HistoryOf(group).ReadAfter.Add(call, state.Length);
-            executions.Read($"{node.Machine}", call, state, floors);
+            executions.Read($"{node.Machine}", "a replica", call, state, floors);
             return value;
         });
     }

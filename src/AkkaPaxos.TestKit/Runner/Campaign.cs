@@ -54,6 +54,9 @@ public sealed class Campaign
     /// <summary>The run with a violation that has the lowest seed; null where every invariant held.</summary>
     public SimulationOutcome? Failed { get; private set; }
 
+    /// <summary>What <see cref="Search"/> never reached in the custom roles, as lines of a report.</summary>
+    public IReadOnlyList<string> Unreached { get; private set; } = [];
+
     /// <summary>The time that the campaign has taken.</summary>
     public TimeSpan Elapsed => _watch.Elapsed;
 
@@ -81,6 +84,34 @@ public sealed class Campaign
             }
             return outcome.Violation is null;
         }, cancellationToken);
+        campaign._watch.Stop();
+        return campaign;
+    }
+
+    /// <summary>
+    /// Runs the seeds, and after each one ten short runs whose faults aim at the roles' own messages, journal events and timers. This is
+    /// the search of <c>akkapaxos experiment --check</c>; see docs/lab/search.md. It ends at the first violation.
+    /// </summary>
+    /// <param name="seeds">Runs of one variant.</param>
+    /// <param name="threads">The number of runs at a time. It does not change the result.</param>
+    /// <param name="ended">Called after each run, on the caller's thread.</param>
+    /// <param name="cancellationToken">Ends the campaign early.</param>
+    /// <exception cref="OperationCanceledException">The campaign was ended early.</exception>
+    public static Campaign Search(
+        IEnumerable<SimulationCase> seeds, int threads, Action? ended = null, CancellationToken cancellationToken = default)
+    {
+        var campaign = new Campaign();
+        if (seeds.ToList() is [var first, ..] all)
+        {
+            var search = new GuidedSearch(first);
+            foreach (var outcome in search.Run(all, threads, cancellationToken))
+            {
+                campaign.Add(outcome);
+                ended?.Invoke();
+                if (campaign.Failed is not null) break;
+            }
+            campaign.Unreached = [.. search.Coverage.Unreached()];
+        }
         campaign._watch.Stop();
         return campaign;
     }

@@ -1,4 +1,5 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Runner;
 
@@ -28,7 +29,8 @@ public sealed class Shrinker
 
     private SimulationCase Case => Smallest.Case;
 
-    private bool IsOver => Runs >= _mostRuns;
+    /// <summary>Whether it has used up its runs, so that a smaller run may remain untried.</summary>
+    internal bool IsOver => Runs >= _mostRuns;
 
     /// <summary>Makes a run smaller.</summary>
     /// <param name="failed">A run with a violation.</param>
@@ -45,10 +47,12 @@ public sealed class Shrinker
         {
             before = shrinker.Case;
             shrinker.EndEarly();
+            shrinker.FewerInjections();
             shrinker.LeaveOutKinds();
             shrinker.FewerNodes();
             shrinker.FewerClients();
             shrinker.FewerOperations();
+            shrinker.LaterOperations();
             shrinker.FewerMessageFaults();
             shrinker.LeaveOutSingleFaults();
         }
@@ -76,6 +80,27 @@ public sealed class Shrinker
         while (Case.Time > TimeSpan.FromMilliseconds(100) && Try(Case with { Time = Case.Time / 2 }))
         {
         }
+    }
+
+    private void FewerInjections()
+    {
+        for (var i = Case.Injections.Count - 1; i >= 0; i--)
+        {
+            if (TryReplace(i)) continue;
+            for (var step = Case.Injections[i].Steps.Count - 1; step >= 0 && Case.Injections[i] is { Steps.Count: > 1 } old; step--)
+                TryReplace(i, new FaultInjection(old.Trigger, old.From, old.Steps.Where((_, at) => at != step)));
+        }
+
+        bool TryReplace(int at, params FaultInjection[] by) =>
+            Try(Case with { Injections = [.. Case.Injections.Take(at), .. by, .. Case.Injections.Skip(at + 1)] });
+    }
+
+    // A limit on the number of operations removes only the last ones, but a violation usually needs those.
+    private void LaterOperations()
+    {
+        var end = Math.Min(Smallest.Violation!.At.TotalMilliseconds, Case.Time.TotalMilliseconds);
+        for (var before = 10.0; Smallest.Operations > 3 && before < (end - Case.OperationsFrom.TotalMilliseconds) * 0.8; before *= 1.4)
+            if (Try(Case with { OperationsFrom = TimeSpan.FromMilliseconds(Math.Floor(end - before)) })) return;
     }
 
     private void LeaveOutKinds()

@@ -30,6 +30,9 @@ public enum SimulationProfile
 
     /// <summary>For measurements: occasional faults, the default protocol settings, and no membership changes.</summary>
     Moderate,
+
+    /// <summary>For <see cref="SimulationCase.Injections"/>: a light load at every node, and few faults of its own.</summary>
+    Light,
 }
 
 /// <summary>
@@ -77,6 +80,9 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The number of nodes; by default 3 or 5.</summary>
     public int Nodes { get; init; } = Seed % 2 == 0 ? 3 : 5;
 
+    /// <summary>Whether a search may also run these roles and quorums on <see cref="GuidedSearch.SmallCluster"/> nodes.</summary>
+    internal bool MayUseFewerNodes { get; init; }
+
     /// <summary>The quorums; null: majorities.</summary>
     public QuorumSystem? Quorums { get; init; }
 
@@ -122,6 +128,12 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The maximum total number of client operations; null for no limit.</summary>
     public long? Operations { get; init; }
 
+    /// <summary>The virtual time at which clients begin their operations.</summary>
+    public TimeSpan OperationsFrom { get; init; }
+
+    /// <summary>Faults that events of the run trigger.</summary>
+    public IReadOnlyList<FaultInjection> Injections { get; init; } = [];
+
     /// <summary>The virtual time at which message faults start; null for the start of the run.</summary>
     public TimeSpan? MessageFaultsFrom { get; init; }
 
@@ -142,10 +154,11 @@ public sealed record SimulationCase(int Seed)
             SimulationProfile.Liveness => SimulationSettings.Chaos(Seed),
             SimulationProfile.All => SimulationSettings.AllFaults(Seed),
             SimulationProfile.Moderate => SimulationSettings.Moderate,
+            SimulationProfile.Light => LightProfile.Of(Seed, Nodes),
             _ => SimulationSettings.Calm,
         };
         var mutant = Mutant is null ? null : Mutants.Mutant.Named(Mutant);
-        if (Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate))
+        if (Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate or SimulationProfile.Light))
             drawn = drawn.WithApplicationFaults(Seed, all: Profile != SimulationProfile.Swarm) with
             {
                 Stalls = Profile == SimulationProfile.All || new SeededChance(Seed, "stalls").Next(2) == 0 ? TimeSpan.FromSeconds(5) : null,
@@ -171,6 +184,8 @@ public sealed record SimulationCase(int Seed)
             Quorums = Quorums ?? drawn.Quorums,
             Clients = Clients ?? drawn.Clients,
             Operations = Operations ?? drawn.Operations,
+            OperationsFrom = OperationsFrom,
+            Injections = Injections,
             Without = Without.ToHashSet(),
             MessageFaultsFrom = MessageFaultsFrom ?? drawn.MessageFaultsFrom,
             MessageFaultsUntil = MessageFaultsUntil ?? drawn.MessageFaultsUntil,
@@ -219,10 +234,10 @@ public sealed record SimulationCase(int Seed)
     }
 
     /// <summary>Runs the simulation, and keeps the first events of one slot, or else the last events.</summary>
-    internal SimulationOutcome Run(int keepEvents, long? ofSlot)
+    internal SimulationOutcome Run(int keepEvents, long? ofSlot, RunCoverage? coverage = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(Nodes, 1);
-        var settings = Settings() with { KeepEvents = keepEvents, KeepSlot = ofSlot };
+        var settings = Settings() with { KeepEvents = keepEvents, KeepSlot = ofSlot, Coverage = coverage };
         SimulatedCluster? cluster = null;
         try
         {
@@ -266,6 +281,8 @@ public sealed record SimulationCase(int Seed)
             if (Without.Count > 0) words.AddRange(["--without", string.Join(',', Without)]);
             if (Clients is { } clients) words.AddRange(["--clients", Number(clients)]);
             if (Operations is { } operations) words.AddRange(["--operations", Number(operations)]);
+            if (OperationsFrom > TimeSpan.Zero) words.AddRange(["--operations-from", Duration(OperationsFrom)]);
+            foreach (var injection in Injections) words.AddRange(["--inject", $"{injection}"]);
             if (MessageFaultsFrom is { } from) words.AddRange(["--message-faults-from", Duration(from)]);
             if (MessageFaultsUntil is { } until) words.AddRange(["--message-faults-until", Duration(until)]);
             if (Mutant is not null) words.AddRange(["--mutant", Mutant]);

@@ -36,6 +36,9 @@ public sealed class SimulationOutcome
     /// <summary>The faults that have a number, as in <c>crash.2</c>.</summary>
     public IReadOnlyList<string> NumberedFaults => _cluster?.NumberedFaults ?? [];
 
+    /// <inheritdoc cref="ClusterWorld.Triggered"/>
+    internal IReadOnlyList<(FaultInjection Injection, string Node, TimeSpan At)> Triggered => _cluster?.World.Triggered ?? [];
+
     /// <summary>The number of messages that left a node.</summary>
     public long Messages => _cluster?.Messages ?? 0;
 

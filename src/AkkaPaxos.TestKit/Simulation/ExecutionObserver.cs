@@ -80,19 +80,21 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
 
     /// <summary>A client received the response to a write.</summary>
     /// <param name="client">The client.</param>
+    /// <param name="node">The node that responded.</param>
     /// <param name="entry">The entry that it wrote.</param>
     /// <param name="call">The entry's call.</param>
     /// <param name="response">The position and the result that it was told.</param>
     /// <param name="floors">The <see cref="Floors"/> when the client first sent the write.</param>
-    public void Written(string client, ulong entry, KvCall call, (long Position, KvResult Result) response, IReadOnlyList<long> floors)
+    public void Written(
+        string client, string node, ulong entry, KvCall call, (long Position, KvResult Result) response, IReadOnlyList<long> floors)
     {
         var first = FirstExecution(entry);
         if (first is not null)
             observer.Check("U1", Equals(first.Result, response.Result),
-                () => $"{client} received {response.Result} for entry {entry:x}, whose first execution returned {first.Result}");
+                () => $"{client} got {response.Result} from {node} for entry {entry:x}, whose first execution returned {first.Result}");
         var (told, entries) = (response.Position, SequenceOf(SequencesOf(call)[0]).Entries);
         observer.Check("linearizability", told >= 1 && told <= entries.Count && entries[(int)told - 1].Entry == entry,
-            () => $"{client} was told that entry {entry:x} was executed as number {told}{Of(SequencesOf(call)[0])}, but it was not");
+            () => $"{node} told {client} that entry {entry:x} was executed as number {told}{Of(SequencesOf(call)[0])}, but it was not");
         foreach (var ((name, position), floor) in (first?.Positions ?? []).Zip(floors))
         {
             observer.Check("linearizability", position > floor,
@@ -102,14 +104,14 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
     }
 
     /// <summary>A client received the response to a read, with the state of the key's sequence at the replica.</summary>
-    public void Read(string client, KvGet call, SequenceState state, IReadOnlyList<long> floors)
+    public void Read(string client, string node, KvGet call, SequenceState state, IReadOnlyList<long> floors)
     {
         var name = SequencesOf(call)[0];
         var sequence = SequenceOf(name);
         observer.Check("linearizability", sequence.Had(state),
-            () => $"{client} read a state after {state.Length} entries{Of(name)} that never existed");
+            () => $"{client} read a state after {state.Length} entries{Of(name)} at {node} that never existed");
         observer.Check("linearizability", state.Length >= floors[0],
-            () => $"{client} read the state after {state.Length} entries{Of(name)}, but {floors[0]} had already been observed");
+            () => $"{client} read the state after {state.Length} entries{Of(name)} at {node}, but {floors[0]} had already been observed");
         sequence.Returned = Math.Max(sequence.Returned, state.Length);
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using AkkaPaxos.TestKit.Linearizability;
 
 namespace AkkaPaxos.TestKit.Simulation;
@@ -11,6 +12,7 @@ internal static class SimulatedCalls
 {
     private const int Keys = 5;
     private const ulong Transaction = 1UL << 63;
+    private static readonly KvModel Model = new();
 
     /// <summary>The number of a client's n-th entry.</summary>
     /// <param name="client">The client's number.</param>
@@ -42,6 +44,9 @@ internal static class SimulatedCalls
         BinaryPrimitives.WriteInt32BigEndian(bytes, key);
         return bytes;
     }
+
+    /// <summary>A read of a call's first key.</summary>
+    public static byte[] EncodeReadOf(KvCall call) => EncodeRead(int.Parse(Model.Keys(call)[0].AsSpan(1), CultureInfo.InvariantCulture));
 
     public static KvGet DecodeRead(ReadOnlySpan<byte> bytes) =>
         new(Key(bytes.Length == 1 ? bytes[0] % Keys : BinaryPrimitives.ReadInt32BigEndian(bytes)));

@@ -37,6 +37,7 @@ internal sealed class SimulatedClient(
     private long _written;
     private long _lastRead;
     private long _epoch; // of the latest answer to a read
+    private TimeSpan _think = settings.Think;
 
     private sealed record Write(
         ulong Entry, byte[] Operation, KvCall Call, IReadOnlyList<long> Floors, int Lane, long Epoch, TimeSpan Start);
@@ -51,6 +52,12 @@ internal sealed class SimulatedClient(
     private sealed record Next
     {
         public static readonly Next Instance = new();
+    }
+
+    /// <summary>Makes a client begin an operation at once, and the next ones after pauses that grow back to the usual length.</summary>
+    internal sealed record Burst
+    {
+        public static readonly Burst Instance = new();
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -87,6 +94,10 @@ internal sealed class SimulatedClient(
                 }
                 break;
             case Next: Begin(); break;
+            case Burst:
+                _think = settings.Think / 64;
+                Begin();
+                break;
             case Reconnect: OpenSession(); break;
             case Again:
                 if (_failover is not null) Timers.StartSingleTimer(Again.Instance, Again.Instance, _failover.CheckInterval);
@@ -99,8 +110,10 @@ internal sealed class SimulatedClient(
     private TimeSpan? OldestRequest() => _session == 0 ? _sessionRequested
         : _writes.Values.Select(w => w.Start).Concat(_reads.Values.Select(r => r.Start)).Cast<TimeSpan?>().Min();
 
-    private IActorRef Replica()
+    private IActorRef Replica(bool mayFailOver = false)
     {
+        var own = (number - 1) % replicas.Count;
+        if (settings.PinsClients && _session != 0 && !mayFailOver && !_counts.Unpinned.Contains(group.Nodes[own])) return replicas[own];
         if (_failover is not null) return replicas[_failover.Replica];
         if (!settings.Sticky) _contact = _random.Next(replicas.Count);
         return replicas[_contact];
@@ -158,8 +171,9 @@ internal sealed class SimulatedClient(
 
     private void Begin()
     {
-        Timers.StartSingleTimer(Next.Instance, Next.Instance, TimeSpan.FromMilliseconds(1) + settings.Think * _random.NextDouble());
-        if (_session == 0 || _counts.Stopped || _counts.Begun >= settings.Operations) return;
+        Timers.StartSingleTimer(Next.Instance, Next.Instance, TimeSpan.FromMilliseconds(1) + _think * _random.NextDouble());
+        _think = 8 * _think < settings.Think ? 8 * _think : settings.Think;
+        if (!MayBegin) return;
         if (_workload is not null)
         {
             if (_reads.Count + _writes.Count > 0) return;
@@ -178,12 +192,22 @@ internal sealed class SimulatedClient(
         Count();
     }
 
-    private void BeginRead(byte[] query)
+    private bool MayBegin =>
+        _session != 0 && !_counts.Stopped && _counts.Begun < settings.Operations && _observer.Now >= settings.OperationsFrom;
+
+    // A replica is most likely to be stale just after another one has revealed a new state.
+    private void ReadBack(KvCall call)
+    {
+        if (settings.ReadBack == 0 || _random.NextDouble() >= settings.ReadBack) return;
+        foreach (var replica in replicas.TakeWhile(_ => MayBegin)) BeginRead(SimulatedCalls.EncodeReadOf(call), replica);
+    }
+
+    private void BeginRead(byte[] query, IActorRef? replica = null)
     {
         var call = SimulatedCalls.DecodeRead(query);
         _reads.Add(++_lastRead,
             new PendingRead(query, call, _observer.Executions.Floors(call), _observer.Epoch, Invoke(call), _observer.Now));
-        Ask(_lastRead);
+        Ask(_lastRead, replica);
     }
 
     private void BeginWrite(int? key, bool isTransaction)
@@ -201,7 +225,8 @@ internal sealed class SimulatedClient(
     private void Send(long sequence, Write write) =>
         Replica().Tell(new Request([new Command(_session, sequence, _writes.Keys.First(), write.Operation) { Epoch = write.Epoch }]), Self);
 
-    private void Ask(long id) => Replica().Tell(new QueryRequest([new Query(id, false, _reads[id].Query)]), Self);
+    private void Ask(long id, IActorRef? replica = null) =>
+        (replica ?? Replica(mayFailOver: _counts.Stopped)).Tell(new QueryRequest([new Query(id, false, _reads[id].Query)]), Self);
 
     private void Answered(Reply reply)
     {
@@ -228,7 +253,8 @@ internal sealed class SimulatedClient(
                 _observer.Latencies.WriteEnded(write.Entry, write.Start);
                 var response = SimulatedStore.ReadAnswer(reply.Result);
                 Returned(write.Lane, response.Result);
-                _observer.Executions.Written(name, write.Entry, write.Call, response, write.Floors);
+                _observer.Executions.Written(name, Responder, write.Entry, write.Call, response, write.Floors);
+                ReadBack(write.Call);
                 break;
             case ReplyStatus.EpochOver:
                 _writes.Remove(reply.Sequence);
@@ -263,7 +289,9 @@ internal sealed class SimulatedClient(
         var (state, value) = SimulatedStore.ReadValue(result.Result);
         _counts.ReadAfter.Add(read.Call, state.Length);
         Returned(read.Lane, value);
-        _observer.Executions.Read(name, read.Call, state, read.Floors);
+        var isNew = settings.ReadBack > 0 && state.Length > _observer.Executions.Floors(read.Call)[0];
+        _observer.Executions.Read(name, Responder, read.Call, state, read.Floors);
+        if (isNew) ReadBack(read.Call);
         if (_observer.Executions.IsTotal) // otherwise there are no epochs, and so no fenced writes
         {
             _observer.ReadIn(name, result.Epoch, read.Epoch);
@@ -271,6 +299,8 @@ internal sealed class SimulatedClient(
         }
         Count();
     }
+
+    private string Responder => Sender is SimulatedLink ? Sender.Path.Address.System : "a replica";
 
     private void Count() => _counts.Open[name] = _writes.Count + _refused.Count + _reads.Count + (_session == 0 ? 1 : 0);
 }
@@ -301,6 +331,9 @@ internal sealed class ClientCounts
 
     /// <summary>The number of answers that each client waits for, also to its request for a session.</summary>
     public SortedDictionary<string, int> Open { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes that pinned clients may leave.</summary>
+    public HashSet<int> Unpinned { get; } = [];
 
     /// <summary>Whether clients begin no more operations.</summary>
     public bool Stopped { get; set; }

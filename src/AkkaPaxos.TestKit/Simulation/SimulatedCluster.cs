@@ -18,6 +18,7 @@ public readonly record struct Traffic(string From, string To, long Messages, lon
 public sealed class SimulatedCluster
 {
     private const int MinOperations = 20;
+    private static readonly TimeSpan PinnedTime = TimeSpan.FromSeconds(2);
     private readonly MemberCluster _world;
 
     private SimulatedCluster(MemberCluster world) => _world = world;
@@ -52,7 +53,7 @@ public sealed class SimulatedCluster
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now => _world.Driver.Now;
 
-    internal SimulatedWorld World => _world;
+    internal MemberCluster World => _world;
 
     /// <summary>The violations of invariants and other checks; empty if there are none.</summary>
     public IReadOnlyList<Violation> Violations => _world.Observer.Violations;
@@ -169,7 +170,7 @@ public sealed class SimulatedCluster
 
     private void Converge()
     {
-        var until = Now + _world.TimeToDecide;
+        var (until, releaseAt) = (Now + _world.TimeToDecide, Now + PinnedTime);
         while (Violations.Count == 0 && _world.Unquiet() is { } group)
         {
             if (Now >= until)
@@ -177,6 +178,11 @@ public sealed class SimulatedCluster
                 Hanging = _world.LowestOpen(group);
                 group.Observer.Violated("liveness",
                     $"{_world.TimeToDecide.TotalSeconds} s after the last fault: {_world.Describe(group)}");
+            }
+            else if (_world.Settings.PinsClients && Now >= releaseAt && _world.HasPendingCalls)
+            {
+                _world.ReleasePinnedClients();
+                releaseAt = Now + (10 * PinnedTime);
             }
             else
             {

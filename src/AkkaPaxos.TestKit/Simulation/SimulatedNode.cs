@@ -171,6 +171,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name, Action<In
     private const string Prefix = "/user/node/";
     private const string GroupsPrefix = "/user/paxos/";
 
+    private (TimeSpan At, TimeSpan Clock) _rateChange;
+
     /// <summary>A node with single roles, such as clients or those of a scenario.</summary>
     public SimulatedNode(SimulatedWorld world, string name, Func<NodeStart, IEnumerable<SimulatedRole>> roles) : this(world, name,
         boot: life => life.System.ActorOf(Props.Create(typeof(RoleParent), life, roles(new NodeStart(life)).ToArray()), "node"))
@@ -202,7 +204,16 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name, Action<In
     /// <summary>
     /// The factor by which the node's timers take longer than virtual time, and by which its monotonic clock goes slower.
     /// </summary>
-    public double TimerRate { get; init; } = 1;
+    public double TimerRate { get; private set; } = 1;
+
+    public TimeSpan MonotonicClock => _rateChange.Clock + ((World.Driver.Now - _rateChange.At) / TimerRate);
+
+    /// <summary>Changes the clock's speed. It does not jump, and each timer stays due at the same time by that clock.</summary>
+    public void SetTimerRate(double rate)
+    {
+        if (Current is { } life) World.Driver.Stretch(life, rate / TimerRate);
+        (_rateChange, TimerRate) = ((World.Driver.Now, MonotonicClock), rate);
+    }
 
     /// <summary>The time by which the node's wall clock is ahead of virtual time.</summary>
     public TimeSpan ClockOffset { get; set; }

@@ -12,7 +12,7 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 
     protected override DateTimeOffset TimeNow => _system.Life?.Node.Clock ?? SimulatedWorld.Epoch;
 
-    public override TimeSpan MonotonicClock => _system.Life is { } life ? life.Driver.Now / life.Node.TimerRate : TimeSpan.Zero;
+    public override TimeSpan MonotonicClock => _system.Life?.Node.MonotonicClock ?? TimeSpan.Zero;
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
 
@@ -43,6 +43,7 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
     private void Add(TimeSpan delay, TimeSpan? interval, object? message, ICanTell? receiver, Action action, ICancelable? cancelable)
     {
         if (_system.Life is not { IsAlive: true } life) return;
+        life.Node.World.OnTimerSet(receiver, message, interval ?? delay);
         var rate = life.Node.TimerRate;
         VirtualTimer timer = null!;
         Func<bool>? cancelled = cancelable is null ? null : () => cancelable.IsCancellationRequested;

@@ -105,6 +105,11 @@ internal abstract class SimulatedWorld
     {
     }
 
+    /// <summary>An actor has set a timer.</summary>
+    public virtual void OnTimerSet(ICanTell? receiver, object? message, TimeSpan delay)
+    {
+    }
+
     /// <summary>A timer is due.</summary>
     public virtual void OnTimer(SimulatedNode node, VirtualTimer timer)
     {

@@ -99,6 +99,15 @@ internal sealed class SimulationDriver
         return timer;
     }
 
+    /// <summary>Multiplies the remaining time of a node's timers.</summary>
+    public void Stretch(Incarnation owner, double factor)
+    {
+        var pending = Timers.ToList();
+        foreach (var timer in pending.Where(timer => timer.Owner == owner)) timer.Stretch(Now, factor);
+        _timers.Clear();
+        _timers.EnqueueRange(pending.Select(timer => (timer, (timer.Due, timer.Number))));
+    }
+
     /// <summary>Runs all mailboxes that are ready. Time does not move.</summary>
     public void RunReady()
     {
@@ -190,7 +199,7 @@ internal sealed partial class VirtualTimer(
 
     public Incarnation? Owner => owner;
 
-    public TimeSpan Due { get; } = due;
+    public TimeSpan Due { get; private set; } = due;
 
     /// <summary>
     /// The key of an actor's own timer; "" for anything else that is scheduled. Akka.NET wraps such a timer in a class of its own, whose
@@ -205,6 +214,8 @@ internal sealed partial class VirtualTimer(
     public string Receiver => receiver is IActorRef actor ? actor.Path.ToStringWithoutAddress() : "";
 
     public bool IsPending => !_over && owner is not { IsAlive: false } && cancelled?.Invoke() != true;
+
+    public void Stretch(TimeSpan now, double factor) => (Due, interval) = (now + ((Due - now) * factor), interval * factor);
 
     public void Fire(TimeSpan now, out VirtualTimer? again)
     {

@@ -147,6 +147,21 @@ public sealed record SimulationSettings
     /// <summary>Whether a client keeps using one replica while it responds. Otherwise it picks one per message.</summary>
     public bool Sticky { get; init; }
 
+    /// <summary>Whether each client has a replica of its own, and retries there for as long as that replica serves new requests.</summary>
+    internal bool PinsClients { get; init; }
+
+    /// <summary>The rate at which a client that sees a new state reads it back from every replica at once.</summary>
+    internal double ReadBack { get; init; }
+
+    /// <summary>The virtual time at which clients begin their operations.</summary>
+    internal TimeSpan OperationsFrom { get; init; }
+
+    /// <summary>Faults that events of the run trigger.</summary>
+    public IReadOnlyList<FaultInjection> Injections { get; init; } = [];
+
+    /// <summary>Records what the run reaches; null for no recording.</summary>
+    internal RunCoverage? Coverage { get; init; }
+
     /// <summary>The share of transactions over two keys among the writes.</summary>
     public double Transactions { get; init; } = 0.05;
 
@@ -307,7 +322,7 @@ public sealed record SimulationSettings
             Drop: 0, Duplicate: 0, Delay: 0, Reorder: false, Crashes: null, Partitions: null, SlowDisks: null, FailingDisks: null,
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
             Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null, CleanStops: null, DamagedFiles: null, Poison: null,
-            RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null,
+            RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null, Injections: [],
         };
 
     /// <summary>
@@ -498,6 +513,7 @@ public sealed record SimulationSettings
         ThrowingCode = null,
         StorageErrors = null,
         ChangedReleases = null,
+        Injections = [],
     };
 
     // In half of the seeds nodes take the lead from each other.

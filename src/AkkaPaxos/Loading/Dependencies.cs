@@ -69,7 +69,7 @@ internal sealed class Dependencies
         // The runtime also asks when the program has a lower version, and one context cannot hold both.
         if (InProcess(name) is { } own) return own;
         var path = _resolver.ResolveAssemblyToPath(wanted) ?? Find($"{name}.dll");
-        return path is null ? null : AssemblyFiles.Load(path);
+        return path is null ? null : AssemblyFiles.Load(AssemblyFiles.Read(path));
     }
 
     private nint ResolveNative(string name)

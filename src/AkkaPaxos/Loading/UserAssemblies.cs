@@ -71,18 +71,20 @@ internal static class UserAssemblies
 
     private static void LoadNew(string path)
     {
-        using var image = new PEReader(File.OpenRead(path));
+        var file = AssemblyFiles.Read(path);
+        using var image = new PEReader(new MemoryStream(file.Code));
         var metadata = MetadataOf(image);
         var name = metadata.GetString(metadata.GetAssemblyDefinition().Name);
         var dependencies = new Dependencies(path);
         AssemblyCompatibility.RequireVersions(metadata);
-        var assembly = Dependencies.InProcess(name) ?? AssemblyFiles.Load(path);
+        var assembly = Dependencies.InProcess(name) ?? AssemblyFiles.Load(file = AssemblyFiles.Rewriter.Value?.Invoke(file) ?? file);
         if (assembly.ManifestModule.ModuleVersionId != metadata.GetGuid(metadata.GetModuleDefinition().Mvid))
             throw new FileLoadException($"a different assembly named {name} is already loaded"
                 + $"{(AssemblyFiles.PathOf(assembly) is { Length: > 0 } other ? $" from {other}" : "")}; load only one of them, or "
                 + "rename yours");
         dependencies.Register();
-        AssemblyCompatibility.RequireMembers(metadata, assembly.ManifestModule);
+        using var loaded = new PEReader(new MemoryStream(file.Code)); // rewriting renumbers the references
+        if (!Known.ContainsKey(assembly)) AssemblyCompatibility.RequireMembers(MetadataOf(loaded), assembly.ManifestModule);
         Files.Add(path);
         if (!IsOfFramework(assembly)) Known.TryAdd(assembly, true);
     }

@@ -10,48 +10,64 @@ namespace AkkaPaxos.Cli;
 /// <param name="text">The output.</param>
 internal sealed class ExperimentCheck(Experiment experiment, string command, TextWriter text)
 {
-    private const int MaxMutantSeeds = 1000;
+    private const int DefaultSeeds = 100, MaxMutantSeeds = 1000;
 
     /// <summary>Simulates the variant under faults, or explores every order of its messages. Then runs its mutants.</summary>
     /// <param name="nodes">The cluster size; null for the experiment's.</param>
     /// <param name="seed">The first seed.</param>
-    /// <param name="runs">The number of seeds. A single run is a replay, so it skips the mutants.</param>
+    /// <param name="seeds">The number of seeds; null for the default. A single one is a replay, without guided runs or mutants.</param>
     /// <param name="cancel">Ends the check early.</param>
     /// <returns>Whether no invariant was violated and every mutant was caught.</returns>
     /// <exception cref="ArgumentException">The variant does not support that cluster size.</exception>
-    public bool Run(int? nodes, int seed, int runs, CancellationToken cancel)
+    public bool Run(int? nodes, int seed, int? seeds, CancellationToken cancel)
     {
         if (SingleDecree.Of(experiment) is { } decree)
             return nodes is null ? Explore(decree)
                 : throw new ArgumentException($"--nodes {nodes}: the scenarios of {experiment.Name} define its nodes");
-        var size = nodes ?? experiment.Nodes;
+        var (size, runs, threads) = (nodes ?? experiment.Nodes, seeds ?? DefaultSeeds, Environment.ProcessorCount);
         experiment.RequireQuorums(size);
         _ = experiment.Mutants; // A wrong class name is reported before the long part.
-        var campaign = Campaign.Run(Cases(null, runs), Environment.ProcessorCount, cancel: cancel);
+        var campaign = runs == 1 ? Campaign.Run(Cases(null, runs), threads, cancel: cancel)
+            : Campaign.Search(Cases(null, runs), threads, cancellationToken: cancel);
         cancel.ThrowIfCancellationRequested();
         var verdict = campaign.Failed is not null ? "FAILED" : campaign.Verdict;
         text.WriteLine($"{experiment.Name}, {size} nodes, seeds {seed} to {unchecked(seed + runs - 1)}: {verdict}, "
-            + $"{campaign.Messages:N0} messages, {campaign.Answered:N0} operations completed");
+            + $"{campaign.Messages:N0} messages, {campaign.Answered:N0} operations completed in {campaign.Runs:N0} runs");
         text.WriteLine($"checks: {string.Join(", ", campaign.Checks.Select(c => $"{c.Key} {c.Value:N0}"))}");
         if (campaign.Failed is { } failed)
         {
             text.WriteLine($"seed {failed.Case.Seed}: {failed.Violation}");
-            text.WriteLine($"to replay: {command} --check --runs 1 --seed {failed.Case.Seed}{(nodes is null ? "" : $" --nodes {nodes}")}");
+            text.WriteLine(IsGuided(failed) ? $"to replay: {failed.Case}"
+                : $"to replay: {command} --check --runs 1 --seed {failed.Case.Seed}{(nodes is null ? "" : $" --nodes {nodes}")}");
             SeedScenario.Report(SimulationReport.Shrink(failed, text, cancel), experiment, null, text, cancel);
-            LastRun.Save(experiment, LastRun.Check, $"FAILED: seed {failed.Case.Seed} violates {failed.Violation!.Invariant}");
+            LastRun.Save(experiment, LastRun.Check, $"FAILED: {Describe(failed)}");
             return false;
         }
         if (campaign.IsInconclusive) throw new CliException("no client operation completed; try more seeds with --runs", 3);
         VariantOptions.WarnOfNotSimulated(experiment.Name, experiment.Config, text);
         SimulationReport.WarnOfUnchecked(text, experiment.Case(seed, nodes: nodes), campaign);
         if (runs == 1 && experiment.Mutants.Count > 0) text.WriteLine("mutants skipped: --runs 1 only replays a seed");
-        return runs == 1 || RunMutants($"no violation in {runs:N0} seeds", mutant =>
-            Cases(mutant, MaxMutantSeeds).Select(run => run.Run()).FirstOrDefault(outcome => mutant.IsCaughtBy(outcome.Violation)) is { } by
-                ? $"seed {by.Case.Seed} violates {by.Violation!.Invariant}" : null);
+        return runs == 1 || RunMutants($"no violation in {runs:N0} seeds", CaughtBy);
+
+        string? CaughtBy(Mutant mutant)
+        {
+            var guided = Math.Max(runs, DefaultSeeds);
+            var (index, by) = new GuidedSearch(experiment.Case(seed, mutant, nodes)).Run(Cases(mutant, guided), threads, cancel)
+                .Concat(Cases(mutant, MaxMutantSeeds).Skip(guided).Select(run => run.Run()))
+                .Index().FirstOrDefault(run => mutant.IsCaughtBy(run.Item.Violation));
+            if (by is null) return null;
+            var needed = 1 + (IsGuided(by) ? index / (GuidedSearch.RunsPerSeed + 1) : unchecked(by.Case.Seed - seed));
+            return Describe(by) + (needed > runs ? $"; warning: to find such a bug in the variant itself, use --runs {needed}" : "");
+        }
 
         IEnumerable<SimulationCase> Cases(Mutant? mutant, int count) =>
             Enumerable.Range(0, count).Select(i => experiment.Case(unchecked(seed + i), mutant, nodes));
     }
+
+    private static bool IsGuided(SimulationOutcome outcome) => outcome.Case.Profile == SimulationProfile.Light;
+
+    private static string Describe(SimulationOutcome failed) =>
+        $"{(IsGuided(failed) ? "a guided run" : $"seed {failed.Case.Seed}")} violates {failed.Violation!.Invariant}";
 
     private bool Explore(SingleDecree decree)
     {

@@ -46,6 +46,7 @@ internal sealed class ExperimentCommand(ExperimentOptions options, ParseResult p
     {
         if (parsed.GetValue(options.New) is { } project)
             return await NewExperiment.CreateAsync(project, parsed.GetValue(options.Role) ?? "replica", terminal.Text, cancel);
+        if (parsed.GetValue(options.Check)) BranchInstrumenter.Enable(terminal.Error);
         _loaded = options.Load.Load(parsed);
         if (parsed.GetValue(options.List)) return await InBackground(List);
         if (parsed.GetValue(options.Duel)) return await InBackground(CompareDuels);
@@ -84,7 +85,7 @@ internal sealed class ExperimentCommand(ExperimentOptions options, ParseResult p
             foreach (var scenario in ScenariosOf(experiment))
                 text.Write(ScenarioRun.Of(scenario.Parse()).Diagram.Draw(DiagramFormat.Text));
         return !parsed.GetValue(options.Check) || new ExperimentCheck(experiment, CommandFor(name), text)
-            .Run(parsed.GetValue(options.Nodes), parsed.GetValue(options.Seed), parsed.GetValue(options.Runs) ?? 100, cancel) ? 0 : 1;
+            .Run(parsed.GetValue(options.Nodes), parsed.GetValue(options.Seed), parsed.GetValue(options.Runs), cancel) ? 0 : 1;
     }
 
     private async Task<int> PlayAsync(Experiment experiment, CancellationToken cancel)
@@ -93,7 +94,7 @@ internal sealed class ExperimentCommand(ExperimentOptions options, ParseResult p
         ScenarioRun.Of(scenario.Parse()); // Reports a mistake here instead of in the browser.
         // The playground gets only the text, so a path in it cannot stay relative to the file.
         var directory = Path.GetDirectoryName(Path.GetFullPath(scenario.Name))!;
-        var text = Regex.Replace(scenario.Text, @"(?m)(?<=^experiment +)\S.*\.conf", conf => Path.GetFullPath(conf.Value, directory));
+        var text = Regex.Replace(scenario.Text, @"(?m)(?<=^experiment +)\S.*\.(?i)conf", conf => Path.GetFullPath(conf.Value, directory));
         await using var server = await PlayServer.Start(parsed.GetValue(options.Port) ?? PlayCommand.DefaultPort, text);
         terminal.Text.WriteLine($"{server.Address} (press Ctrl-C to stop)");
         terminal.Text.Flush();

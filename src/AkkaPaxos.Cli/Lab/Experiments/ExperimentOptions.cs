@@ -19,7 +19,7 @@ internal sealed class ExperimentOptions
         Flag("--simulate", "Compare an operation's cost with the plain protocol, for 3 to 15 nodes in virtual time.");
 
     public Option<bool> Check { get; } =
-        Flag("--check", "Simulate it under faults, checking every invariant, then run each mutant until a seed catches it.");
+        Flag("--check", "Search for a violation with seeded and targeted faults, then run the same search on each mutant.");
 
     public Option<bool> Draw { get; } = Flag("--draw", "Draw the messages of its scenarios.");
 

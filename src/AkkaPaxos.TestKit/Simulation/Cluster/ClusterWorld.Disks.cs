@@ -89,7 +89,7 @@ internal abstract partial class ClusterWorld
     // A snapshot's writer runs concurrently, for seconds if the state is a single part. So other actors get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
         path.Contains("/writer-", StringComparison.Ordinal)
-            ? Settings.SnapshotDelay * _disks.NextDouble() : BlockOf(path);
+            ? Settings.SnapshotDelay * _disks.NextDouble() : PauseOf(path) ?? BlockOf(path);
 
     public override bool DiskFails(SimulatedNode node, out bool stored)
     {
@@ -104,7 +104,7 @@ internal abstract partial class ClusterWorld
 
     // A role is notified of a failed write only when the sync would have been done, so its errors may come a little later.
     private bool HasJustFailed(SimulatedNode node) => _full.Contains(node.Name) || (_failedAt.TryGetValue(node.Name, out var at)
-        && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero));
+        && (Triggered.Count > 0 || Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero)));
 
     private bool CorruptSomeRecord(SeededChance chance)
     {

@@ -49,7 +49,8 @@ internal abstract partial class ClusterWorld
         var chance = known.Next();
         // Chance is always drawn in this order, so that leaving one kind out does not change the others.
         var (dropped, duplicated) = (Strikes(Settings.Drop, ref chance), Strikes(Settings.Duplicate, ref chance));
-        if (_cut.ContainsKey((frame.From.Name, frame.To))
+        var injected = Filter(frame);
+        if (injected.IsDropped || _cut.ContainsKey((frame.From.Name, frame.To))
             || (frame.Message is Decision or Decisions or SnapshotChunk && _keptBehind.Contains(frame.To)))
         {
             Events.Lost(Now, frame, "cut off");
@@ -61,7 +62,9 @@ internal abstract partial class ClusterWorld
             Events.Lost(Now, frame, "dropped");
             return;
         }
-        Carry(frame, known, Arrival(route, ref chance));
+        var arrival = Arrival(route, ref chance);
+        Carry(frame, known, arrival, injected.Delay);
+        if (injected.Copy is { } later) Carry(frame, known, arrival, later);
         if (!duplicated || !Faults.Has("duplicate")) return;
         Faults.Count("duplicate");
         Carry(frame, known, Arrival(route, ref chance));
@@ -90,7 +93,7 @@ internal abstract partial class ClusterWorld
         return isLong && Faults.Has("delay") ? (delay + Settings.LongDelay * more, true) : (delay, false);
     }
 
-    private void Carry(Frame frame, Link link, (TimeSpan Delay, bool IsLong) how)
+    private void Carry(Frame frame, Link link, (TimeSpan Delay, bool IsLong) how, TimeSpan injected = default)
     {
         var arrival = Handled(frame.From.Name) + how.Delay;
         if (how.IsLong) Faults.Count("delay");
@@ -99,8 +102,10 @@ internal abstract partial class ClusterWorld
             if (Settings.Reorder && MessagesSuffer && Faults.Has("reorder")) Faults.Count("reorder");
             else arrival = link.LastArrival + TimeSpan.FromTicks(1);
         }
+        // Later messages overtake an injected delay, unless the roles rely on their order.
+        if (injected > TimeSpan.Zero && !Faults.Has("reorder")) (arrival, injected) = (arrival + injected, TimeSpan.Zero);
         if (arrival > link.LastArrival) link.LastArrival = arrival;
-        Faults.After(arrival - Now, () =>
+        Faults.After(arrival + injected - Now, () =>
         {
             if (Handled(frame.To) is var handled && handled > Now) Faults.After(handled - Now, Arrive);
             else Arrive();

@@ -27,7 +27,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     protected ClusterWorld(int seed, SimulationSettings settings, bool keepsSystems)
         : base(new Random(SeededChance.Seed(seed, "schedule")), settings.Config)
     {
-        (Seed, Settings, _keepsSystems) = (seed, settings, keepsSystems);
+        (Seed, Settings, _keepsSystems, _armed) = (seed, settings, keepsSystems, [.. settings.Injections]);
         _disks = new Random(SeededChance.Seed(seed, "disks"));
         if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
         Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
@@ -71,7 +71,8 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         var drifts = Settings.ClockDrift > 0 && Faults.Has("clock-drift");
         if (drifts) Faults.Count("clock-drift");
         var drift = drifts ? (new SeededChance(Seed, "clock-drift", id).NextDouble() * 2 - 1) * Settings.ClockDrift : 0;
-        var node = new SimulatedNode(this, $"n{id}", boot) { TimerRate = 1 + drift, Disk = EmptyDisk($"n{id}") };
+        var node = new SimulatedNode(this, $"n{id}", boot) { Disk = EmptyDisk($"n{id}") };
+        node.SetTimerRate(1 + drift);
         Add(node);
         Members.Add(node);
         return node;
@@ -117,6 +118,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     public virtual void EndFaults()
     {
         Settings = Settings.WithoutFaults();
+        EndInjections();
         _slowUntil.Clear();
         _failingUntil.Clear();
         foreach (var node in _corrupt.Keys.ToList()) Repair(node);
@@ -165,7 +167,11 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     {
         var node = Someone(ref chance);
         var roles = MultiPaxosNode.ProductRoles;
-        var role = SimulatedGroup.PrefixOf(GroupOn(node, ref chance)) + roles[chance.Next(roles.Count)];
+        return TryCrashRole(node, SimulatedGroup.PrefixOf(GroupOn(node, ref chance)) + roles[chance.Next(roles.Count)]);
+    }
+
+    private bool TryCrashRole(SimulatedNode node, string role)
+    {
         if (node.Current is not { } life || !life.TrySend(life.Role(role).Path, new Terminate())) return false;
         Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("stopped by the simulation")));
         return true;
@@ -212,6 +218,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     protected virtual void Crash(SimulatedNode node, ref SeededChance chance)
     {
         Driver.Trace.Add("crash " + node.Name);
+        Settings.Coverage?.AddCrash(node, Now);
         var isDiskLost = node.Process?.IsDiskLost == true;
         node.Crash();
         if (node.Disk.Log is { } log) Crash(node.Disk.JournalTail, log, ref chance);
@@ -248,6 +255,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
 
     public override void OnTold(SimulatedNode node, ActorCell cell, Envelope envelope)
     {
+        ObserveMailbox(node, cell, envelope);
         if (Driver.Running is not null) NoteFailedQueries(node.Name, envelope.Message, envelope.Sender?.Path);
         // The trail saw messages between nodes when they left. Those between the roles of one node are seen only here.
         if (Events.IsKept && Driver.Running is not null && node.Current is { } life)

@@ -18,7 +18,8 @@ internal sealed partial class MemberCluster
     public void CheckEachDisk()
     {
         if (!IsSound || !HasStandardRoles || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
-        var deadline = Now + Moment;
+        // An acceptor that has failed repeatedly may still be backing off, for up to 3 s of a slow clock.
+        var deadline = Now + (Moment * (Faults.Counts.Keys.Any(kind => kind is "failed-write" or "role-crash") ? 2.5 : 1));
         foreach (var group in _groups)
             foreach (var node in Members.Where(n => group.Observer.IsMember(n.Name) && !group.Observer.IsRolledBack(n.Name)))
             {

@@ -64,6 +64,8 @@ internal sealed partial class MemberCluster : ClusterWorld
     /// <summary>The clients' history if no order explains it; null otherwise.</summary>
     public HistoryReport? Unexplained { get; private set; }
 
+    public bool HasPendingCalls => _groups.Exists(group => group.Clients.Open.Values.Any(open => open > 0));
+
     public long DeadLetters { get; private set; }
 
     public TimeSpan TimeToDecide => Settings.TimeToDecide;
@@ -142,7 +144,24 @@ internal sealed partial class MemberCluster : ClusterWorld
     private static ReplicaStatus? StatusOf(SimulatedGroup group, SimulatedNode node) =>
         node.Current?.Ask($"{group.Prefix}replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().FirstOrDefault();
 
+    protected override void OnInjected()
+    {
+        if (Settings is not { StateMachine: null, Clients: > 0 }) return;
+        Tell(ClientNode, $"c{1 + new SeededChance(Seed, "burst", Now.Ticks).Next(Settings.Clients)}", SimulatedClient.Burst.Instance);
+    }
+
     // ---- the end ----
+
+    /// <summary>
+    /// Lets pinned clients leave the replicas that do not serve a new request, such as a witness. Any other must answer their retries.
+    /// </summary>
+    public void ReleasePinnedClients()
+    {
+        foreach (var group in _groups)
+            foreach (var id in group.Nodes.Except(group.Clients.Unpinned).ToList())
+                if (group != First || !group.Observer.IsMember($"n{id}") || !Write([Node($"n{id}")], 1, Now + ResendAfter))
+                    group.Clients.Unpinned.Add(id);
+    }
 
     public override void EndFaults()
     {
@@ -188,6 +207,7 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     public string Describe(SimulatedGroup group) =>
         $"{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+        + (Settings.PinsClients ? "each client retries only at the node with its number, if that serves new requests; " : "")
         + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}"
         + (group.Observer.Executions.IsTotal ? "" : $"; checksums: {string.Join(", ", Statuses(group).Select(s => $"{s?.Checksum:x}"))}");
 

@@ -15,9 +15,8 @@ public class ExperimentTests
     [Fact]
     public void Every_invariant_holds_under_faults()
     {
-        var campaign = Campaign.Run(Enumerable.Range(1, 10).Select(seed => Variant.Case(seed)), Environment.ProcessorCount);
-        if (campaign.Failed is { } failed)
-            Assert.Fail($"{failed.Violation}\nto replay: akkapaxos experiment My-Idea.conf --check --runs 1 --seed {failed.Case.Seed}");
+        var campaign = Campaign.Search(Enumerable.Range(1, 5).Select(seed => Variant.Case(seed)), Environment.ProcessorCount);
+        if (campaign.Failed is { } failed) Assert.Fail($"{failed.Violation}\nto replay: {failed.Case}");
         Assert.True(campaign.Checks.GetValueOrDefault("X1") > 0, "X1 was never checked");
     }
 
