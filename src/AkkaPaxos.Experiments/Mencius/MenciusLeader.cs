@@ -104,6 +104,8 @@ public class MenciusLeader(RoleContext context) : Leader(context)
         var turn = _scouted with { From = HighestSlot + 1 };
         foreach (var node in _context.Membership.Latest.Ids.Where(n => n != _context.Self)) _context.Peers.Leader(node).Tell(turn, Self);
         OnTurn(turn);
+        // IsOver is not called again for a change that took effect during phase 1.
+        if (_context.Membership.Latest.Version > turn.Version) GiveAnew();
     }
 
     private void OnTurn(Turn turn)
