@@ -28,7 +28,7 @@ internal sealed class ServiceNode : IDisposable
 
     public string Address => $"127.0.0.1:{_akkaPort}";
 
-    public string LogFile => Path.Combine(_folder, "log");
+    public string LogFile => Path.Combine(_folder, "node.log");
 
     public TimeSpan CpuTime => ProcessClock.Read(Process);
 
@@ -111,7 +111,8 @@ internal sealed class ServiceNode : IDisposable
         }
         catch (HttpRequestException e)
         {
-            reason = e.Message;
+            var hasExited = _process?.WaitForExit(TimeSpan.FromSeconds(2)) == true;
+            reason = hasExited ? $"it exited with code {_process!.ExitCode}" : e.GetBaseException().Message;
         }
         throw new InvalidOperationException($"{path} failed at node {Number}: {reason}; {LogFile} ends with:\n"
             + string.Join('\n', File.ReadLines(LogFile).TakeLast(10)));
