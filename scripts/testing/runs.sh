@@ -76,7 +76,14 @@ run_seeds() {
 run_part_tests() {
   local part=$2 project selection
   local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
-  if [[ $part == sql || $part == remoting ]]; then AKKAPAXOS_STACK=sql; fi
+  if [[ $part == sql || $part == remoting ]]; then
+    AKKAPAXOS_STACK=sql
+    if ! await scripts/build --program >/dev/null; then
+      report sql-build 0 1 0 0
+      return
+    fi
+    AKKAPAXOS_PROGRAM=$(scripts/build --program)
+  fi
   if [[ $part =~ ^(operator|soak|large)$ ]]; then local hang_timeout=25m; fi # their one test may run for more than ten minutes
   if [[ $part == market ]]; then local hang_timeout=15m; fi # its longest test also builds two releases
   if [[ $part == image ]]; then local hang_timeout=30m; fi # a test compiles the native program, unless the part native has done so
