@@ -106,6 +106,8 @@ public sealed class GuidedSearchTests
     [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:peer,only=Grant,for=1000ms,by=600ms", "lease")]
     [InlineData(typeof(CountsFromReceipt), "send:Grant/duplicate:all,only=Grant,for=1000ms,by=300ms", "lease")]
     [InlineData(typeof(CountsFromReceipt), "send:Grant/pause:peer,only=leaser,for=600ms", "lease")]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:link,way=out,for=1000ms,by=600ms", "lease")]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:link,way=in,for=1000ms,by=600ms/fail:peer,for=50ms", null)]
     [InlineData(typeof(TrustsClocks), "timer:Retry/skew:all/skew:all,after=1ms", null)]
     [InlineData(typeof(TrustsClocks), "send:Grant/skew:others", "lease")]
     [InlineData(typeof(IgnoresRetries), "send:Response,from=1200ms/drop:all,only=Response,way=out,for=700ms", "liveness")]

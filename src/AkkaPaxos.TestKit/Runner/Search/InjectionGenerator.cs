@@ -12,6 +12,7 @@ internal sealed class InjectionGenerator(SearchCoverage coverage, SimulationCase
     [
         (FaultAction.Drop, 8), (FaultAction.Delay, 5), (FaultAction.Crash, 4), (FaultAction.Elect, 3), (FaultAction.Hang, 2),
         (FaultAction.Restart, 2), (FaultAction.Pause, 1.5), (FaultAction.Duplicate, 1.5), (FaultAction.Skew, 1), (FaultAction.Jump, 0.5),
+        (FaultAction.Fail, 1),
     ];
 
     private readonly IReadOnlyList<(string Name, Type Class)> _roles = MultiPaxosNode.Classes(variant.Roles);
@@ -26,20 +27,38 @@ internal sealed class InjectionGenerator(SearchCoverage coverage, SimulationCase
     public FaultInjection Injection(EventType trigger, TimeSpan from)
     {
         var span = Span();
-        return new(trigger, from, random.Next(3) == 0 ? Split(trigger, Span() is var other && other > span ? other : span)
-            : Enumerable.Range(0, random.Next(1, 5)).Select(i => Step(trigger, span, isFirst: i == 0)));
+        return new(trigger, from, random.Next(6) switch
+        {
+            < 2 => Split(trigger, Round(span + Span() + Span())),
+            2 => Outlive(trigger, span),
+            _ => Enumerable.Range(0, random.Next(1, 5)).Select(i => Step(trigger, span, isFirst: i == 0)),
+        });
     }
 
     // Most violations need one side to keep its beliefs while the other moves on, which independent faults rarely allow.
     private IEnumerable<FaultStep> Split(EventType trigger, TimeSpan span)
     {
-        var start = random.Next(3) == 0 ? Zero : Moment();
-        yield return new(random.Next(3) > 0 ? FaultAction.Drop : FaultAction.Delay, FaultTarget.Minority) { After = start, For = span };
+        var (start, cut) = (random.Next(3) == 0 ? Zero : Moment(), random.Next(4) > 0 ? FaultTarget.Minority : FaultTarget.Link);
+        if (random.Next(3) == 0) // the last messages before the cut arrive during it
+        {
+            start = Round(span * random.NextDouble() / 2);
+            yield return new(FaultAction.Delay, cut) { For = start, By = start, Way = FaultDirection.In };
+        }
+        yield return new(random.Next(4) > 0 ? FaultAction.Drop : FaultAction.Delay, cut) { After = start, For = span };
         if (random.Next(2) == 0) yield return new(FaultAction.Skew, FaultTarget.Minority);
         var side = random.Next(4) > 0 ? FaultTarget.Majority : FaultTarget.Peer;
-        yield return random.Next(3) > 0 ? Step(trigger, span, isFirst: true) with { Target = side }
-            : new(FaultAction.Crash, side) { After = start, For = Moment() };
+        if (random.Next(3) == 0) yield return new(FaultAction.Crash, side) { After = start, For = Moment() };
+        else if (random.Next(2) == 0) yield return Step(trigger, span, isFirst: false) with { Target = side };
         if (random.Next(3) > 0) yield return new(FaultAction.Elect, FaultTarget.Peer) { After = start + (3 * Moment()) };
+    }
+
+    // Old messages reach a node that has restarted, or that receives nothing newer.
+    private IEnumerable<FaultStep> Outlive(EventType trigger, TimeSpan span)
+    {
+        var node = trigger.Kind == EventKind.Send ? FaultTarget.Peer : FaultTarget.Self;
+        yield return new(FaultAction.Delay, node) { For = span, By = span, Way = FaultDirection.In };
+        if (random.Next(2) == 0) yield return new(FaultAction.Crash, node) { After = Moment(), For = Moment() };
+        if (random.Next(2) == 0) yield return new(FaultAction.Elect, FaultTarget.Others) { After = Moment() };
     }
 
     public FaultStep Step(EventType trigger, TimeSpan span, bool isFirst)
@@ -55,7 +74,7 @@ internal sealed class InjectionGenerator(SearchCoverage coverage, SimulationCase
             FaultAction.Crash => step with { For = random.Next(4) > 0 ? Moment() : time },
             FaultAction.Restart => step with { Only = Role() },
             FaultAction.Pause => step with { For = time, Only = random.Next(3) > 0 ? Role() : null },
-            FaultAction.Hang => step with { For = time },
+            FaultAction.Hang or FaultAction.Fail => step with { For = time },
             FaultAction.Jump => step with { For = time, By = Span() },
             FaultAction.Skew or FaultAction.Elect => step,
             _ => step with

@@ -56,7 +56,7 @@ internal abstract partial class ClusterWorld
         var minority = Math.Max(1, (order.Count - 1) / 2);
         foreach (var step in injection.Steps.Where(step => Faults.Has(step.Kind)))
         {
-            List<SimulatedNode> nodes = [.. order.Take(step.Target switch
+            List<SimulatedNode> nodes = step.Target == FaultTarget.Link ? [self, order[^1]] : [.. order.Take(step.Target switch
             {
                 FaultTarget.Self => ..1,
                 FaultTarget.Peer => ^1..,
@@ -100,6 +100,7 @@ internal abstract partial class ClusterWorld
                 break;
             case FaultAction.Pause: _paused.Add(($"{node.Name}/user/paxos/{SimulatedGroup.First}/{step.Only}", Now + step.For)); break;
             case FaultAction.Hang: Stall(HungDisk, SimulatedGroup.First, node, step.For); break;
+            case FaultAction.Fail: _failingUntil[node.Name] = Now + step.For; break;
             case FaultAction.Jump:
                 node.ClockOffset += step.By;
                 Faults.After(step.For, () => node.ClockOffset -= step.By);
@@ -132,9 +133,10 @@ internal abstract partial class ClusterWorld
     {
         if (step.Only is { } type ? frame.Message.GetType().Name != type : frame.From.Name == ClientNode || frame.To == ClientNode)
             return false;
-        var isOut = nodes.Contains(frame.From.Name);
-        return step.Target == FaultTarget.All
-            || (isOut != nodes.Contains(frame.To) && step.Way != (isOut ? FaultDirection.In : FaultDirection.Out));
+        var (hasSender, hasReceiver) = (nodes.Contains(frame.From.Name), nodes.Contains(frame.To));
+        var (crosses, isOut) = step.Target == FaultTarget.Link
+            ? (hasSender && hasReceiver, frame.From.Name == nodes[0]) : (hasSender != hasReceiver, hasSender);
+        return step.Target == FaultTarget.All || (crosses && step.Way != (isOut ? FaultDirection.In : FaultDirection.Out));
     }
 
     private TimeSpan? PauseOf(string path)

@@ -28,6 +28,7 @@ internal enum FaultAction
     Restart,
     Pause,
     Hang,
+    Fail,
     Drop,
     Delay,
     Duplicate,
@@ -43,6 +44,9 @@ internal enum FaultTarget
 
     /// <summary>The other end of the message, or else any other node.</summary>
     Peer,
+
+    /// <summary>The node and its peer. Only the messages between these two are affected.</summary>
+    Link,
     Others,
 
     /// <summary>The largest minority that includes the node itself, and not the peer.</summary>
@@ -79,6 +83,7 @@ internal sealed record FaultStep(FaultAction Action, FaultTarget Target)
         FaultAction.Restart => "role-crash",
         FaultAction.Pause => "blocked-replica",
         FaultAction.Hang => "hung-disk",
+        FaultAction.Fail => "failing-disk",
         FaultAction.Drop => Only is null ? "partition" : "drop",
         FaultAction.Delay => "delay",
         FaultAction.Duplicate => "duplicate",
@@ -130,7 +135,7 @@ public sealed class FaultInjection
         var action = Word<FaultAction>(text.Split(':', ',')[0]);
         var (_, target, options) = Split(text, action switch
         {
-            FaultAction.Crash or FaultAction.Hang => ["after", "for"],
+            FaultAction.Crash or FaultAction.Hang or FaultAction.Fail => ["after", "for"],
             FaultAction.Restart => ["after", "only"],
             FaultAction.Pause => ["after", "for", "only"],
             FaultAction.Drop => ["after", "for", "only", "way"],
