@@ -112,7 +112,7 @@ internal static class NodeCommand
         using var storage = Stores.Create(config, node, Warn);
         var isLog = Durability.PluginOf(config, "journal") == LogJournal.PluginId;
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
-        if (node.Links.IsDirect) ShrinkRemotingBuffers();
+        if (node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
         // This opens sockets, so it follows their settings. It precedes the lock, which records the node's ID.
         if (etcd is { Members.NeedsLookup: true })
             return await LookUp(etcd.Members) ? await RunNode(NodeConfig.Load(null, etcd.Settings), etcd, variables, log, cancel) : 0;
@@ -186,16 +186,6 @@ internal static class NodeCommand
     {
         const string Variable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
         if (Environment.GetEnvironmentVariable(Variable) is null) Environment.SetEnvironmentVariable(Variable, "1");
-    }
-
-    /// <summary>
-    /// Makes DotNetty reserve 512 KiB instead of 16 MiB for each of its threads, which is enough if the links are direct. It reads this
-    /// setting only from the environment, before the first connection.
-    /// </summary>
-    private static void ShrinkRemotingBuffers()
-    {
-        const string Variable = "io.netty.allocator.maxOrder";
-        if (Environment.GetEnvironmentVariable(Variable) is null) Environment.SetEnvironmentVariable(Variable, "6");
     }
 
     private enum Next

@@ -13,4 +13,14 @@ internal static class NodeDefaults
     public static Config OwnSystem => Sections.GetConfig("own-system");
     public static Config OwnCluster => Sections.GetConfig("own-cluster");
     public static Config All => AnySystem.WithFallback(Remoting).WithFallback(OwnSystem).WithFallback(OwnCluster);
+
+    /// <summary>
+    /// Makes DotNetty reserve 512 KiB instead of 16 MiB for each of its threads, which is enough beside direct links. It reads this setting
+    /// only from the environment, before the process's first connection, so it applies to the whole process.
+    /// </summary>
+    public static void ShrinkRemotingBuffers()
+    {
+        const string Variable = "io.netty.allocator.maxOrder";
+        if (Environment.GetEnvironmentVariable(Variable) is null) Environment.SetEnvironmentVariable(Variable, "6");
+    }
 }
