@@ -665,11 +665,12 @@ public class LeaderTests() : RoleTestBase(GatedJournal.Hocon, virtualTime: true)
     [Fact]
     public void A_lease_that_took_as_long_to_be_confirmed_as_it_lasts_is_over()
     {
-        var lease = 2 * AMoment;
+        var lease = Settings.HeartbeatInterval / 2;
         Settings = Settings with { ReadLease = lease };
         var leader = ActiveLeader(out var ballot);
         leader.Tell(new ReadIndex(7), TestActor);
-        ExpectNoMsg(lease + AMoment);
+        AllHandled();
+        Pass(lease);
         Confirm(1, ballot, lease);
         Confirm(3, ballot, lease);
         ExpectMsg(new ReadIndexResult(7, 0, ballot.Round), InTime);
