@@ -75,12 +75,17 @@ public sealed class ReplayTests
         {
             Time = TimeSpan.FromSeconds(1),
             OperationsFrom = TimeSpan.FromMilliseconds(800),
-            Injections = [FaultInjection.Parse("send:Accept/crash:peer,for=1.5ms"), FaultInjection.Parse("send:Acept/crash:all")],
+            Injections =
+            [
+                FaultInjection.Parse("send:Accept/crash:peer,for=1.5ms"),
+                FaultInjection.Parse("send:Acept/restart:all,only=leader/drop:all,only=Accept/drop:all,only=Promis"),
+            ],
         };
         Assert.Equal(run.Run().TraceHash, Parse(run).Run().TraceHash);
         var outcome = await CommandLine.Run(["simulate", .. run.Arguments]);
         Assert.Contains("faults: crash 1\n", outcome.Output);
-        Assert.StartsWith("warning: --inject send:Acept/crash:all was never triggered", outcome.Error);
+        Assert.StartsWith($"warning: --inject {run.Injections[1]} was never triggered", outcome.Error);
+        Assert.Equal("warning: only=Promis", Assert.Single(outcome.Error.Split('\n'), line => line.Contains("matched no"))[..20]);
     }
 
     [Fact]

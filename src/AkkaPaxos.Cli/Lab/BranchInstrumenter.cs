@@ -8,19 +8,10 @@ using Mono.Cecil.Rocks;
 namespace AkkaPaxos.Cli;
 
 /// <summary>Adds <see cref="BranchProbes"/> to a copy of an assembly in memory: one at the start of each basic block.</summary>
-internal sealed class BranchInstrumenter
+internal sealed class BranchInstrumenter(ModuleDefinition module)
 {
     private readonly List<string> _probes = [];
-    private readonly MethodDefinition _hit;
-
-    private BranchInstrumenter(ModuleDefinition module)
-    {
-        var types = module.Types.Where(type => type.Name is not ['<', ..]).ToList();
-        _hit = AddProbeClass(module);
-        foreach (var type in types) Instrument(type, $"{type.FullName}, {module.Name}");
-        module.Resources.Add(new EmbeddedResource(BranchProbes.ClassName, ManifestResourceAttributes.Public,
-            Encoding.UTF8.GetBytes(string.Join('\n', _probes))));
-    }
+    private readonly MethodDefinition _hit = AddProbeClass(module);
 
     /// <summary>Instruments the assemblies that the current command loads from now on, or warns that it cannot.</summary>
     public static void Enable(TextWriter warnings) => AssemblyFiles.Rewriter.Value = file =>
@@ -47,7 +38,7 @@ internal sealed class BranchInstrumenter
             SymbolReaderProvider = new DefaultSymbolReaderProvider(throwIfNoSymbol: false),
             SymbolStream = file.Symbols is null ? null : new MemoryStream(file.Symbols),
         });
-        _ = new BranchInstrumenter(module);
+        new BranchInstrumenter(module).Instrument();
         using MemoryStream code = new(), symbols = new();
         module.Write(code,
             module.HasSymbols ? new() { SymbolWriterProvider = new PortablePdbWriterProvider(), SymbolStream = symbols } : new());
@@ -73,6 +64,13 @@ internal sealed class BranchInstrumenter
         code.Append(end);
         module.Types.Add(new("", BranchProbes.ClassName, TypeAttributes.Sealed, types.Object) { Fields = { hits }, Methods = { hit } });
         return hit;
+    }
+
+    private void Instrument()
+    {
+        foreach (var type in module.Types.Where(type => type.Name is not ['<', ..])) Instrument(type, $"{type.FullName}, {module.Name}");
+        module.Resources.Add(new EmbeddedResource(BranchProbes.ClassName, ManifestResourceAttributes.Public,
+            Encoding.UTF8.GetBytes(string.Join('\n', _probes))));
     }
 
     // Constructors and the members of records also run once per process, or in serializers, which would make coverage vary between runs.

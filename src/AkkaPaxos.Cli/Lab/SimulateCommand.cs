@@ -184,6 +184,7 @@ internal static class SimulateCommand
         var count = runs ?? (seed is null ? RunsUnlessTold : 1);
         var cases = Enumerable.Range(0, count).Select(i => variant(Case(options, parsed, unchecked(first.Seed + i))));
         var untriggered = first.Injections.Select(injection => $"{injection}").ToHashSet();
+        var unmatched = first.Injections.SelectMany(injection => injection.Steps).Select(step => step.Only).OfType<string>().ToHashSet();
         if (untriggered.Count > 0 && parsed.GetValue(options.Search))
             throw new CliException("--inject cannot be combined with --search, which chooses the injections", 2);
         var campaign = parsed.GetValue(options.Search)
@@ -191,11 +192,14 @@ internal static class SimulateCommand
             : report.Watch(count, advance => Campaign.Observe(cases, threads, outcome =>
             {
                 untriggered.ExceptWith(outcome.Triggered.Select(fired => $"{fired.Injection}"));
+                unmatched.ExceptWith(outcome.RolesAndMessages);
                 advance();
             }, cancel));
         report.Print(campaign, first, count);
         foreach (var injection in campaign.Failed is null ? untriggered : [])
             terminal.Error.WriteLine($"warning: --inject {injection} was never triggered; check the event's name and time");
+        foreach (var name in campaign.Failed is null ? unmatched : [])
+            terminal.Error.WriteLine($"warning: only={name} matched no role and no message between nodes; check its spelling");
         // A shrunk run may need no operation, and its replay is a regression test.
         if (campaign.IsInconclusive && first.Operations != 0)
             throw new CliException("no client operation completed, so this is not a pass; run more seeds, or check that your roles "

@@ -8,6 +8,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.Synod;
+using static AkkaPaxos.TestKit.Simulation.Introspection;
 
 namespace AkkaPaxos.TestKit.Exploration;
 
@@ -45,19 +46,9 @@ internal static class StateFields
         [typeof(DecisionLog), typeof(Requests), typeof(Proposals), typeof(Clients), typeof(Reconfigurations)];
 
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> Fields = [];
-    private static readonly ConcurrentDictionary<Type, bool> Platform = [];
 
     public static FieldInfo[] Of(Type type) => Fields.GetOrAdd(type, static type => IsOfPlatform(type) && !IsContainer(type) ? []
         : [.. type.GetFields(Declared).Where(IsState), .. Of(type.BaseType!)]);
-
-    /// <summary>Whether a type belongs to .NET, Akka.NET or protobuf, or is a collection that the compiler has generated.</summary>
-    public static bool IsOfPlatform(Type type) => Platform.GetOrAdd(type, static type => type.IsArray
-        || type.Name.StartsWith("<>z", StringComparison.Ordinal) || type.Assembly.GetName().Name!.Split('.') is
-            ["System" or "Microsoft" or "Google", ..] or ["Akka"] or ["Akka", "Persistence"]);
-
-    public static bool IsCustom(Type type) => !IsOfPlatform(type) && !IsStandard(type);
-
-    private static bool IsStandard(Type type) => type.Assembly == typeof(Replica).Assembly || type.Assembly == typeof(StateFields).Assembly;
 
     private static FieldInfo Field(Type type, string name) =>
         type.GetField(name, Declared) ?? throw new MissingFieldException(type.Name, name);

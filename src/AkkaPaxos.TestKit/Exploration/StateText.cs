@@ -1,10 +1,10 @@
 using System.Collections;
 using System.Globalization;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
+using static AkkaPaxos.TestKit.Simulation.Introspection;
 
 namespace AkkaPaxos.TestKit.Exploration;
 
@@ -37,14 +37,11 @@ internal static partial class StateText
     [GeneratedRegex("~[0-9]+")]
     public static partial Regex Copy();
 
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Actor")]
-    private static extern ActorBase? ActorOf(ActorCell cell);
-
     private static void AddActor(StringBuilder text, IActorRef actor)
     {
         if (actor is not LocalActorRef { Cell: var cell } || ActorOf(cell) is not { } role) return;
         new Walk(text).Add(role);
-        if (StateFields.IsCustom(role.GetType())) new Walk(text).Add(Behavior.Invoke(CellState.GetValue(cell), null)); // set by Become
+        if (IsCustom(role.GetType())) new Walk(text).Add(Behavior.Invoke(CellState.GetValue(cell), null)); // set by Become
         foreach (var child in cell.GetChildren().OrderBy(c => c.Path.Name, StringComparer.Ordinal))
         {
             text.Append(PathOf(child.Path));
@@ -72,11 +69,11 @@ internal static partial class StateText
                     text.Append(code.Method.Name);
                     if (code.Target?.GetType().Name is ['<', ..]) AddFields(code.Target); // a closure
                     break;
-                case IFormattable number when what is Enum || StateFields.IsOfPlatform(what.GetType()):
+                case IFormattable number when what is Enum || IsOfPlatform(what.GetType()):
                     text.Append(number.ToString(null, CultureInfo.InvariantCulture));
                     break;
-                case IEnumerable items when StateFields.IsOfPlatform(what.GetType()): AddItems(items); break;
-                case IEnumerable items when StateFields.IsCustom(what.GetType()): // it may derive from a collection
+                case IEnumerable items when IsOfPlatform(what.GetType()): AddItems(items); break;
+                case IEnumerable items when IsCustom(what.GetType()): // it may derive from a collection
                     AddFields(what);
                     AddItems(items);
                     break;

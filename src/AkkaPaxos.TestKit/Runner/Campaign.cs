@@ -101,10 +101,10 @@ public sealed class Campaign
         IEnumerable<SimulationCase> seeds, int threads, Action? ended = null, CancellationToken cancellationToken = default)
     {
         var campaign = new Campaign();
-        if (seeds.ToList() is [var first, ..] all)
+        if (seeds.FirstOrDefault() is { } first)
         {
             var search = new GuidedSearch(first);
-            foreach (var outcome in search.Run(all, threads, cancellationToken))
+            foreach (var outcome in search.Run(seeds, threads, cancellationToken))
             {
                 campaign.Add(outcome);
                 ended?.Invoke();

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.RegularExpressions;
 using AkkaPaxos.Experiments;
 using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Experiments;
@@ -92,9 +91,7 @@ internal sealed class ExperimentCommand(ExperimentOptions options, ParseResult p
     {
         var scenario = ScenariosOf(experiment)[0];
         ScenarioRun.Of(scenario.Parse()); // Reports a mistake here instead of in the browser.
-        // The playground gets only the text, so a path in it cannot stay relative to the file.
-        var directory = Path.GetDirectoryName(Path.GetFullPath(scenario.Name))!;
-        var text = Regex.Replace(scenario.Text, @"(?m)(?<=^experiment +)\S.*\.(?i)conf", conf => Path.GetFullPath(conf.Value, directory));
+        var text = ScenarioText.WithFullPaths(scenario.Text, scenario.Name);
         await using var server = await PlayServer.Start(parsed.GetValue(options.Port) ?? PlayCommand.DefaultPort, text);
         terminal.Text.WriteLine($"{server.Address} (press Ctrl-C to stop)");
         terminal.Text.Flush();

@@ -105,7 +105,7 @@ internal sealed class InjectionGenerator(SearchCoverage coverage, SimulationCase
             ? PickEvent(sent, e => coverage.Events[e]).Type.Name : null;
 
     private string Role() => Pick(_roles, role =>
-        RoleEvent.IsOfVariant(role.Class) ? 8 : role.Name is "acceptor" or "leader" or "replica" ? 3 : 1).Name;
+        Introspection.IsCustom(role.Class) ? 8 : role.Name is "acceptor" or "leader" or "replica" ? 3 : 1).Name;
 
     // A few message delays.
     private TimeSpan Moment() => FromMilliseconds(random.Next(1, 10));

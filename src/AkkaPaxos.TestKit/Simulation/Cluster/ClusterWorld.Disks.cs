@@ -97,14 +97,18 @@ internal abstract partial class ClusterWorld
         var isFull = _full.Contains(node.Name);
         if (!isFull && (!_failingUntil.TryGetValue(node.Name, out var until) || until <= Now || _disks.Next(3) > 0)) return false;
         Faults.Count("failed-write");
-        _failedAt[node.Name] = Now;
+        NoteFailedWrite(node);
         stored = !isFull && _disks.Next(2) == 0;
         return true;
     }
 
+    // An injected stall postpones the role's reaction.
+    private void NoteFailedWrite(SimulatedNode node) => _failedAt[node.Name] = _roleFailedAt[node.Name] =
+        _stalls.Where(stall => stall.Node == node).Select(stall => stall.Until).Append(Now).Max();
+
     // A role is notified of a failed write only when the sync would have been done, so its errors may come a little later.
     private bool HasJustFailed(SimulatedNode node) => _full.Contains(node.Name) || (_failedAt.TryGetValue(node.Name, out var at)
-        && (Triggered.Count > 0 || Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero)));
+        && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero));
 
     private bool CorruptSomeRecord(SeededChance chance)
     {

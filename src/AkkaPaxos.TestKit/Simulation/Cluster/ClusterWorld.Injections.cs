@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Persistence;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
@@ -12,6 +13,7 @@ internal abstract partial class ClusterWorld
     private readonly List<FaultInjection> _armed;
     private readonly List<(FaultStep Step, List<string> Nodes, TimeSpan Until)> _filters = [];
     private readonly List<(string Prefix, TimeSpan Until)> _paused = []; // by actor path
+    private readonly List<(SimulatedNode Node, TimeSpan Until)> _stalls = []; // pauses and hung disks
 
     /// <summary>The injections that were triggered, with the node and time of each event.</summary>
     public List<(FaultInjection Injection, string Node, TimeSpan At)> Triggered { get; } = [];
@@ -31,7 +33,10 @@ internal abstract partial class ClusterWorld
 
     private void ObserveMailbox(SimulatedNode node, ActorCell cell, Envelope envelope)
     {
-        if (!IsObserving || RoleEvent.OfMessage(cell, envelope.Message) is not { } happened) return;
+        if (!IsObserving) return;
+        if (envelope.Message is WriteMessages batch)
+            foreach (var write in RoleEvent.OfBatch(batch)) Observe(write, node, null);
+        if (RoleEvent.OfMessage(cell, envelope.Message) is not { } happened) return;
         Settings.Coverage?.AddState(cell, happened.Type);
         Observe(happened, node, envelope.Sender?.Path.Address.System);
     }
@@ -88,6 +93,11 @@ internal abstract partial class ClusterWorld
 
     private void Inject(FaultStep step, SimulatedNode node)
     {
+        if (step.Action is FaultAction.Pause or FaultAction.Hang)
+        {
+            _stalls.Add((node, Now + step.For));
+            if (HasJustFailed(node)) NoteFailedWrite(node);
+        }
         switch (step.Action)
         {
             case FaultAction.Crash:

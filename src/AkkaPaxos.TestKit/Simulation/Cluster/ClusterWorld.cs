@@ -16,6 +16,10 @@ internal abstract partial class ClusterWorld : SimulatedWorld
 {
     protected const string ClientNode = "clients";
 
+    // A supervisor's longest backoff is 3 s, by a clock that may be slow.
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(4.5);
+
+    private readonly Dictionary<string, TimeSpan> _roleFailedAt = []; // by node
     private readonly bool _keepsSystems;
 
     /// <param name="seed">All chance comes from it.</param>
@@ -174,8 +178,12 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     {
         if (node.Current is not { } life || !life.TrySend(life.Role(role).Path, new Terminate())) return false;
         Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("stopped by the simulation")));
+        _roleFailedAt[node.Name] = Now;
         return true;
     }
+
+    /// <summary>The time by which a node's roles run again after its last failed write or role crash; null if it had neither.</summary>
+    protected TimeSpan? RolesRestartedBy(SimulatedNode node) => _roleFailedAt.TryGetValue(node.Name, out var at) ? at + MaxBackoff : null;
 
     // Prefers a group that the node holds.
     private string GroupOn(SimulatedNode node, ref SeededChance chance) =>

@@ -9,8 +9,7 @@ internal sealed partial class MemberCluster
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(3);
 
     // A variant may elect its leader and store its log in its own way.
-    private bool HasStandardRoles => Settings.Roles.Values.All(type =>
-        type.Assembly == typeof(Leader).Assembly || type.Assembly == typeof(MemberCluster).Assembly);
+    private bool HasStandardRoles => Settings.Roles.Values.All(Introspection.IsStandard);
 
     private bool IsSound => Observer.Violations.Count == 0;
 
@@ -18,12 +17,12 @@ internal sealed partial class MemberCluster
     public void CheckEachDisk()
     {
         if (!IsSound || !HasStandardRoles || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
-        // An acceptor that has failed repeatedly may still be backing off, for up to 3 s of a slow clock.
-        var deadline = Now + (Moment * (Faults.Counts.Keys.Any(kind => kind is "failed-write" or "role-crash") ? 2.5 : 1));
+        var converged = Now;
         foreach (var group in _groups)
             foreach (var node in Members.Where(n => group.Observer.IsMember(n.Name) && !group.Observer.IsRolledBack(n.Name)))
             {
                 if (StatusOf(group, node) is not { SlotOut: var executed }) continue;
+                var deadline = (RolesRestartedBy(node) is { } back && back > converged ? back : converged) + Moment;
                 var kept = RecoveredBelow(group, node);
                 for (; kept < executed && Now < deadline && IsSound; kept = RecoveredBelow(group, node)) RunTo(Now + (Moment / 8));
                 if (IsSound)

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Akka.Actor;
 using Akka.Persistence;
-using AkkaPaxos.MultiPaxos;
+using static AkkaPaxos.TestKit.Simulation.Introspection;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -13,16 +13,15 @@ internal readonly record struct RoleEvent(EventType Type, bool IsCustom)
 {
     private static readonly ConcurrentDictionary<Type, PropertyInfo?> TimerKeys = [];
 
-    public static RoleEvent Of(EventKind kind, object payload) => new(new(kind, payload.GetType().Name), IsOfVariant(payload.GetType()));
+    public static RoleEvent Of(EventKind kind, object payload) => new(new(kind, payload.GetType().Name), !IsStandard(payload.GetType()));
 
-    public static bool IsOfVariant(Type type) => type.Assembly != typeof(Leader).Assembly && type.Assembly != typeof(RoleEvent).Assembly;
+    /// <summary>One event for each class in a batch of journal writes.</summary>
+    public static IEnumerable<RoleEvent> OfBatch(WriteMessages batch) => batch.Messages.OfType<AtomicWrite>()
+        .SelectMany(write => (IEnumerable<IPersistentRepresentation>)write.Payload).Select(e => Of(EventKind.Write, e.Payload)).Distinct();
 
     /// <summary>The event that a message in an actor's mailbox stands for; null if it is Akka.NET's own business.</summary>
     public static RoleEvent? OfMessage(ActorCell cell, object message)
     {
-        if (message is WriteMessages write)
-            return write.Messages.OfType<AtomicWrite>().FirstOrDefault()?.Payload is IEnumerable<IPersistentRepresentation> events
-                ? Of(EventKind.Write, events.First().Payload) : null;
         if (cell.Self.Path.Depth < 4) return null; // a role is /user/paxos/GROUP/ROLE
         if (message is WriteMessageSuccess written) return Of(EventKind.Sync, written.Persistent.Payload);
         var type = message.GetType();
@@ -31,7 +30,7 @@ internal readonly record struct RoleEvent(EventType Type, bool IsCustom)
         return TimerKeys.GetOrAdd(type, static t => t.GetProperty("Key"))?.GetValue(message) switch
         {
             null => null,
-            string key => new(new(EventKind.Timer, NameOf(key)), IsOfVariant(cell.Props.Type)),
+            string key => new(new(EventKind.Timer, NameOf(key)), !IsStandard(cell.Props.Type)),
             var key => Of(EventKind.Timer, key),
         };
     }

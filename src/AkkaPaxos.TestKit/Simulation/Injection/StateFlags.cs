@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Linq.Expressions;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using AkkaPaxos.MultiPaxos;
 using static System.Linq.Expressions.Expression;
+using static AkkaPaxos.TestKit.Simulation.Introspection;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -20,9 +20,6 @@ internal static class StateFlags
 
     /// <summary>Null if the actor has not started.</summary>
     public static ulong? Of(ActorCell cell) => ActorOf(cell) is { } actor ? Readers.GetOrAdd(actor.GetType(), Compile)(actor) : null;
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Actor")]
-    private static extern ActorBase? ActorOf(ActorCell cell);
 
     private static Func<object, ulong> Compile(Type type)
     {
@@ -50,6 +47,4 @@ internal static class StateFlags
             return [AndAlso(exists, GreaterThan(Property(value, count), Constant(0)))];
         return field.IsInitOnly ? FlagsOf(value, type, depth - 1).Select(flag => AndAlso(exists, flag)) : [exists];
     }
-
-    private static bool IsOfPlatform(Type type) => type.Assembly.GetName().Name!.Split('.')[0] is "System" or "Akka";
 }
