@@ -33,7 +33,8 @@ internal static class StateStream
     public static IEnumerable<ReadOnlyMemory<byte>> Chunks(IEnumerable<ReadOnlyMemory<byte>> parts, int chunkBytes,
         bool reusesBuffer = false)
     {
-        var (chunk, used, hash) = (new byte[chunkBytes], 0, new XxHash128());
+        // A whole chunk is a large object, so frequent snapshots of small states would cause full garbage collections.
+        var (chunk, used, hash) = (new byte[Math.Min(chunkBytes, 16 << 10)], 0, new XxHash128());
         foreach (var piece in Pieces(parts, hash))
             for (var rest = piece; !rest.IsEmpty;)
             {
@@ -43,6 +44,7 @@ internal static class StateStream
                     (chunk, used) = (reusesBuffer ? chunk : new byte[chunkBytes], 0);
                 }
                 var taken = rest[..Math.Min(rest.Length, chunkBytes - used)];
+                if (used + taken.Length > chunk.Length) Array.Resize(ref chunk, chunkBytes);
                 taken.CopyTo(chunk.AsMemory(used));
                 used += taken.Length;
                 rest = rest[taken.Length..];
