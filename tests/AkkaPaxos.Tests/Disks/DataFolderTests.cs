@@ -34,6 +34,16 @@ public sealed class DataFolderTests : IDisposable
     private string Refusal(string groups, int node = 1) => Assert.ThrowsAny<ConfigurationException>(() => Warning(groups, node)).Message;
 
     [Fact]
+    public void A_node_starts_if_it_cannot_record_its_machine_but_not_if_it_cannot_record_its_storage()
+    {
+        File.CreateSymbolicLink(Path.Combine(_folder, "node.host"), "missing/file");
+        using var folder = DataFolder.Take(_folder, Settings("bills")[0]);
+
+        Directory.CreateDirectory(Path.Combine(_folder, "node.own-storage"));
+        Assert.Contains($"{_folder} cannot be written", Assert.ThrowsAny<ConfigurationException>(folder.RecordOwnStorage).Message);
+    }
+
+    [Fact]
     public void Adding_groups_leaves_the_lock_file_as_earlier_releases_expect_it()
     {
         foreach (var groups in (string[])["bills orders", "audit bills orders", "default audit bills orders"]) Assert.Null(Warning(groups));
