@@ -72,27 +72,28 @@ run_seeds() {
   fi
 }
 
+# use_program PART BUILD_OPTION: builds the program that the part's nodes run.
+use_program() {
+  if ! await scripts/build "$2" >/dev/null; then
+    report "$1-build" 0 1 0 0
+    return 1
+  fi
+  AKKAPAXOS_PROGRAM=$(scripts/build "$2")
+}
+
 # run_part_tests TREE PART: leaves the outcome in $results.
 run_part_tests() {
   local part=$2 project selection
   local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
   if [[ $part == sql || $part == remoting ]]; then
     AKKAPAXOS_STACK=sql
-    if ! await scripts/build --program >/dev/null; then
-      report sql-build 0 1 0 0
-      return
-    fi
-    AKKAPAXOS_PROGRAM=$(scripts/build --program)
+    use_program "$part" --program || return 0
   fi
   if [[ $part =~ ^(operator|soak|large)$ ]]; then local hang_timeout=25m; fi # their one test may run for more than ten minutes
   if [[ $part == market ]]; then local hang_timeout=15m; fi # its longest test also builds two releases
   if [[ $part == image ]]; then local hang_timeout=30m; fi # a test compiles the native program, unless the part native has done so
   if [[ $part == native ]]; then
-    if ! await scripts/build --native >/dev/null; then
-      report native-build 0 1 0 0
-      return
-    fi
-    AKKAPAXOS_PROGRAM=$(scripts/build --native)
+    use_program "$part" --native || return 0
     AKKAPAXOS_TESTS=fast # heavier loads run the same code
   fi
   while read -r project selection; do
