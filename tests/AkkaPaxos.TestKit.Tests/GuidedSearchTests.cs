@@ -89,10 +89,42 @@ public sealed class GuidedSearchTests
         }
     }
 
+    // Once a write has been repeated, it ignores reads until it restarts.
+    private sealed class HangsReads(RoleContext context) : Replica(context)
+    {
+        private readonly HashSet<(long, long)> _seen = [];
+        private readonly bool _mayHang = context.Self.Value != 1;
+        private bool _hangs;
+
+        protected override void OnCommand(object message)
+        {
+            if (message is Request { Commands: [{ Client: > 0 } write] }) _hangs |= _mayHang && !_seen.Add((write.Client, write.Sequence));
+            if (!_hangs || message is not QueryRequest) base.OnCommand(message);
+        }
+    }
+
+    private sealed class ServesOnlyAsLeader(RoleContext context) : Replica(context)
+    {
+        private readonly NodeId _self = context.Self;
+
+        protected override void OnCommand(object message)
+        {
+            if (message is not (Request or QueryRequest) || Status().Ballot.Leader == _self) base.OnCommand(message);
+        }
+    }
+
+    private sealed class Blocks(RoleContext context) : Leaser(context)
+    {
+        public static readonly ManualResetEventSlim Released = new();
+
+        protected override void OnReceive(object message) => Released.Wait();
+    }
+
     // Its seed has drifting clocks and pinned clients, and no other faults.
-    private static readonly SimulationCase Light = Enumerable.Range(1, 1000)
+    private static readonly SimulationCase Light = Enumerable.Range(1, 10_000)
         .Select(seed => new SimulationCase(seed) { Profile = SimulationProfile.Light, Nodes = 3, Time = TimeSpan.FromSeconds(2) })
-        .First(run => run.Settings() is { ClockDrift: 0.1, PinsClients: true } drawn && (drawn with { ClockDrift = 0 }).IsCalm);
+        .First(run => run.Settings() is { ClockDrift: 0.1, PinsClients: true, SyncDelay: null, Think.TotalSeconds: < 0.5 } drawn
+            && (drawn with { ClockDrift = 0 }).IsCalm);
 
     private static SimulationCase With(Type role, params string[] injections) => Light with
     {
@@ -108,6 +140,12 @@ public sealed class GuidedSearchTests
     [InlineData(typeof(CountsFromReceipt), "send:Grant/pause:peer,only=leaser,for=600ms", "lease")]
     [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:link,way=out,for=1000ms,by=600ms", "lease")]
     [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:link,way=in,for=1000ms,by=600ms/fail:peer,for=50ms", null)]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/delay:all,for=1000ms,by=600ms/pass:all,only=Grant,for=1000ms", null)]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/scramble:all,only=Grant,for=2000ms,by=300ms", "lease")]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/drop:peer,for=900ms/replay:peer,only=Grant,after=500ms,by=400ms", "lease")]
+    [InlineData(typeof(CountsFromReceipt), "send:Grant/drop:peer,for=900ms/replay:peer,only=Grant,after=500ms,by=600ms", null)]
+    [InlineData(typeof(HangsReads), "send:Request,from=1500ms/duplicate:all,only=Request,for=400ms", "liveness")]
+    [OuterData(typeof(ServesOnlyAsLeader), "send:Response,from=1200ms/crash:self,for=700ms", null)]
     [InlineData(typeof(TrustsClocks), "timer:Retry/skew:all/skew:all,after=1ms", null)]
     [InlineData(typeof(TrustsClocks), "send:Grant/skew:others", "lease")]
     [InlineData(typeof(IgnoresRetries), "send:Response,from=1200ms/drop:all,only=Response,way=out,for=700ms", "liveness")]
@@ -118,6 +156,39 @@ public sealed class GuidedSearchTests
         Assert.Equal(injection, $"{Assert.Single(outcome.Triggered).Injection}");
         Assert.Equal(invariant, outcome.Violation?.Invariant);
         Assert.Null(With(typeof(Leaser), injection).Run().Violation);
+    }
+
+    [Fact]
+    public void Only_as_many_disks_are_wiped_as_the_cluster_tolerates()
+    {
+        var settings = Light.Settings() with
+        {
+            Protocol = Light.Settings().Protocol! with { SnapshotSlots = 2 },
+            Injections = [FaultInjection.Parse("send:Accept,from=1500ms/wipe:all")],
+        };
+        var cluster = SimulatedCluster.Start(Light.Seed, 3, settings, true).Run(Light.Time);
+        Assert.Empty(cluster.Violations);
+        Assert.Equal(1, cluster.World.Nodes.Values.Sum(node => node.DisksLost));
+    }
+
+    [Fact]
+    public void The_check_of_each_disk_waits_for_an_acceptor_that_is_backing_off()
+    {
+        var outcome = (Light with { Time = TimeSpan.FromSeconds(5), Injections = [FaultInjection.Parse("send:Accept/fail:peer,for=5s")] })
+            .Run();
+        Assert.Null(outcome.Violation);
+        Assert.Equal(3, outcome.Checks["D1"]);
+        Assert.True(outcome.Faults["failed-write"] > 1);
+    }
+
+    [Fact]
+    public void A_role_that_blocks_ends_the_search_with_a_replay_command()
+    {
+        var seed = With(typeof(Blocks));
+        var search = new GuidedSearch(seed) { MaxTurn = TimeSpan.FromMilliseconds(100) };
+        var error = Record.Exception(() => search.Run([seed], 1, default).First());
+        Blocks.Released.Set();
+        Assert.Matches(@"^\w+/.* loops or blocks: .* akkapaxos simulate --seed", Assert.IsType<TimeoutException>(error).Message);
     }
 
     [Fact]

@@ -97,6 +97,7 @@ public sealed class Campaign
     /// <param name="ended">Called after each run, on the caller's thread.</param>
     /// <param name="cancellationToken">Ends the campaign early.</param>
     /// <exception cref="OperationCanceledException">The campaign was ended early.</exception>
+    /// <exception cref="TimeoutException">A role loops or blocks in one message.</exception>
     public static Campaign Search(
         IEnumerable<SimulationCase> seeds, int threads, Action? ended = null, CancellationToken cancellationToken = default)
     {

@@ -67,6 +67,9 @@ internal sealed class ClusterObserver(
         public long HighestSlot { get; set; }
 
         public long LastDigestSlot { get; set; }
+
+        /// <summary>The last read lease that it has granted, by its node's clock.</summary>
+        public (NodeId Holder, SimulatedNode Node, TimeSpan Until)? Lease { get; set; }
     }
 
     private sealed class SlotView
@@ -94,6 +97,9 @@ internal sealed class ClusterObserver(
 
     /// <summary>See <see cref="SimulationSettings.Skips"/>.</summary>
     public Func<object, SkippedSlots?>? Skips { get; init; }
+
+    /// <summary>Whether acceptors must honor read leases as the standard one does.</summary>
+    public bool ChecksLeases { get; init; }
 
     /// <summary>Whether a node runs a release that executes past operations differently.</summary>
     public required Func<string, bool> RunsChangedRelease { get; init; }
@@ -189,6 +195,7 @@ internal sealed class ClusterObserver(
                 when _rolledBack.Contains(node):
                 break;
             case AcceptorPromised e:
+                CheckLease(node, e.Ballot);
                 Adopted(node, e.Ballot);
                 if (!_adopted.TryGetValue(e.Ballot, out var by)) _adopted.Add(e.Ballot, by = []);
                 by.Add((Id(node), disk(node)));
@@ -253,6 +260,21 @@ internal sealed class ClusterObserver(
         var view = View(node);
         Check("A1", ballot >= view.Promised, () => $"{node} went from ballot {view.Promised} back to {ballot}");
         if (ballot > view.Promised) view.Promised = ballot;
+    }
+
+    // After a restart an acceptor knows only its ballot's leader, so a lease may end once it has accepted under another.
+    private void CheckLease(string node, Ballot ballot)
+    {
+        if (View(node) is { Lease: var (holder, grantor, until) } view && view.Promised.Leader == holder)
+            Check("E3", ballot.Leader == holder || grantor.MonotonicClock >= until,
+                () => $"{node} promised {ballot} before the lease that it had granted to n{holder} expired");
+    }
+
+    private void Granted(SimulatedNode node, Confirmed grant, string to)
+    {
+        Check("S1", View(node.Name).Promised >= grant.Promised && grant.Promised.Leader == Id(to),
+            () => $"{node.Name} grants {to} a lease, but its disk has ballot {View(node.Name).Promised}");
+        View(node.Name).Lease = (Id(to), node, node.MonotonicClock + grant.Lease);
     }
 
     private void Accepted(string node, PValue pvalue)
@@ -363,6 +385,7 @@ internal sealed class ClusterObserver(
     public void Sent(Frame frame)
     {
         NotifySent(frame.From.Name, frame.To, frame.Message);
+        if (ChecksLeases && frame.Message is Confirmed { Lease.Ticks: > 0 } grant) Granted(frame.From, grant, frame.To);
         CheckMessage(frame.From.Name, frame.Message, frame.Sender, frame.From.Starts, frame.To, frame.Target.Name);
     }
 

@@ -32,6 +32,9 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
         /// <summary>The highest position that any client was told of.</summary>
         public long Returned { get; set; }
 
+        /// <summary>The position that each node has last executed or restored.</summary>
+        public Dictionary<string, long> Reached { get; } = [];
+
         public bool Had(SequenceState state) => state.Length >= 0 && state.Length <= Entries.Count
             && (state.Length == 0 ? 0 : Entries[(int)state.Length - 1].Checksum) == state.Checksum;
     }
@@ -51,6 +54,7 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
     /// <summary>A replica executed an entry, which left its sequences in these states.</summary>
     public void Applied(string node, ulong entry, IReadOnlyList<(string Name, SequenceState State)> after, KvResult result, AppliedAt at)
     {
+        foreach (var (name, state) in after) SequenceOf(name).Reached[node] = state.Length;
         var isNew = after.Where(s => s.State.Length > SequenceOf(s.Name).Entries.Count).ToList();
         foreach (var (name, (position, checksum)) in after.Except(isNew))
         {
@@ -75,8 +79,16 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
     }
 
     /// <summary>A replica took the state of a sequence from a snapshot.</summary>
-    public void Restored(string node, string sequence, SequenceState state) => observer.Check("R3", SequenceOf(sequence).Had(state),
-        () => $"{node} restored a state after {state.Length} entries{Of(sequence)} that never existed");
+    public void Restored(string node, string sequence, SequenceState state)
+    {
+        SequenceOf(sequence).Reached[node] = state.Length;
+        observer.Check("R3", SequenceOf(sequence).Had(state),
+            () => $"{node} restored a state after {state.Length} entries{Of(sequence)} that never existed");
+    }
+
+    /// <summary>Whether a read of a node's present state would be stale.</summary>
+    public bool IsBehind(string node, string sequence) =>
+        SequenceOf(sequence) is var known && known.Reached.GetValueOrDefault(node) < known.Returned;
 
     /// <summary>A client received the response to a write.</summary>
     /// <param name="client">The client.</param>

@@ -44,7 +44,7 @@ public static class MultiPaxosNode
     /// The defaults of reference.conf, changed by <paramref name="hocon"/>: keys of <c>akkapaxos</c>, such as <c>window = 4</c>.
     /// </summary>
     public static ProtocolSettings Settings(string hocon = "") =>
-        new(ConfigurationFactory.ParseString(hocon).WithFallback(PaxosSettings.DefaultConfig().GetConfig("akkapaxos")));
+        new(ConfigurationFactory.ParseString(hocon).WithFallback(SimulatedWorld.Defaults.GetConfig("akkapaxos")));
 
     /// <summary>The roles of one node, for <see cref="SteppingNetwork.AddNode"/>.</summary>
     /// <param name="node">The start that the network hands to the factory.</param>

@@ -16,6 +16,7 @@ internal sealed class SimulatedClient(
     : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromMilliseconds(400);
+    private const int MaxPending = 16; // reads or writes, including those that aim at a replica
     private const int EpochEvery = 4; // so many writes there are for each that names an epoch
 
     private readonly Random _random = new(seed);
@@ -29,6 +30,7 @@ internal sealed class SimulatedClient(
     private WorkloadGenerator? _workload;
     private ReplicaFailover? _failover; // null without a topology
     private TimeSpan _sessionRequested;
+    private TimeSpan _nextReadAt, _nextWriteAt;
     private int _contact;
     private bool _heard; // whether an answer has come since the last repeat
     private long _token;
@@ -37,7 +39,6 @@ internal sealed class SimulatedClient(
     private long _written;
     private long _lastRead;
     private long _epoch; // of the latest answer to a read
-    private TimeSpan _think = settings.Think;
 
     private sealed record Write(
         ulong Entry, byte[] Operation, KvCall Call, IReadOnlyList<long> Floors, int Lane, long Epoch, TimeSpan Start);
@@ -54,11 +55,11 @@ internal sealed class SimulatedClient(
         public static readonly Next Instance = new();
     }
 
-    /// <summary>Makes a client begin an operation at once, and the next ones after pauses that grow back to the usual length.</summary>
-    internal sealed record Burst
-    {
-        public static readonly Burst Instance = new();
-    }
+    /// <summary>Makes a client write at the replica with this index, unless it has just done so.</summary>
+    internal sealed record WriteAt(int Replica);
+
+    /// <summary>Makes a client read at the replica with this index, unless it has just done so.</summary>
+    internal sealed record ReadAt(int Replica);
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -94,10 +95,17 @@ internal sealed class SimulatedClient(
                 }
                 break;
             case Next: Begin(); break;
-            case Burst:
-                _think = settings.Think / 64;
-                Begin();
+            case WriteAt m when MayBegin && _observer.Now >= _nextWriteAt && _writes.Count < MaxPending:
+                _nextWriteAt = _observer.Now + TimeSpan.FromMilliseconds(5);
+                BeginWrite(null, false, replicas[m.Replica]);
+                Count();
                 break;
+            case ReadAt m when MayBegin && _observer.Now >= _nextReadAt && _reads.Count < MaxPending:
+                _nextReadAt = _observer.Now + TimeSpan.FromMilliseconds(30);
+                BeginRead([0], replicas[m.Replica]);
+                Count();
+                break;
+            case ReadAt or WriteAt: break;
             case Reconnect: OpenSession(); break;
             case Again:
                 if (_failover is not null) Timers.StartSingleTimer(Again.Instance, Again.Instance, _failover.CheckInterval);
@@ -171,8 +179,7 @@ internal sealed class SimulatedClient(
 
     private void Begin()
     {
-        Timers.StartSingleTimer(Next.Instance, Next.Instance, TimeSpan.FromMilliseconds(1) + _think * _random.NextDouble());
-        _think = 8 * _think < settings.Think ? 8 * _think : settings.Think;
+        Timers.StartSingleTimer(Next.Instance, Next.Instance, TimeSpan.FromMilliseconds(1) + settings.Think * _random.NextDouble());
         if (!MayBegin) return;
         if (_workload is not null)
         {
@@ -198,8 +205,10 @@ internal sealed class SimulatedClient(
     // A replica is most likely to be stale just after another one has revealed a new state.
     private void ReadBack(KvCall call)
     {
-        if (settings.ReadBack == 0 || _random.NextDouble() >= settings.ReadBack) return;
-        foreach (var replica in replicas.TakeWhile(_ => MayBegin)) BeginRead(SimulatedCalls.EncodeReadOf(call), replica);
+        if (!settings.ReadsBack) return;
+        foreach (var (replica, id) in replicas.Zip(group.Nodes).TakeWhile(_ => MayBegin && _reads.Count < MaxPending))
+            if (_observer.IsMember($"n{id}") && _observer.Executions.IsBehind($"n{id}", _observer.Executions.SequencesOf(call)[0]))
+                BeginRead(SimulatedCalls.EncodeReadOf(call), replica);
     }
 
     private void BeginRead(byte[] query, IActorRef? replica = null)
@@ -210,7 +219,7 @@ internal sealed class SimulatedClient(
         Ask(_lastRead, replica);
     }
 
-    private void BeginWrite(int? key, bool isTransaction)
+    private void BeginWrite(int? key, bool isTransaction, IActorRef? replica = null)
     {
         var operation = SimulatedCalls.EncodeWrite(SimulatedCalls.Entry(number, ++_written, isTransaction), key);
         var (entry, call) = SimulatedCalls.DecodeWrite(operation);
@@ -219,11 +228,11 @@ internal sealed class SimulatedClient(
         _observer.Named(entry, epoch);
         _observer.Latencies.WriteBegan(_site, entry);
         _writes.Add(++_sequence, new Write(entry, operation, call, _observer.Executions.Floors(call), Invoke(call), epoch, _observer.Now));
-        Send(_sequence, _writes[_sequence]);
+        Send(_sequence, _writes[_sequence], replica);
     }
 
-    private void Send(long sequence, Write write) =>
-        Replica().Tell(new Request([new Command(_session, sequence, _writes.Keys.First(), write.Operation) { Epoch = write.Epoch }]), Self);
+    private void Send(long sequence, Write write, IActorRef? replica = null) => (replica ?? Replica())
+        .Tell(new Request([new Command(_session, sequence, _writes.Keys.First(), write.Operation) { Epoch = write.Epoch }]), Self);
 
     private void Ask(long id, IActorRef? replica = null) =>
         (replica ?? Replica(mayFailOver: _counts.Stopped)).Tell(new QueryRequest([new Query(id, false, _reads[id].Query)]), Self);
@@ -250,6 +259,7 @@ internal sealed class SimulatedClient(
             case ReplyStatus.Ok:
                 _writes.Remove(reply.Sequence);
                 _counts.Written++;
+                _counts.Served.Add((Responder, IsRead: false));
                 _observer.Latencies.WriteEnded(write.Entry, write.Start);
                 var response = SimulatedStore.ReadAnswer(reply.Result);
                 Returned(write.Lane, response.Result);
@@ -285,11 +295,12 @@ internal sealed class SimulatedClient(
     {
         if (!_reads.Remove(result.Id, out var read)) return;
         _counts.Read++;
+        _counts.Served.Add((Responder, IsRead: true));
         _observer.Latencies.ReadEnded(_site, read.Start);
         var (state, value) = SimulatedStore.ReadValue(result.Result);
         _counts.ReadAfter.Add(read.Call, state.Length);
         Returned(read.Lane, value);
-        var isNew = settings.ReadBack > 0 && state.Length > _observer.Executions.Floors(read.Call)[0];
+        var isNew = settings.ReadsBack && state.Length > _observer.Executions.Floors(read.Call)[0];
         _observer.Executions.Read(name, Responder, read.Call, state, read.Floors);
         if (isNew) ReadBack(read.Call);
         if (_observer.Executions.IsTotal) // otherwise there are no epochs, and so no fenced writes
@@ -331,6 +342,9 @@ internal sealed class ClientCounts
 
     /// <summary>The number of answers that each client waits for, also to its request for a session.</summary>
     public SortedDictionary<string, int> Open { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes that have answered a read or a write.</summary>
+    public HashSet<(string Node, bool IsRead)> Served { get; } = [];
 
     /// <summary>The nodes that pinned clients may leave.</summary>
     public HashSet<int> Unpinned { get; } = [];

@@ -154,6 +154,7 @@ public sealed class SimulatedCluster
         _world.CheckWhole();
         if (minOperations == 0) return;
         _world.CheckEachDisk();
+        _world.CheckEachReplica();
         _world.CheckLeadership();
     }
 

@@ -56,7 +56,7 @@ internal abstract class SimulatedWorld
         akkapaxos.dispatcher = akka.actor.default-dispatcher
         """);
 
-    private static readonly Config Defaults = PaxosSettings.DefaultConfig();
+    public static readonly Config Defaults = PaxosSettings.DefaultConfig();
 
     private static readonly Config Standard = Fixed.WithFallback(Defaults);
 

@@ -150,8 +150,11 @@ public sealed record SimulationSettings
     /// <summary>Whether each client has a replica of its own, and retries there for as long as that replica serves new requests.</summary>
     internal bool PinsClients { get; init; }
 
-    /// <summary>The rate at which a client that sees a new state reads it back from every replica at once.</summary>
-    internal double ReadBack { get; init; }
+    /// <summary>The rate at which an actor waits a moment before its next message, so that its mailbox fills.</summary>
+    internal double SlowTurns { get; init; }
+
+    /// <summary>Whether a client that sees a new state reads it back at once from every replica that lacks it.</summary>
+    internal bool ReadsBack { get; init; }
 
     /// <summary>The virtual time at which clients begin their operations.</summary>
     internal TimeSpan OperationsFrom { get; init; }
@@ -322,7 +325,7 @@ public sealed record SimulationSettings
             Drop: 0, Duplicate: 0, Delay: 0, Reorder: false, Crashes: null, Partitions: null, SlowDisks: null, FailingDisks: null,
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
             Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null, CleanStops: null, DamagedFiles: null, Poison: null,
-            RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null, Injections: [],
+            RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null, Injections: [], SlowTurns: 0,
         };
 
     /// <summary>
@@ -514,6 +517,7 @@ public sealed record SimulationSettings
         StorageErrors = null,
         ChangedReleases = null,
         Injections = [],
+        SlowTurns = 0,
     };
 
     // In half of the seeds nodes take the lead from each other.

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using AkkaPaxos.TestKit.Simulation;
 using static System.TimeSpan;
 
@@ -15,44 +16,52 @@ internal sealed class GuidedSearch
     /// <summary>On so few nodes a run costs half as much as on five, and a bug needs fewer faults to coincide.</summary>
     public const int SmallCluster = 3;
 
-    private const int Lag = 24, MaxInjections = 8, MaxCorpus = 500, MaxNovelty = 20;
-    private static readonly TimeSpan Horizon = FromSeconds(3), Aftermath = FromMilliseconds(300);
+    private const int Lag = 24, MaxCorpus = 500, MaxNovelty = 20;
+    private static readonly TimeSpan Aftermath = FromMilliseconds(300);
 
     private readonly List<Kept> _corpus = [];
     private readonly Random _random;
     private readonly InjectionGenerator _generator;
-    private readonly bool _hasSmallRuns;
+    private readonly SimulationCase _first;
+    private bool _hasSmallRuns;
 
     /// <param name="Case">The run, without the injections that were never triggered.</param>
-    /// <param name="Events">A time at which each type of event occurred in it.</param>
-    private sealed record Kept(SimulationCase Case, Dictionary<RoleEvent, TimeSpan> Events)
+    /// <param name="Orders">The orders of events in it, with their times.</param>
+    private sealed record Kept(SimulationCase Case, List<KeyValuePair<EventOrder, TimeSpan>> Orders)
     {
         public double Weight { get; set; }
     }
 
+    private sealed record Started(SimulationCase Case, RunCoverage Reached, Task<SimulationOutcome> Outcome);
+
     public GuidedSearch(SimulationCase first)
     {
-        _random = new Random(first.Seed);
+        (_first, _random) = (first, new Random(first.Seed));
         _generator = new InjectionGenerator(Coverage, first, _random);
-        _hasSmallRuns = first is { MayUseFewerNodes: true, Nodes: > SmallCluster }
-            && (first with { Nodes = SmallCluster, Profile = SimulationProfile.Calm, Time = FromSeconds(1) }).Run().Violation is null;
     }
 
     public SearchCoverage Coverage { get; } = new();
 
+    /// <summary>The CPU time for which a role may handle one message.</summary>
+    public TimeSpan MaxTurn { get; init; } = FromSeconds(20);
+
     /// <summary>The outcomes of the seeds and of the guided runs between them, in order.</summary>
     /// <exception cref="OperationCanceledException">The search was canceled.</exception>
+    /// <exception cref="TimeoutException">A role loops or blocks.</exception>
     public IEnumerable<SimulationOutcome> Run(IEnumerable<SimulationCase> seeds, int threads, CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var workers = new TaskFactory(ended.Token, TaskCreationOptions.HideScheduler, TaskContinuationOptions.None,
             new ConcurrentExclusiveSchedulerPair(TaskScheduler.Default, threads).ConcurrentScheduler);
-        var running = new Queue<Task<(SimulationOutcome, RunCoverage)>>();
+        var running = new Queue<Started>();
         try
         {
+            var small = _first with { Nodes = SmallCluster, Profile = SimulationProfile.Calm, Time = FromSeconds(1) };
+            _hasSmallRuns = _first is { MayUseFewerNodes: true, Nodes: > SmallCluster }
+                && Wait(Start(small, workers), cancellationToken).Violation is null;
             foreach (var run in seeds.SelectMany(seed => Enumerable.Repeat(seed, RunsPerSeed).Select(Plan).Prepend(seed)))
             {
-                running.Enqueue(workers.StartNew(() => Execute(run)));
+                running.Enqueue(Start(run, workers));
                 if (running.Count == Lag || Coverage.Events.Count == 0) yield return Next();
             }
             while (running.Count > 0) yield return Next();
@@ -64,25 +73,44 @@ internal sealed class GuidedSearch
 
         SimulationOutcome Next()
         {
-            var (outcome, reached) = running.Dequeue().WaitAsync(cancellationToken).GetAwaiter().GetResult();
-            Learn(outcome, reached);
+            var run = running.Dequeue();
+            var outcome = Wait(run, cancellationToken);
+            Learn(outcome, run.Reached);
             return outcome;
         }
     }
 
-    private (SimulationOutcome, RunCoverage) Execute(SimulationCase run)
+    private Started Start(SimulationCase run, TaskFactory workers)
     {
-        var reached = new RunCoverage(run.Seed + run.Injections.Count);
-        (var outcome, reached.Branches) = Coverage.Probes.Record(() => run.Run(0, null, reached));
-        return (outcome, reached);
+        var reached = new RunCoverage();
+        return new(run, reached, workers.StartNew(() =>
+        {
+            (var outcome, reached.Branches) = Coverage.Probes.Record(() => run.Run(0, null, reached));
+            return outcome;
+        }));
+    }
+
+    // A role that blocks looks like a process that gets no CPU time, so it takes much longer to report than one that loops.
+    private SimulationOutcome Wait(Started run, CancellationToken cancellationToken)
+    {
+        var (steps, cpu, stalled, poll) = (0L, Zero, Zero, MaxTurn / 10);
+        for (; Task.WaitAny([run.Outcome], (int)poll.TotalMilliseconds, cancellationToken) < 0; stalled += poll)
+        {
+            if (Debugger.IsAttached || run.Reached.Driver is not { Running: { } actor, Steps: var current }) continue;
+            if (current != steps) (steps, cpu, stalled) = (current, Environment.CpuUsage.TotalTime, Zero);
+            if (stalled >= (Environment.CpuUsage.TotalTime - cpu >= MaxTurn ? 1 : 30) * MaxTurn)
+                throw new TimeoutException(
+                    $"{actor} loops or blocks: one message has taken {stalled.TotalSeconds} s; to debug it: {run.Case}");
+        }
+        return run.Outcome.GetAwaiter().GetResult();
     }
 
     private void Learn(SimulationOutcome outcome, RunCoverage reached)
     {
         var (run, novelty) = (outcome.Case, Coverage.Add(reached));
-        var events = reached.Events.Where(e => e.Value.Sample < run.Time).ToDictionary(e => e.Key, e => e.Value.Sample);
-        if (novelty == 0 || run.Profile != SimulationProfile.Light || events.Count == 0) return;
-        _corpus.Add(new(run with { Injections = [.. outcome.Triggered.Select(fired => fired.Injection)] }, events)
+        var orders = reached.Orders.Where(order => order.Value < run.Time).ToList();
+        if (novelty == 0 || run.Profile != SimulationProfile.Light || orders.Count == 0) return;
+        _corpus.Add(new(run with { Injections = [.. outcome.Triggered.Select(fired => fired.Injection)] }, orders)
         {
             Weight = Math.Min(novelty, MaxNovelty) / outcome.VirtualTime.TotalSeconds,
         });
@@ -91,37 +119,23 @@ internal sealed class GuidedSearch
 
     private SimulationCase Plan(SimulationCase seed)
     {
-        if (_corpus.Count > 0 && _random.Next(3) == 0) return Mutate(_generator.Pick(_corpus, kept => kept.Weight));
+        if (_corpus.Count > 0 && _random.Next(5) == 0) return Mutate(_generator.Pick(_corpus, kept => kept.Weight));
         var run = seed with { Seed = _random.Next(), Profile = SimulationProfile.Light };
         if (_hasSmallRuns && _random.Next(4) > 0) run = run with { Nodes = SmallCluster };
-        return With(run, Enumerable.Range(0, Coverage.Events.Count == 0 ? 0 : _random.Next(3, MaxInjections + 1)).Select(_ =>
-            _generator.Injection(_generator.CommonTrigger(), FromMilliseconds(_random.Next((int)Horizon.TotalMilliseconds)))));
+        return With(run, _generator.NewRun());
     }
 
-    // A mutant repeats its parent up to the change, so it can aim at an event that only the parent has reached.
+    // A mutant repeats its parent up to an order of events that few runs have had, and continues with other faults.
     private SimulationCase Mutate(Kept parent)
     {
         parent.Weight /= 2;
-        var injections = parent.Case.Injections.Take(MaxInjections).ToList();
-        if (injections.Count > 0 && _random.Next(3) == 0)
-        {
-            var at = _random.Next(injections.Count);
-            var old = injections[at];
-            var replaced = _random.Next(2 * old.Steps.Count);
-            injections[at] = new(old.Trigger, old.From,
-                old.Steps.Where((_, i) => i != replaced).Append(_generator.Step(old.Trigger, old.Duration, isFirst: false)));
-        }
-        else
-        {
-            var trigger = _generator.RareTrigger(parent.Events.Keys);
-            injections.Add(_generator.Injection(trigger.Type, parent.Events[trigger]));
-        }
-        return With(parent.Case, injections);
+        var (order, at) = _generator.Pick(parent.Orders, o => (o.Key.Second.IsCustom ? 10 : 1) / Math.Pow(Coverage.Orders[o.Key], 2));
+        return With(parent.Case, [.. parent.Case.Injections.Where(old => old.From <= at), _generator.Injection(order.Second.Type, at)]);
     }
 
     private static SimulationCase With(SimulationCase run, IEnumerable<FaultInjection> injections)
     {
         var sorted = injections.OrderBy(injection => injection.From).ToList();
-        return run with { Injections = sorted, Time = sorted.Select(i => i.From + i.Duration).DefaultIfEmpty(Horizon).Max() + Aftermath };
+        return run with { Injections = sorted, Time = sorted.Select(i => i.From + i.Duration).DefaultIfEmpty().Max() + Aftermath };
     }
 }

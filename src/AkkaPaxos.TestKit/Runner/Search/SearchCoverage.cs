@@ -8,7 +8,6 @@ internal sealed class SearchCoverage
     private const int MaxListed = 30;
 
     private readonly Dictionary<(Type, EventType), (ulong Set, ulong Clear)> _states = [];
-    private readonly HashSet<(Type, EventType, EventType)> _orders = [];
     private readonly HashSet<(string Fault, string Name)> _faulted = [];
     private readonly HashSet<string> _branches = [];
 
@@ -17,13 +16,16 @@ internal sealed class SearchCoverage
     /// <summary>The number of runs that had each event.</summary>
     public OrderedDictionary<RoleEvent, int> Events { get; } = [];
 
+    /// <summary>The number of runs that had each order of events.</summary>
+    public Dictionary<EventOrder, int> Orders { get; } = [];
+
     /// <summary>A recent delay of each timer.</summary>
     public OrderedDictionary<RoleEvent, TimeSpan> Timers { get; } = [];
 
     /// <summary>Adds a run, and returns how much of it was new. New orders are the most common, and new branches the rarest.</summary>
     public int Add(RunCoverage run)
     {
-        foreach (var happened in run.Events.Keys) Events[happened] = Events.GetValueOrDefault(happened) + 1;
+        foreach (var happened in run.Events) Events[happened] = Events.GetValueOrDefault(happened) + 1;
         foreach (var (timer, delay) in run.Timers) Timers[timer] = delay;
         _faulted.UnionWith(run.Faulted);
         var states = 0;
@@ -32,7 +34,10 @@ internal sealed class SearchCoverage
             var before = _states.GetValueOrDefault(key);
             if ((_states[key] = (before.Set | set, before.Clear | clear)) != before) states++;
         }
-        return run.Orders.Count(_orders.Add) + (3 * states) + (10 * run.Branches.Count(_branches.Add));
+        var orders = 0;
+        foreach (var order in run.Orders.Keys)
+            if ((Orders[order] = Orders.GetValueOrDefault(order) + 1) == 1) orders += order.Second.IsCustom ? 5 : 1;
+        return orders + (3 * states) + (10 * run.Branches.Count(_branches.Add));
     }
 
     /// <summary>The variant's code that never ran, and its messages and journal events that a fault never met, as lines.</summary>

@@ -10,8 +10,11 @@ internal abstract partial class ClusterWorld
     // Rounding must not take a clock beyond the bound that the roles assume.
     private const double MaxSkew = 0.999;
 
+    private static readonly TimeSpan MaxSlowTurn = TimeSpan.FromMilliseconds(30);
+
     private readonly List<FaultInjection> _armed;
-    private readonly List<(FaultStep Step, List<string> Nodes, TimeSpan Until)> _filters = [];
+    private readonly MessageFaults _messageFaults;
+    private readonly Random _turns;
     private readonly List<(string Prefix, TimeSpan Until)> _paused = []; // by actor path
     private readonly List<(SimulatedNode Node, TimeSpan Until)> _stalls = []; // pauses and hung disks
 
@@ -22,6 +25,11 @@ internal abstract partial class ClusterWorld
 
     /// <summary>An injected fault begins or ends.</summary>
     protected virtual void OnInjected()
+    {
+    }
+
+    /// <summary>Restarts a node at once with an empty disk, if the cluster can tolerate that.</summary>
+    protected virtual void Wipe(SimulatedNode node)
     {
     }
 
@@ -37,7 +45,7 @@ internal abstract partial class ClusterWorld
         if (envelope.Message is WriteMessages batch)
             foreach (var write in RoleEvent.OfBatch(batch)) Observe(write, node, null);
         if (RoleEvent.OfMessage(cell, envelope.Message) is not { } happened) return;
-        Settings.Coverage?.AddState(cell, happened.Type);
+        if (Settings.Injections.Count > 0) Settings.Coverage?.AddState(cell, happened, node, Now); // only such runs are mutated
         Observe(happened, node, envelope.Sender?.Path.Address.System);
     }
 
@@ -71,7 +79,8 @@ internal abstract partial class ClusterWorld
                 _ => ..,
             })];
             // An actor may be running, so only faults that touch no actor can affect the triggering event itself.
-            if (step is { After.Ticks: 0, Action: not (FaultAction.Crash or FaultAction.Restart or FaultAction.Elect or FaultAction.Skew) })
+            if (step.After == TimeSpan.Zero && step.Action
+                is not (FaultAction.Crash or FaultAction.Wipe or FaultAction.Restart or FaultAction.Elect or FaultAction.Skew))
                 Inject(step, nodes);
             else Faults.After(step.After, () => Inject(step, nodes));
         }
@@ -81,8 +90,9 @@ internal abstract partial class ClusterWorld
     {
         if (Settings.Injections.Count == 0) return; // the faults have ended
         Faults.Count(step.Kind);
-        if (step.Action is FaultAction.Drop or FaultAction.Delay or FaultAction.Duplicate)
-            _filters.Add((step, nodes.ConvertAll(node => node.Name), Now + step.For));
+        if (step.Action is FaultAction.Drop or FaultAction.Pass or FaultAction.Delay or FaultAction.Duplicate or FaultAction.Scramble)
+            _messageFaults.Begin(step, nodes.ConvertAll(node => node.Name), Now);
+        else if (step.Action == FaultAction.Replay) Replay(step, nodes.ConvertAll(node => node.Name));
         else if (step.Action == FaultAction.Skew)
             Members.ForEach(node => node.SetTimerRate(1 + (Settings.ClockDrift * (nodes.Contains(node) ? MaxSkew : -MaxSkew))));
         else
@@ -104,6 +114,7 @@ internal abstract partial class ClusterWorld
                 Crash(node.Name);
                 RestartAfter(node, step.For);
                 break;
+            case FaultAction.Wipe: Wipe(node); break;
             case FaultAction.Restart:
                 foreach (var (role, _) in MultiPaxosNode.Classes(Settings.Roles).Where(role => (step.Only ?? role.Name) == role.Name))
                     TryCrashRole(node, role);
@@ -121,45 +132,36 @@ internal abstract partial class ClusterWorld
         }
     }
 
-    /// <summary>Applies the injected faults to a message.</summary>
-    /// <returns>Whether it is dropped, its extra delay, and that of a copy if there is one.</returns>
-    private (bool IsDropped, TimeSpan Delay, TimeSpan? Copy) Filter(Frame frame)
+    private MessageFate Filter(Frame frame)
     {
         if (IsObserving) Observe(RoleEvent.Of(EventKind.Send, frame.Message), frame.From, frame.To);
-        (bool IsDropped, TimeSpan Delay, TimeSpan? Copy) fate = default;
-        foreach (var (step, nodes, until) in _filters)
-        {
-            if (Now > until || !Matches(step, nodes, frame)) continue;
-            Settings.Coverage?.Faulted.Add((step.Action == FaultAction.Drop ? "drop" : step.Kind, frame.Message.GetType().Name));
-            var delay = step.By > TimeSpan.Zero ? step.By : until - Now;
-            if (step.Action == FaultAction.Drop) fate.IsDropped = true;
-            else if (step.Action == FaultAction.Delay) fate.Delay = delay;
-            else fate.Copy = delay;
-        }
-        return fate;
+        return _messageFaults.Apply(frame, Now);
     }
 
-    private static bool Matches(FaultStep step, List<string> nodes, Frame frame)
+    // A replayed message is a late duplicate, which newer ones have overtaken.
+    private void Replay(FaultStep step, List<string> nodes)
     {
-        if (step.Only is { } type ? frame.Message.GetType().Name != type : frame.From.Name == ClientNode || frame.To == ClientNode)
-            return false;
-        var (hasSender, hasReceiver) = (nodes.Contains(frame.From.Name), nodes.Contains(frame.To));
-        var (crosses, isOut) = step.Target == FaultTarget.Link
-            ? (hasSender && hasReceiver, frame.From.Name == nodes[0]) : (hasSender != hasReceiver, hasSender);
-        return step.Target == FaultTarget.All || (crosses && step.Way != (isOut ? FaultDirection.In : FaultDirection.Out));
+        if (!Faults.Has("delay") || !Faults.Has("reorder")) return;
+        foreach (var (frame, delay) in _messageFaults.Replay(step, nodes, Now)) Faults.After(delay, () => Arrive(frame));
     }
 
+    // The children of a single paused role keep running, so that their messages queue up behind others.
     private TimeSpan? PauseOf(string path)
     {
         foreach (var (prefix, until) in _paused)
-            if (until > Now && path.StartsWith(prefix, StringComparison.Ordinal)) return until - Now;
-        return null;
+            if (until > Now && path.StartsWith(prefix, StringComparison.Ordinal)
+                && (prefix[^1] == '/' || path.LastIndexOf('/') < prefix.Length))
+                return until - Now;
+        if (Settings.SlowTurns == 0 || _turns.NextDouble() >= Settings.SlowTurns || !Faults.Has(BlockedReplica)
+            || path.AsSpan().Count('/') < 4) return null; // a role is /user/paxos/GROUP/ROLE
+        Faults.Count(BlockedReplica);
+        return MaxSlowTurn * Math.Pow(_turns.NextDouble(), 2);
     }
 
     private void EndInjections()
     {
         _armed.Clear();
-        _filters.Clear();
+        _messageFaults.End();
         _paused.Clear();
     }
 }

@@ -107,21 +107,21 @@ internal abstract partial class ClusterWorld
         if (arrival > link.LastArrival) link.LastArrival = arrival;
         Faults.After(arrival + injected - Now, () =>
         {
-            if (Handled(frame.To) is var handled && handled > Now) Faults.After(handled - Now, Arrive);
-            else Arrive();
+            if (Handled(frame.To) is var handled && handled > Now) Faults.After(handled - Now, () => Arrive(frame));
+            else Arrive(frame);
         });
+    }
 
-        void Arrive()
+    private void Arrive(Frame frame)
+    {
+        if (_cut.ContainsKey((frame.From.Name, frame.To))) Events.Lost(Now, frame, "cut off");
+        else if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
+            Events.Lost(Now, frame, $"{frame.To} is down");
+        else if (target.Process?.Admits(frame) == false) Events.Lost(Now, frame, "no handshake");
+        else
         {
-            if (_cut.ContainsKey((frame.From.Name, frame.To))) Events.Lost(Now, frame, "cut off");
-            else if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
-                Events.Lost(Now, frame, $"{frame.To} is down");
-            else if (target.Process?.Admits(frame) == false) Events.Lost(Now, frame, "no handshake");
-            else
-            {
-                Events.Delivered(Now, frame);
-                frame.Arrive(target);
-            }
+            Events.Delivered(Now, frame);
+            frame.Arrive(target);
         }
     }
 

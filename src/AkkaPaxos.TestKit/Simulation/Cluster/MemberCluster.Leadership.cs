@@ -172,8 +172,14 @@ internal sealed partial class MemberCluster
     }
 
     // A request for a session takes a slot with any state machine.
-    private static void Call(SimulatedNode node, long token, Action answered) => node.Current?.Role("replica").Tell(
-        new Request([new Command(0, token, 1, default)]), node.Current.NewAsker(_ => answered()));
+    private void Call(SimulatedNode node, long token, Action answered) =>
+        Call(node, new Request([new Command(0, token, 1, default)]), _ => answered());
+
+    private void Call(SimulatedNode node, object request, Action<object> answered)
+    {
+        Observer.NotifySent(ClientNode, node.Name, request);
+        node.Current?.Role("replica").Tell(request, node.Current.NewAsker(answered));
+    }
 
     private int PriorityOf(NodeId node) => ProtocolOf(First, node.Value).LeaderPriority;
 

@@ -41,6 +41,14 @@ internal sealed partial class MemberCluster
     // After each loss the node's new disk has another id.
     public DiskId Disk(string node) => new(SeededChance.Key(Seed, $"disk {Nodes.GetValueOrDefault(node)?.DisksLost ?? 0} of {node}"));
 
+    protected override void Wipe(SimulatedNode node)
+    {
+        if (!MayDamage(node.Name)) return;
+        var chance = new SeededChance(Seed, "wipe", Now.Ticks);
+        LoseDisk(node, ref chance);
+        RestartAfter(node, TimeSpan.Zero);
+    }
+
     // The node comes back with an empty disk. One that was removed from the members waits until it is added again.
     private void LoseDisk(SimulatedNode node, ref SeededChance chance)
     {

@@ -38,6 +38,7 @@ internal sealed partial class MemberCluster : ClusterWorld
             new ClusterObserver(() => Driver.Now, founding, Disk, HasHandshakes, Settings.Checker)
             {
                 Exempt = Settings.Exempt,
+                ChecksLeases = HasStandardRoles,
                 Skips = Settings.Skips,
                 RunsChangedRelease = node => ApplicationOf(SimulatedGroup.NameOf(number), node).Running is ApplicationFaults.Changed,
                 Beside = number == 1 ? null : (SimulatedGroup.NameOf(number), Observer),
@@ -144,24 +145,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     private static ReplicaStatus? StatusOf(SimulatedGroup group, SimulatedNode node) =>
         node.Current?.Ask($"{group.Prefix}replica", GetReplicaStatus.Instance).OfType<ReplicaStatus>().FirstOrDefault();
 
-    protected override void OnInjected()
-    {
-        if (Settings is not { StateMachine: null, Clients: > 0 }) return;
-        Tell(ClientNode, $"c{1 + new SeededChance(Seed, "burst", Now.Ticks).Next(Settings.Clients)}", SimulatedClient.Burst.Instance);
-    }
-
     // ---- the end ----
-
-    /// <summary>
-    /// Lets pinned clients leave the replicas that do not serve a new request, such as a witness. Any other must answer their retries.
-    /// </summary>
-    public void ReleasePinnedClients()
-    {
-        foreach (var group in _groups)
-            foreach (var id in group.Nodes.Except(group.Clients.Unpinned).ToList())
-                if (group != First || !group.Observer.IsMember($"n{id}") || !Write([Node($"n{id}")], 1, Now + ResendAfter))
-                    group.Clients.Unpinned.Add(id);
-    }
 
     public override void EndFaults()
     {

@@ -19,19 +19,26 @@ internal enum EventKind
 /// <summary>A kind of event, with the name of a class or of a timer's key.</summary>
 internal readonly record struct EventType(EventKind Kind, string Name)
 {
+    // Every event of a run is hashed several times, and there are few names.
+    public override int GetHashCode() => Name is null ? 0 : (Name.Length << 19) ^ (Name[0] << 11) ^ (Name[^1] << 3) ^ (int)Kind;
+
     public override string ToString() => $"{Kind.ToString().ToLowerInvariant()}:{Name}";
 }
 
 internal enum FaultAction
 {
     Crash,
+    Wipe,
     Restart,
     Pause,
     Hang,
     Fail,
     Drop,
+    Pass,
     Delay,
     Duplicate,
+    Scramble,
+    Replay,
     Skew,
     Jump,
     Elect,
@@ -76,17 +83,21 @@ internal sealed record FaultStep(FaultAction Action, FaultTarget Target)
 
     public FaultDirection Way { get; init; }
 
+    public TimeSpan Duration => After + (For > By || Action == FaultAction.Replay ? For : By);
+
     /// <summary>Its kind in <see cref="SimulationSettings.Without"/>.</summary>
     public string Kind => Action switch
     {
         FaultAction.Crash => "crash",
+        FaultAction.Wipe => "lost-disk",
         FaultAction.Restart => "role-crash",
         FaultAction.Pause => "blocked-replica",
         FaultAction.Hang => "hung-disk",
         FaultAction.Fail => "failing-disk",
         FaultAction.Drop => Only is null ? "partition" : "drop",
         FaultAction.Delay => "delay",
-        FaultAction.Duplicate => "duplicate",
+        FaultAction.Scramble or FaultAction.Pass => "drop",
+        FaultAction.Duplicate or FaultAction.Replay => "duplicate",
         FaultAction.Skew => "clock-drift",
         FaultAction.Jump => "clock-jump",
         _ => "lost-peer",
@@ -111,7 +122,7 @@ public sealed class FaultInjection
 
     internal IReadOnlyList<FaultStep> Steps { get; }
 
-    internal TimeSpan Duration => Steps.Max(step => step.After + (step.For > step.By ? step.For : step.By));
+    internal TimeSpan Duration => Steps.Max(step => step.Duration);
 
     /// <summary>Reads the text that <see cref="ToString"/> writes.</summary>
     /// <exception cref="FormatException">The text is invalid.</exception>
@@ -138,8 +149,9 @@ public sealed class FaultInjection
             FaultAction.Crash or FaultAction.Hang or FaultAction.Fail => ["after", "for"],
             FaultAction.Restart => ["after", "only"],
             FaultAction.Pause => ["after", "for", "only"],
-            FaultAction.Drop => ["after", "for", "only", "way"],
-            FaultAction.Delay or FaultAction.Duplicate => ["after", "for", "by", "only", "way"],
+            FaultAction.Drop or FaultAction.Pass => ["after", "for", "only", "way"],
+            FaultAction.Delay or FaultAction.Duplicate or FaultAction.Scramble or FaultAction.Replay =>
+                ["after", "for", "by", "only", "way"],
             FaultAction.Jump => ["after", "for", "by"],
             _ => ["after"],
         });
