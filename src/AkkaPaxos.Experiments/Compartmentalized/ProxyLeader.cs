@@ -71,8 +71,12 @@ public class ProxyLeader(RoleContext context) : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Whether this node knows who votes on a slot: the leader's replica may be ahead of the one here (M1).</summary>
-    protected virtual bool KnowsWhoGoverns(long slot) => slot < _executed + context.Window;
+    /// <summary>
+    /// Whether this node knows who votes on a slot (M1). The leader's replica may be ahead of the local one, and the local one may have
+    /// skipped the configuration of an old slot by loading a snapshot.
+    /// </summary>
+    protected virtual bool KnowsWhoGoverns(long slot) =>
+        slot < _executed ? context.Membership.History.IsWholeFrom(slot) : slot < _executed + context.Window;
 
     private void Command()
     {
