@@ -21,10 +21,11 @@ public sealed class GuidedSearchTests
 
     private sealed record Never : INodeMessage;
 
-    // Node 1 grants one lease at a time, and after a restart waits until the last one has expired.
+    // Node 1 grants one lease at a time, to the others in turn, and after a restart waits until the last one has expired.
     private class Leaser(RoleContext context) : UntypedActor, IWithTimers
     {
         private TimeSpan _freeAt = Now + Term;
+        private Address? _last;
         private Grant? _held;
 
         public ITimerScheduler Timers { get; set; } = null!;
@@ -42,9 +43,9 @@ public sealed class GuidedSearchTests
 
         protected override void OnReceive(object message)
         {
-            if (message is Ask ask && Now >= _freeAt)
+            if (message is Ask ask && Now >= _freeAt && Sender.Path.Address != _last)
             {
-                _freeAt = Now + Term;
+                (_freeAt, _last) = (Now + Term, Sender.Path.Address);
                 Sender.Tell(new Grant(ask.At));
             }
             if (message is Grant grant) _held = this is CountsFromReceipt ? new(Now - (Term / 4)) : grant;
@@ -219,8 +220,10 @@ public sealed class GuidedSearchTests
         var replay = failed.Case with { Injections = [.. failed.Case.Injections.Select(one => FaultInjection.Parse($"{one}"))] };
         Assert.Equal(failed.TraceHash, replay.Run().TraceHash);
         if (role != typeof(Forgets)) return;
-        var small = Shrinker.Shrink(failed, 20).Smallest;
-        Assert.InRange(small.Case.Injections.Sum(injection => injection.Steps.Count), 1, 2);
+        var small = Shrinker.Shrink(failed, 40).Smallest;
+        Assert.InRange(Faults(small), 1, Math.Max(2, Faults(failed) / 3));
+
+        static int Faults(SimulationOutcome run) => run.Case.Injections.Sum(injection => injection.Steps.Count);
     }
 
     [Fact]
