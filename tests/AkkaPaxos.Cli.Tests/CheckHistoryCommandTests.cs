@@ -39,6 +39,14 @@ public sealed class CheckHistoryCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task The_page_does_not_overwrite_the_history()
+    {
+        Write("0 :invoke :read nil", "0 :ok :read nil");
+        Assert.Equal(2, (await CommandLine.Run("check-history", _file, "--model", "register", "--html", _file)).Code);
+        Assert.DoesNotContain("html", File.ReadAllText(_file));
+    }
+
+    [Fact]
     public async Task A_violation_is_printed_with_the_shortest_part_and_drawn()
     {
         Write("1 :invoke :write 7", "1 :info :write :timed-out", "0 :invoke :write 1", "0 :ok :write 1",

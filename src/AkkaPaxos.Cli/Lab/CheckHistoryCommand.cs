@@ -55,6 +55,8 @@ internal static class CheckHistoryCommand
         command.SetAction(parsed =>
         {
             var path = parsed.GetRequiredValue(file);
+            if (parsed.GetValue(html) is [_, ..] output && path.Length > 0 && Path.GetFullPath(output) == Path.GetFullPath(path))
+                throw new CliException($"--html: {output} is the history itself; name another file", 2);
             var report = Check(path, parsed.GetRequiredValue(model), parsed.GetValue(time),
                 new() { Initial = parsed.GetValue(initial), FailedCas = parsed.GetValue(failedCas), Order = parsed.GetValue(order) });
             terminal.Text.Write(HistoryWords.Of(report));

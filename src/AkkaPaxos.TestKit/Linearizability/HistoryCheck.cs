@@ -103,7 +103,16 @@ public static class HistoryCheck
             .Select(e => e.FailedCas).ToHashSet();
         if (report.Verdict == Verdict.Ok && failed.Contains(FailedCas.Ignore))
             yield return "a :cas with :fail is ignored, as in Jepsen; if it means a failed comparison, use --failed-cas mismatch";
+        if (options.Order is null && events.FirstOrDefault(e => e is { HasTimeKey: true, Time: null }) is { } unread)
+            yield return $"the :time on line {unread.Line} is no number or ISO 8601 timestamp, so the order of the file is assumed";
+        var calls = events.Where(e => e.Type == HistoryEventType.Invoke).ToList();
+        if (model != "kv" && calls.Exists(e => e.Key is not null) && calls.Find(e => e.Key is null) is { } keyless)
+            yield return $"calls without a :key, as on line {keyless.Line}, are checked separately from those with one";
         if (report.Verdict != Verdict.Violation) yield break;
+        if (events.FirstOrDefault(e => e is { Type: HistoryEventType.Ok, Function: "read" or "get", LacksValueKey: true }) is { } empty)
+            yield return $"the response on line {empty.Line} has no :value, and is read as nil";
+        if (options.Initial is null && events.TakeWhile(e => e.Function == "read").Any(e => e is { Type: HistoryEventType.Ok, Value: { } }))
+            yield return "a value is read before any write; if the register does not start as nil, use --initial";
         if (failed.Contains(FailedCas.Mismatch))
             yield return "a :cas with :fail counts as a failed comparison; if it only means that nothing happened, use --failed-cas ignore";
         if (model == "lock" && events.All(e => e.Type != HistoryEventType.Invoke || e.Value is null))

@@ -33,8 +33,10 @@ internal sealed record HistoryEvent(
     /// <summary>Whether the event is a map without the key :value, as opposed to one whose value is nil.</summary>
     public bool LacksValueKey { get; private init; }
 
-    /// <summary>Its :time in any unit; null if it has none.</summary>
+    /// <summary>Its :time in any unit; null if it has none, or one in an unknown format.</summary>
     public decimal? Time { get; private init; }
+
+    public bool HasTimeKey { get; private init; }
 
     public FailedCas FailedCas { get; init; }
 
@@ -52,15 +54,18 @@ internal sealed record HistoryEvent(
         var isError = type is HistoryEventType.Fail or HistoryEventType.Info && (value is HistoryAtom or HistoryText);
         return new HistoryEvent(line, process, type, Name(map["f"]) ?? throw new HistoryFormatException(line, "missing :f"),
             Name(map["key"]), value,
-            isError || (map["error"] ?? map["exception"]) is not null)
+            isError || (map["error"] ?? map["exception"]) is not (null or HistoryText { Value: "" } or HistoryAtom { Value: "false" }))
         {
             LacksValueKey = value is null && !map.Entries.Any(e => e.Key == "value"),
+            HasTimeKey = map["time"] is not null,
             Time = TimeOf(Content(map["time"])),
         };
     }
 
+    // Go's default format has the name of the zone after its offset.
     private static decimal? TimeOf(string? text) =>
-        decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
+        text?.Split(' ') is [var day, var clock, ['+' or '-', ..] offset, _, ..] ? TimeOf($"{day} {clock} {offset}")
+        : decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
         : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time.UtcTicks : null;
 
     /// <summary>

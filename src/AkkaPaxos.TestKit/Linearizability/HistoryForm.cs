@@ -31,7 +31,7 @@ internal abstract class HistoryForm<TCall, TResult>
     public IReadOnlyList<Operation<TCall, TResult>> Operations(IReadOnlyList<HistoryEvent> events, EventOrder order)
     {
         var recorder = new HistoryRecorder<TCall, TResult>();
-        var asked = new Dictionary<string, string>(); // the function that each process asked for last
+        var asked = new Dictionary<string, HistoryEvent>(); // each process's last invocation
         var times = new Dictionary<object, (decimal? From, decimal? To)>(ReferenceEqualityComparer.Instance); // by call
         foreach (var e in events)
         {
@@ -43,12 +43,14 @@ internal abstract class HistoryForm<TCall, TResult>
                     ?? throw Wrong(e, $"unknown function :{e.Function}; expected {string.Join(", ", Functions.Select(f => $":{f}"))}");
                 recorder.Invoke(e.Process, invoked);
                 times[invoked] = (e.Time, null);
-                asked[e.Process] = e.Function;
+                asked[e.Process] = e;
                 continue;
             }
             if (!recorder.TryGetPending(e.Process, out var call)) throw Wrong(e, $"process {e.Process} has no pending operation");
-            if (e.Function != asked[e.Process])
-                throw Wrong(e, $"process {e.Process} invoked :{asked[e.Process]}, but the response is for :{e.Function}");
+            if (e.Function != asked[e.Process].Function)
+                throw Wrong(e, $"process {e.Process} invoked :{asked[e.Process].Function}, but the response is for :{e.Function}");
+            if (e is { Type: HistoryEventType.Ok, Key: [_, ..] } && asked[e.Process].Key is { } key && key != e.Key)
+                throw Wrong(e, $"process {e.Process} invoked an operation on key {key}, but the response is for key {e.Key}");
             times[call!] = times[call!] with { To = e.Time };
             switch (e.Type)
             {

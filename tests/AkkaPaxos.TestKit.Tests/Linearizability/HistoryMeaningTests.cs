@@ -19,6 +19,7 @@ public class HistoryMeaningTests
     [InlineData("INFO [2020-01-01 10:00:00,000] jepsen worker 1 - jepsen.util 1\t:fail\t:cas\t[7 8]", Verdict.Ok)]
     [InlineData("INFO  jepsen.util - 1\t:fail\t:cas\t[7 8]", Verdict.Violation)]
     [InlineData("""{"process": 1, "type": "fail", "f": "cas", "value": [7, 8]}""", Verdict.Violation)]
+    [InlineData("""{"process": 1, "type": "fail", "f": "cas", "value": [7, 8], "error": ""}""", Verdict.Violation)]
     public void A_failed_cas_has_the_meaning_of_its_format_unless_one_is_given(string failure, Verdict verdict)
     {
         var text = $"[0 :invoke :write 7]\n[0 :ok :write 7]\n[1 :invoke :cas [7 8]]\n{failure}";
@@ -39,6 +40,21 @@ public class HistoryMeaningTests
     public void An_impossible_initial_value_is_refused(string model, string initial) =>
         Assert.Throws<ArgumentException>(() => Check(Call(1, "read", 0, 1, 2), model, new() { Initial = initial }));
 
+    [Theory]
+    [InlineData("{:process 0 :type :invoke :f :read :time \"noon\"}", "the :time on line 1")]
+    [InlineData("{:process 0 :type :invoke :f :read :key 1}\n[1 :invoke :read]", "without a :key, as on line 2")]
+    [InlineData("[0 :invoke :write 1] [0 :ok :write 1] [0 :invoke :read] {:process 0 :type :ok :f :read :result 1}", "has no :value")]
+    [InlineData("[0 :invoke :read] [0 :ok :read 0]", "--initial")]
+    public void A_likely_logging_mistake_gets_a_note(string text, string note) => Assert.Contains(note, Assert.Single(Check(text).Notes));
+
+    [Fact]
+    public void A_response_may_omit_its_key_but_not_name_another()
+    {
+        const string Invoked = "{:process 0 :type :invoke :f :get :key \"a\"}\n";
+        Assert.Equal(Verdict.Ok, Check(Invoked + "{:process 0 :type :ok :f :get}", "kv").Verdict);
+        Assert.Equal(2, Assert.Throws<HistoryFormatException>(() => Check(Invoked + "{:process 0 :type :ok :f :get :key 7}", "kv")).Line);
+    }
+
     [Fact]
     public void Any_process_releases_a_mutex_but_only_its_owner_a_lock()
     {
@@ -53,6 +69,7 @@ public class HistoryMeaningTests
     [InlineData("170000000000000000{0}")]
     [InlineData("0.{0}")]
     [InlineData("\"2026-01-01T10:00:0{0}Z\"")]
+    [InlineData("\"2026-01-01 10:00:0{0}.123456789 +0100 CET m=+0.5\"")]
     public void Joined_logs_get_no_verdict_that_depends_on_their_order(string format)
     {
         string At(int time) => string.Format(format, time);
