@@ -64,7 +64,7 @@ public sealed class LoadTests : IDisposable
     {
         var known = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(dll => Path.GetFileName(dll) is var name && (name.StartsWith("System.", StringComparison.Ordinal)
-                || name is "netstandard.dll" or "Akka.dll" or "Akka.Persistence.dll" or "AkkaPaxos.dll"));
+                || name is "netstandard.dll" or "Akka.dll" or "Akka.Persistence.dll" or "AkkaPaxos.dll" or "AkkaPaxos.TestKit.dll"));
         var path = Write(file, "");
         var compilation = CSharpCompilation.Create(Path.GetFileNameWithoutExtension(file),
             [CSharpSyntaxTree.ParseText(source, path: "Source.cs", encoding: System.Text.Encoding.UTF8)],
@@ -113,11 +113,15 @@ public sealed class LoadTests : IDisposable
                 void Unused() => System.Console.WriteLine(new Note(1));
             }
             class Mutant { void Run() { } }
+            class Checker : AkkaPaxos.TestKit.Simulation.ProtocolChecker
+            {
+                public override void OnConverged() => Check("R1", true, () => "never described");
+            }
             """);
         if (!hasSymbols) File.Delete(Path.ChangeExtension(dll, ".pdb"));
 
         var outcome = await CommandLine.Run("simulate", "--search", "--seed", "2", "--profile", "light", "--time", "1s", "--load", dll,
-            "--role", $"leader=Probed,{name}");
+            "--role", $"leader=Probed,{name}", "--checker", $"Checker,{name}");
 
         Assert.Equal(0, outcome.Code);
         Assert.Contains($"never ran: {places}\n", outcome.Error);

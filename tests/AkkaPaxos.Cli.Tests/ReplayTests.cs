@@ -79,12 +79,14 @@ public sealed class ReplayTests
             [
                 FaultInjection.Parse("send:Accept/crash:peer,for=1.5ms"),
                 FaultInjection.Parse("send:Acept/restart:all,only=leader/drop:all,only=Accept/drop:all,only=Promis"),
+                FaultInjection.Parse("send:Accept/crash:all,after=5s"),
             ],
         };
         Assert.Equal(run.Run().TraceHash, Parse(run).Run().TraceHash);
         var outcome = await CommandLine.Run(["simulate", .. run.Arguments]);
         Assert.Contains("faults: crash 1\n", outcome.Output);
         Assert.StartsWith($"warning: --inject {run.Injections[1]} was never triggered", outcome.Error);
+        Assert.Contains($"warning: --inject {run.Injections[2]} was never triggered, or only in part", outcome.Error);
         Assert.Equal("warning: only=Promis", Assert.Single(outcome.Error.Split('\n'), line => line.Contains("matched no"))[..20]);
     }
 

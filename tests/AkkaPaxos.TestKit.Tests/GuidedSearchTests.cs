@@ -159,6 +159,10 @@ public sealed class GuidedSearchTests
         Assert.Null(With(typeof(Leaser), injection).Run().Violation);
     }
 
+    [Theory, InlineData("hang:peer"), InlineData("pause:all")]
+    public void An_injected_stall_ends_with_the_other_faults(string stall) =>
+        Assert.Null((Light with { Injections = [FaultInjection.Parse($"send:Accept,from=1s/{stall},for=100s")] }).Run().Violation);
+
     [Fact]
     public void Only_as_many_disks_are_wiped_as_the_cluster_tolerates()
     {

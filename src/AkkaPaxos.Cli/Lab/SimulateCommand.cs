@@ -191,13 +191,14 @@ internal static class SimulateCommand
             ? report.Watch(count * (GuidedSearch.RunsPerSeed + 1), advance => Campaign.Search(cases, threads, advance, cancel))
             : report.Watch(count, advance => Campaign.Observe(cases, threads, outcome =>
             {
-                untriggered.ExceptWith(outcome.Triggered.Select(fired => $"{fired.Injection}"));
+                untriggered.ExceptWith(outcome.Completed.Select(injection => $"{injection}"));
                 unmatched.ExceptWith(outcome.RolesAndMessages);
                 advance();
             }, cancel));
         report.Print(campaign, first, count);
         foreach (var injection in campaign.Failed is null ? untriggered : [])
-            terminal.Error.WriteLine($"warning: --inject {injection} was never triggered; check the event's name and time");
+            terminal.Error.WriteLine($"warning: --inject {injection} was never triggered, or only in part; "
+                + "check the event's name, and that --time and --without allow each fault");
         foreach (var name in campaign.Failed is null ? unmatched : [])
             terminal.Error.WriteLine($"warning: only={name} matched no role and no message between nodes; check its spelling");
         // A shrunk run may need no operation, and its replay is a regression test.

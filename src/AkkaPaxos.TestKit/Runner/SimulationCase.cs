@@ -186,6 +186,7 @@ public sealed record SimulationCase(int Seed)
             Operations = Operations ?? drawn.Operations,
             OperationsFrom = OperationsFrom,
             Injections = Injections,
+            InjectionsUntil = Time,
             Without = Without.ToHashSet(),
             MessageFaultsFrom = MessageFaultsFrom ?? drawn.MessageFaultsFrom,
             MessageFaultsUntil = MessageFaultsUntil ?? drawn.MessageFaultsUntil,

@@ -39,6 +39,10 @@ public sealed class SimulationOutcome
     /// <inheritdoc cref="ClusterWorld.Triggered"/>
     internal IReadOnlyList<(FaultInjection Injection, string Node, TimeSpan At)> Triggered => _cluster?.World.Triggered ?? [];
 
+    /// <summary>The injections of which every fault began.</summary>
+    internal IEnumerable<FaultInjection> Completed =>
+        Triggered.Select(fired => fired.Injection).Where(injection => injection.Steps.All(_cluster!.World.Injected.Contains));
+
     /// <summary>The names that an injection's <c>only</c> can match in this run: its roles, and its messages between nodes.</summary>
     internal IEnumerable<string> RolesAndMessages => _cluster?.World is not { } world ? []
         : [.. MultiPaxosNode.Classes(world.Settings.Roles).Select(role => role.Name), .. world.Traffic.Keys.Select(t => t.Message.Name)];

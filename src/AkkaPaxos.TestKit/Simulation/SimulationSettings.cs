@@ -150,6 +150,9 @@ public sealed record SimulationSettings
     /// <summary>Whether each client has a replica of its own, and retries there for as long as that replica serves new requests.</summary>
     internal bool PinsClients { get; init; }
 
+    /// <summary>The virtual time at which injected stalls end at the latest.</summary>
+    internal TimeSpan InjectionsUntil { get; init; } = TimeSpan.MaxValue;
+
     /// <summary>The rate at which an actor waits a moment before its next message, so that its mailbox fills.</summary>
     internal double SlowTurns { get; init; }
 

@@ -21,6 +21,9 @@ internal abstract partial class ClusterWorld
     /// <summary>The injections that were triggered, with the node and time of each event.</summary>
     public List<(FaultInjection Injection, string Node, TimeSpan At)> Triggered { get; } = [];
 
+    /// <summary>Their faults that were not disabled, and began before the faults ended.</summary>
+    public List<FaultStep> Injected { get; } = [];
+
     private bool IsObserving => _armed.Count > 0 || Settings.Coverage is not null;
 
     /// <summary>An injected fault begins or ends.</summary>
@@ -90,6 +93,7 @@ internal abstract partial class ClusterWorld
     {
         if (Settings.Injections.Count == 0) return; // the faults have ended
         Faults.Count(step.Kind);
+        Injected.Add(step);
         if (step.Action is FaultAction.Drop or FaultAction.Pass or FaultAction.Delay or FaultAction.Duplicate or FaultAction.Scramble)
             _messageFaults.Begin(step, nodes.ConvertAll(node => node.Name), Now);
         else if (step.Action == FaultAction.Replay) Replay(step, nodes.ConvertAll(node => node.Name));
@@ -105,6 +109,8 @@ internal abstract partial class ClusterWorld
     {
         if (step.Action is FaultAction.Pause or FaultAction.Hang)
         {
+            // A turn or sync that has been postponed cannot be brought forward when the faults end.
+            if (Now + step.For > Settings.InjectionsUntil) step = step with { For = Settings.InjectionsUntil - Now };
             _stalls.Add((node, Now + step.For));
             if (HasJustFailed(node)) NoteFailedWrite(node);
         }

@@ -34,8 +34,13 @@ internal sealed class BranchProbes
         return (result, [.. _assemblies.Zip(flags).SelectMany(pair => pair.First.Probes.Where((_, i) => pair.Second[i]))]);
     }
 
-    /// <summary>The places that never ran. A class that never ran at all, such as a mutant, is not part of the variant.</summary>
-    public IEnumerable<string> Missed(IReadOnlySet<string> passed) => _assemblies.SelectMany(assembly => assembly.Probes)
-        .GroupBy(probe => probe.Split('\t')[0]).Where(type => type.Any(passed.Contains)).SelectMany(type => type.Except(passed))
+    /// <summary>
+    /// The places that never ran. A class that never ran at all, such as a mutant, is not part of the variant. Nor is its checker, much of
+    /// which runs only on a violation.
+    /// </summary>
+    public IEnumerable<string> Missed(IReadOnlySet<string> passed) => _assemblies
+        .SelectMany(assembly => assembly.Probes.GroupBy(probe => probe.Split('\t')[0]).Where(type => type.Any(passed.Contains)
+            && assembly.Hits.Module.GetType(type.Key.Split(',')[0])?.IsAssignableTo(typeof(ProtocolChecker)) != true))
+        .SelectMany(type => type.Except(passed))
         .Select(probe => probe.Split('\t')[2]).Where(place => place.Length > 0).Distinct();
 }
