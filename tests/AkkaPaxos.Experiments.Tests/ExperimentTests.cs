@@ -66,6 +66,14 @@ public sealed class ExperimentTests
     public void A_seed_that_has_found_a_fault_finds_none(string name, int seed) =>
         Assert.Null(Campaign.Run([ShippedExperiments.Named(name).Case(seed) with { Without = ["focus"] }], 1).Failed);
 
+    [Fact]
+    public void A_sequencing_leader_takes_over_from_a_stalled_one_after_the_initial_disks_were_replaced()
+    {
+        var outcome = ShippedExperiments.Named("compartmentalized").Case(2227).Run();
+        Assert.Null(outcome.Violation);
+        Assert.True(outcome.Checks["L1"] > 0 && outcome.Checks["configuration"] > 5);
+    }
+
     [Theory, Trait("Circle", "outer")]
     [MemberData(nameof(Simulated))]
     public void The_search_of_schedules_finds_no_violation(string name)

@@ -46,7 +46,8 @@ public class Leader : JournaledRole, IWithTimers
             MayBeIncomplete = GetType().IsDefined(typeof(ProtocolVariantAttribute), inherit: true),
         };
         _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Ticks.TryJoinIdle(Self), _clock);
-        _probes = new QuorumProbe(context, _clock, () => HearsFirst ? _slots.Answerable : _slots.Highest, SpawnConfirmer,
+        // Highest advances only while this node leads, but a follower must probe the current voters too.
+        _probes = new QuorumProbe(context, _clock, () => Math.Max(_slots.Answerable, HearsFirst ? 0 : _slots.Highest), SpawnConfirmer,
             confirmer => _idleConfirmers?.Add(confirmer));
         _reads = new LeaderReads(context, Link, _clock, _slots, _probes);
         _resendTicks = 1 + (long)Math.Ceiling(context.Settings.ResendInterval / context.Settings.HeartbeatInterval);
