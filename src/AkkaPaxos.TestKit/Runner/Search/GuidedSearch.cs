@@ -27,7 +27,7 @@ internal sealed class GuidedSearch
 
     /// <param name="Case">The run, without the injections that were never triggered.</param>
     /// <param name="Orders">The orders of events in it, with their times.</param>
-    private sealed record Kept(SimulationCase Case, List<KeyValuePair<EventOrder, TimeSpan>> Orders)
+    private sealed record Kept(SimulationCase Case, List<KeyValuePair<EventPair, TimeSpan>> Orders)
     {
         public double Weight { get; set; }
     }

@@ -17,7 +17,7 @@ internal sealed class SearchCoverage
     public OrderedDictionary<RoleEvent, int> Events { get; } = [];
 
     /// <summary>The number of runs that had each order of events.</summary>
-    public Dictionary<EventOrder, int> Orders { get; } = [];
+    public Dictionary<EventPair, int> Orders { get; } = [];
 
     /// <summary>A recent delay of each timer.</summary>
     public OrderedDictionary<RoleEvent, TimeSpan> Timers { get; } = [];

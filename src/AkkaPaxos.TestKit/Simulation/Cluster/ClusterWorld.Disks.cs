@@ -89,7 +89,7 @@ internal abstract partial class ClusterWorld
     // A snapshot's writer runs concurrently, for seconds if the state is a single part. So other actors get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
         path.Contains("/writer-", StringComparison.Ordinal)
-            ? Settings.SnapshotDelay * _disks.NextDouble() : PauseOf(path) ?? BlockOf(path);
+            ? Settings.SnapshotDelay * _disks.NextDouble() : PauseOf(path) ?? SlowTurnOf(path) ?? BlockOf(path);
 
     public override bool DiskFails(SimulatedNode node, out bool stored)
     {

@@ -14,7 +14,6 @@ internal abstract partial class ClusterWorld
 
     private readonly List<FaultInjection> _armed;
     private readonly MessageFaults _messageFaults;
-    private readonly Random _turns;
     private readonly List<(string Prefix, TimeSpan Until)> _paused = []; // by actor path
     private readonly List<(SimulatedNode Node, TimeSpan Until)> _stalls = []; // pauses and hung disks
 
@@ -158,10 +157,17 @@ internal abstract partial class ClusterWorld
             if (until > Now && path.StartsWith(prefix, StringComparison.Ordinal)
                 && (prefix[^1] == '/' || path.LastIndexOf('/') < prefix.Length))
                 return until - Now;
-        if (Settings.SlowTurns == 0 || _turns.NextDouble() >= Settings.SlowTurns || !Faults.Has(BlockedReplica)
-            || path.AsSpan().Count('/') < 4) return null; // a role is /user/paxos/GROUP/ROLE
+        return null;
+    }
+
+    // The draw depends only on the actor and the time, because mailboxes may become ready in the order of a hash table.
+    private TimeSpan? SlowTurnOf(string path)
+    {
+        if (Settings.SlowTurns == 0 || path.AsSpan().Count('/') < 4) return null; // a role is /user/paxos/GROUP/ROLE
+        var chance = new SeededChance(Seed, path, Now.Ticks);
+        if (chance.NextDouble() >= Settings.SlowTurns || !Faults.Has(BlockedReplica)) return null;
         Faults.Count(BlockedReplica);
-        return MaxSlowTurn * Math.Pow(_turns.NextDouble(), 2);
+        return MaxSlowTurn * Math.Pow(chance.NextDouble(), 2);
     }
 
     private void EndInjections()

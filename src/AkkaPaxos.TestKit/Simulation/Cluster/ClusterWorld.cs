@@ -33,7 +33,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     {
         (Seed, Settings, _keepsSystems, _armed) = (seed, settings, keepsSystems, [.. settings.Injections]);
         _disks = new Random(SeededChance.Seed(seed, "disks"));
-        (_turns, _messageFaults) = (new Random(SeededChance.Seed(seed, "turns")), new MessageFaults(seed, settings, ClientNode));
+        _messageFaults = new MessageFaults(seed, settings, ClientNode);
         if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
         settings.Coverage?.Driver = Driver;
         Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);

@@ -4,7 +4,7 @@ using Akka.Actor;
 namespace AkkaPaxos.TestKit.Simulation;
 
 /// <summary>Two consecutive events at a class of actor, and whether its node had unsynced writes at the second.</summary>
-internal readonly record struct EventOrder(Type Actor, EventType First, RoleEvent Second, bool IsWriting);
+internal readonly record struct EventPair(Type Actor, EventType First, RoleEvent Second, bool IsWriting);
 
 /// <summary>What one run has reached. Recording it does not change the run.</summary>
 internal sealed class RunCoverage
@@ -24,7 +24,7 @@ internal sealed class RunCoverage
     public Dictionary<(Type Actor, EventType Event), (ulong Set, ulong Clear)> States { get; } = [];
 
     /// <summary>The time at which each order first occurred.</summary>
-    public Dictionary<EventOrder, TimeSpan> Orders { get; } = [];
+    public Dictionary<EventPair, TimeSpan> Orders { get; } = [];
 
     /// <summary>The messages and journal events, by name, that a kind of fault has affected.</summary>
     public HashSet<(string Fault, string Name)> Faulted { get; } = [];
