@@ -146,7 +146,7 @@ public sealed class GuidedSearchTests
     [InlineData(typeof(CountsFromReceipt), "send:Grant/drop:peer,for=900ms/replay:peer,only=Grant,after=500ms,by=400ms", "lease")]
     [InlineData(typeof(CountsFromReceipt), "send:Grant/drop:peer,for=900ms/replay:peer,only=Grant,after=500ms,by=600ms", null)]
     [InlineData(typeof(HangsReads), "send:Request,from=1500ms/duplicate:all,only=Request,for=400ms", "liveness")]
-    [OuterData(typeof(ServesOnlyAsLeader), "send:Response,from=1200ms/crash:self,for=700ms", null)]
+    [InlineData(typeof(ServesOnlyAsLeader), "send:Response,from=1200ms/crash:self,for=700ms", null)]
     [InlineData(typeof(TrustsClocks), "timer:Retry/skew:all/skew:all,after=1ms", null)]
     [InlineData(typeof(TrustsClocks), "send:Grant/skew:others", "lease")]
     [InlineData(typeof(IgnoresRetries), "send:Response,from=1200ms/drop:all,only=Response,way=out,for=700ms", "liveness")]

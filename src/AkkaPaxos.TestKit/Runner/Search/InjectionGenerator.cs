@@ -35,7 +35,7 @@ internal sealed class InjectionGenerator(SearchCoverage coverage, SimulationCase
         return run;
     }
 
-    // Long faults mostly follow each other, because a cluster that serves nobody shows no bug.
+    // Long faults mostly follow each other, because an unavailable cluster exposes few bugs.
     private IEnumerable<FaultInjection> Episodes(TimeSpan horizon)
     {
         for (var from = Within(FromSeconds(1)); from < horizon;)
