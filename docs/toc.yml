@@ -20,6 +20,7 @@
     - { name: Installing and deploying, href: deploying.md }
     - { name: Operating a cluster, href: operating.md }
     - { name: Monitoring, href: monitoring.md }
+    - { name: Inspecting a service, href: inspecting.md }
     - { name: Security, href: security.md }
     - { name: Backup and restore, href: backup.md }
     - { name: Disaster recovery, href: recovery.md }

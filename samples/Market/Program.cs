@@ -16,6 +16,8 @@ app.MapPost("/wallets/{id}/deposit/{amount:min(1)}", (IReplicatedEntities<Wallet
     wallets[id].SubmitAsync(new Credit(amount), new CommandOptions { IdempotencyKey = key?.ToString() }));
 app.MapPost("/wallets/{id}/send/{amount:min(1)}/{to}", (IReplicatedEntities<Wallet> wallets, string id, int amount, string to, Guid? key) =>
     wallets[id].SubmitAsync(new Transfer(to, amount), new CommandOptions { IdempotencyKey = key?.ToString() }));
+app.MapPost("/wallets/{id}/frozen/{isFrozen}", (IReplicatedEntities<Wallet> wallets, string id, bool isFrozen) =>
+    wallets[id].SubmitAsync(new Freeze(isFrozen)));
 app.MapGet("/wallets/{id}", (IReplicatedEntities<Wallet> wallets, string id) => wallets[id].QueryAsync(new GetBalance()));
 app.MapPost("/products/{id}/{count:min(0)}/at/{price:min(1)}", (IReplicatedEntities<Product> products, string id, int count, int price) =>
     products[id].SubmitAsync(new Offer(count, price)));

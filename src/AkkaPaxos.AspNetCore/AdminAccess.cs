@@ -1,5 +1,6 @@
 using System.Net;
 using AkkaPaxos.Gateway;
+using AkkaPaxos.Gateway.Access;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -30,8 +31,7 @@ internal static class AdminAccess
     {
         var (request, hasPolicy) = (context.Request, AdminPolicy.IsGiven(context));
         // A browser attaches cookies and Windows credentials to any site's requests, and the host's CORS policy may expose the response.
-        if (IsFromOtherSite(request) && !(IsNavigation(request) || (hasPolicy && required == AdminRole.Observer)))
-            throw Denied("the Paxos admin endpoints refuse requests from other sites: use the akkapaxos program, or open the dashboard");
+        if (CrossSite.Includes(request) && !(hasPolicy && required == AdminRole.Observer)) throw Denied(CrossSite.Refused);
         if (hasPolicy)
             return await AdminPolicy.IsSatisfiedAsync(context) ? AdminRole.Operator
                 : throw Denied("the caller does not satisfy the authorization policy of MapPaxos");
@@ -70,13 +70,4 @@ internal static class AdminAccess
 
     private static bool IsLocalName(string host) => IPAddress.TryParse(host, out var address)
         ? IsLoopback(address) : $".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
-
-    // Browsers send Sec-Fetch-Site only to localhost and over TLS. They send Origin with every POST and every cross-origin fetch.
-    private static bool IsFromOtherSite(HttpRequest request) => (string?)request.Headers["Sec-Fetch-Site"] is { } site
-        ? site is not ("same-origin" or "none")
-        : (string?)request.Headers.Origin is { } origin && !origin.EndsWith($"://{request.Host}", StringComparison.OrdinalIgnoreCase);
-
-    // A link may open the dashboard: the linking page cannot read it.
-    private static bool IsNavigation(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Dest"] == "document";
 }

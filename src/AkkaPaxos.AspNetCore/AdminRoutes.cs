@@ -42,6 +42,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
     private OutboxPages Outbox => new(Node, _answers);
 
+    private InspectionPages Inspection => new(Node, _answers);
+
     private ClusterService Cluster => new(Node);
 
     public void MapTo(IEndpointRouteBuilder routes)
@@ -62,11 +64,17 @@ internal sealed class AdminRoutes(IServiceProvider services)
         api.MapPost("/v3/cluster/member/list", Guarded(AdminRole.Observer, (context, _) =>
             Call<MemberListRequest>(context, async (request, call) => await Cluster.MemberList(request, call))));
 
-        api.MapGet("/backup", Guarded(AdminRole.Operator, (context, _) => _backup.Serve(context, Node)));
-        api.MapGet("/outbox", Guarded(AdminRole.Operator, (context, _) => Outbox.Status(context)));
-        api.MapGet("/outbox/effects", Guarded(AdminRole.Operator, (context, _) => Outbox.Effects(context)));
-        api.MapGet("/outbox/running", Guarded(AdminRole.Operator, (context, _) => Outbox.Running(context)));
-        api.MapGet("/outbox/parked", Guarded(AdminRole.Operator, (context, _) => Outbox.Parked(context)));
+        Data("/backup", context => _backup.Serve(context, Node));
+        Data("/activity", context => Inspection.Activity(context));
+        Data("/entities", context => Inspection.Types(context));
+        Data("/entities/list", context => Inspection.List(context));
+        Data("/entities/show", context => Inspection.Show(context));
+        Data("/entities/stuck", context => Inspection.Stuck(context));
+        Data("/entities/largest", context => Inspection.Largest(context));
+        Data("/outbox", context => Outbox.Status(context));
+        Data("/outbox/effects", context => Outbox.Effects(context));
+        Data("/outbox/running", context => Outbox.Running(context));
+        Data("/outbox/parked", context => Outbox.Parked(context));
         Change("/outbox/pause", context => Outbox.Pause(context));
         Change("/outbox/resume", context => Outbox.Resume(context));
         Change("/outbox/retry", context => Outbox.Retry(context));
@@ -89,6 +97,8 @@ internal sealed class AdminRoutes(IServiceProvider services)
 
         void Monitor(string path, Func<HttpContext, AdminRole, Task> handle) =>
             api.MapMethods(path, GetAndHead, Guarded(AdminRole.Observer, handle));
+
+        void Data(string path, RequestDelegate handle) => api.MapGet(path, Guarded(AdminRole.Operator, (context, _) => handle(context)));
 
         void Change(string path, RequestDelegate handle) => api.MapPost(path, Guarded(AdminRole.Operator, (context, _) => handle(context)));
 

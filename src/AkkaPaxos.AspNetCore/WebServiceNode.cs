@@ -1,3 +1,4 @@
+using System.Security.Claims;
 using Akka.Actor;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Monitoring;
@@ -5,6 +6,7 @@ using AkkaPaxos.Hocon;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Hosting;
 
@@ -35,6 +37,11 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
 
     // ASP.NET authorization and AdminAccess have checked the caller already.
     public override Task RequireRoot(ServerCallContext context, CancellationToken cancel) => Task.CompletedTask;
+
+    public override Task<string> NameCaller(HttpContext context) => Task.FromResult(
+        (context.User.Identity?.Name
+            ?? context.User.FindFirst(claim => claim.Type is ClaimTypes.NameIdentifier or "sub")?.Value) is { } user
+            ? $"user \"{user}\"" : AdminPolicy.IsGiven(context) ? "a caller without a name" : "a holder of the admin token");
 
     protected override async Task<string?> Problems() =>
         (await Task.WhenAll(Groups.Select(group => group.Status()))).Where(status => status.Problem is not null)

@@ -146,7 +146,7 @@ internal static class Program
             ("Cluster",
             [
                 NodeCommand.Create(terminal), EtcdCommand.Entry(), ClusterCommands.Cluster(),
-                StatusCommand.Create(terminal), EndpointCommands.Create(terminal),
+                StatusCommand.Create(terminal), TopCommand.Create(terminal), EndpointCommands.Create(terminal),
                 MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), DrainCommand.Create(terminal),
                 PlacementCommands.Init(terminal), PlacementCommands.Create(terminal),
                 SkipCommand.Create(terminal), ResetTimeCommand.Create(terminal), OutboxCommands.Create(terminal),
@@ -155,6 +155,7 @@ internal static class Program
             ]),
             ("Data",
             [
+                new EntityCommands(terminal).Create(),
                 ImportCommand.Create(terminal), SnapshotCommand.Create(terminal), JournalCommand.Create(terminal),
                 RecoverCommand.Create(terminal), EtcdutlCommand.Create(terminal),
             ]),
@@ -203,5 +204,5 @@ internal static class Program
         return true;
     }
 
-    internal static string OneLine(string message) => message.ReplaceLineEndings(" ").Trim();
+    internal static string OneLine(string message) => Node.PlainText.Escape(message.ReplaceLineEndings(" ").Trim());
 }

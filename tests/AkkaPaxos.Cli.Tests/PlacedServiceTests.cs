@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using AkkaPaxos.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -91,12 +92,30 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         var lost = Id(4);
         await Stop(4);
         await Until(5, status => !status.Nodes.Single(node => node.Id == lost).IsReachable);
-        Assert.Contains($"node {lost} at akka.tcp://akkapaxos@{Name(4)} is unreachable", await Fails(5, "status"));
+        Assert.Contains($"node {Name(4)} is unreachable; start it, or drain it", await Fails(5, "status"));
+        await Shows(5, "top", $"{Name(4)} has been unreachable since .*; the repair of its groups starts at .*, in [45] min");
         Assert.Contains($"(unreachable: node {lost} at ",
             (await Assert.ThrowsAsync<DrainRefusedException>(() => Placement(5).DrainAsync(Name(2)))).Message);
         await Placement(5).DrainAsync($"{lost}");
         await Settled(5, 1, 2, 3);
         Assert.Equal(3, await cart.SubmitAsync(new Touch()));
+        await Shows(5, "top --limit 99", $"repair .*: moved from {Name(4)} to (.|\n)*{Name(4)} became unreachable");
+        await Shows(5, "entity show Cart a", @"\(leader\)(.|\n)*count = 3(.|\n)*Touch {}, caller");
+    }
+
+    [Fact]
+    public async Task Without_a_majority_an_entity_is_shown_only_on_request_and_marked_as_stale()
+    {
+        await Start([1, 2, 3], "AkkaPaxos:CallTimeout=5s");
+        await Settled(1, 1, 2, 3);
+        await _apps[1].Services.GetRequiredService<IReplicatedEntities<Cart>>()["a"].SubmitAsync(new Touch());
+        Assert.DoesNotContain("stale", await Succeeds(1, "entity show Cart a"));
+        await Stop(2, 3);
+        Assert.Contains("it may have no majority; a stale read (--stale)", await Fails(1, "entity show Cart a"));
+        Assert.Contains("the result lacks carts-", await Fails(1, "entity list Cart"));
+        await Shows(1, "entity show Cart a --stale", "possibly stale(.|\n)*count = 1");
+        Assert.Equal("a\n", await Succeeds(1, "entity list Cart --stale"));
+        await Shows(1, "top", "cannot be repaired, because group carts-1 has no majority");
     }
 
     [Fact]
@@ -144,7 +163,7 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         Assert.Equal("the cluster is initialized\n", await Succeeds(2, "init"));
         await Settled(1, 1, 2, 3);
         Assert.Equal("the cluster was already initialized\n", await Succeeds(3, "init"));
-        Assert.Matches(@"\nmaster: node \d+\n", await Succeeds(1, "status"));
+        Assert.Matches(@"\nmaster: node 127.0.0.1:\d+\n", await Succeeds(1, "status"));
         Assert.Contains("carts needs 4 replicas, but only 3 nodes", await Fails(1, "placement replicas carts 4"));
         Assert.Contains("the names are carts, paxos-placement", await Fails(1, "placement drop carts-1"));
 
@@ -209,7 +228,7 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         await Stop(3);
         await Shows("Degraded: 5 groups under-replicated");
         Assert.Contains($"carts-2\tunder-replicated\t–\t{Name(3)}", text);
-        Assert.DoesNotMatch("NaN|undefined|Members", text);
+        Assert.DoesNotMatch($"NaN|undefined|Members|drain|{Id(1)}", text);
 
         Task Shows(string word) => Eventually.Holds(
             async () => (text = await page.EvaluateExpressionAsync<string>("document.body.innerText")).StartsWith(word), () => text);
@@ -280,6 +299,12 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         Outcome outcome = null!;
         await Eventually.Holds(async () => (outcome = await Cli(node, command)).Code == 0, () => outcome.Error);
         return outcome.Output;
+    }
+
+    private Task Shows(int node, string command, string pattern)
+    {
+        var output = "";
+        return Eventually.Holds(async () => Regex.IsMatch(output = await Succeeds(node, command), pattern), () => output);
     }
 
     private async Task<string> Fails(int node, string command)

@@ -51,6 +51,8 @@ public sealed class RouteAccessTests : WebServiceTestBase
 
     private const string Key = """{"key":"aw=="}""", Lease = """{"ID":"7"}""", Leader = """{"name":"bg==","key":"aw==","rev":"9"}""";
 
+    private const string OtherSite = "http://other.example";
+
     private static readonly Route[] Routes =
     [
         new("GET /", Nothing, LocalRequest),
@@ -66,6 +68,12 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("GET /trace?from=1&to=1", Nothing),
         new("GET /snapshot", Operator),
         new("GET /backup", Operator, Operator),
+        new("GET /activity", Operator, Operator),
+        new("GET /entities", Operator, Operator),
+        new("GET /entities/list?type=None", Operator, Operator),
+        new("GET /entities/show?type=None&id=a", Operator, Operator),
+        new("GET /entities/stuck", Operator, Operator),
+        new("GET /entities/largest", Operator, Operator),
         new("GET /outbox", Operator, Operator),
         new("GET /outbox/effects", Operator, Operator),
         new("GET /outbox/running", Operator, Operator),
@@ -191,6 +199,9 @@ public sealed class RouteAccessTests : WebServiceTestBase
                     });
                     Check(prefix, route, needs, caller, $"{status}");
                 }
+        foreach (var route in routes.Where(route => route.Service == Operator))
+            Assert.Equal(403,
+                (await Send($"{route.Method} /policy{route.Target}", "Authorization: Bearer olga", $"Origin: {OtherSite}")).Status);
     }
 
     private async Task CallGateway()
@@ -205,6 +216,11 @@ public sealed class RouteAccessTests : WebServiceTestBase
         foreach (var user in (string[])["root", "ann"]) await auth.UserAddAsync(new() { Name = user, Password = user });
         await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
         Dictionary<Caller, string> tokens = [];
+
+        // As in etcd, pages of other sites may call its own API.
+        using var foreign = new HttpClient { BaseAddress = http.BaseAddress, DefaultRequestHeaders = { { "Origin", OtherSite } } };
+        foreach (var route in Routes.Where(route => !route.Path.StartsWith("/v3/")))
+            Assert.Equal(route.Gateway == Operator, (await CallJson(foreign, route, null)).Contains("from other sites"));
 
         foreach (var route in Routes) await CallAsEach("JSON", route, token => CallJson(http, route, token));
         foreach (var method in GrpcServices.SelectMany(service => service.Methods))

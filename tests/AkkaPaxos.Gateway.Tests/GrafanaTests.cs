@@ -8,7 +8,7 @@ namespace AkkaPaxos.Gateway.Tests;
 
 /// <summary>The dashboard deploy/grafana.json against what nodes say at <c>/metrics</c>.</summary>
 [Collection(nameof(ObservedCluster))]
-public sealed partial class GrafanaTests(ObservedCluster cluster) : IDisposable
+public sealed partial class GrafanaTests(ObservedCluster cluster, PlacedEntityNode placed) : IClassFixture<PlacedEntityNode>, IDisposable
 {
     private static readonly string[] OfPrometheus = ["job", "instance", "le"]; // labels that a series gets or needs there
 
@@ -52,7 +52,8 @@ public sealed partial class GrafanaTests(ObservedCluster cluster) : IDisposable
     public async Task Prometheus_answers_each_query()
     {
         var folder = Directory.CreateTempSubdirectory("prometheus-").FullName;
-        var (port, nodes) = (Ports.Free(), string.Join(", ", cluster.Clients.Values.Select(c => $"\"{c.BaseAddress!.Authority}\"")));
+        var port = Ports.Free();
+        var nodes = string.Join(", ", cluster.Clients.Values.Append(placed.Client).Select(c => $"\"{c.BaseAddress!.Authority}\""));
         File.WriteAllText($"{folder}/prometheus.yml", $$"""
             global: { scrape_interval: 1s }
             scrape_configs: [{ job_name: paxos, static_configs: [{ targets: [{{nodes}}] }] }]
@@ -69,11 +70,12 @@ public sealed partial class GrafanaTests(ObservedCluster cluster) : IDisposable
                 var asked = Uri.EscapeDataString(
                     query.Replace("$job", "paxos").Replace("$group", "default").Replace("$__rate_interval", "10s"));
                 // No request fails here, and that is what this panel shows.
-                var mayBeEmpty = query.Contains("code!=\"OK\"", StringComparison.Ordinal);
+                var mayBeEmpty = query.Contains("!=\"OK\"", StringComparison.OrdinalIgnoreCase);
                 var answer = "";
                 await Eventually.Holds(async () =>
                 {
                     foreach (var client in cluster.Clients.Values) await ObservedCluster.Put(client);
+                    await placed.CallAsync();
                     try
                     {
                         answer = await http.GetStringAsync($"/api/v1/query?query={asked}");
@@ -102,7 +104,7 @@ public sealed partial class GrafanaTests(ObservedCluster cluster) : IDisposable
         await node.GetStringAsync("/metrics"); // the first page begins to time
         await ObservedCluster.Put(node);
         var series = new Dictionary<string, HashSet<string>>();
-        foreach (Match line in Line().Matches(await node.GetStringAsync("/metrics")))
+        foreach (Match line in Line().Matches(await node.GetStringAsync("/metrics") + await placed.Client.GetStringAsync("/metrics")))
         {
             if (!series.TryGetValue(line.Groups["name"].Value, out var labels)) series.Add(line.Groups["name"].Value, labels = []);
             labels.UnionWith(Label().Matches(line.Groups["labels"].Value).Select(l => l.Groups[1].Value));

@@ -119,8 +119,9 @@ public class DependencyTests
                 .Concat(sources.GetCustomDebugInformation(handle).Select(sources.GetCustomDebugInformation)
                     .Where(note => sources.GetGuid(note.Kind) == TypeDefinitionDocuments)
                     .Select(note => MetadataTokens.DocumentHandle(sources.GetBlobReader(note.Value).ReadCompressedInteger())))
-                .First(document => !document.IsNil);
-            var path = sources.GetString(sources.GetDocument(file).Name).Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
+                .Where(document => !document.IsNil).Select(document => sources.GetString(sources.GetDocument(document).Name))
+                .First(document => !document.Contains("JsonSourceGenerator"));
+            var path = file.Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
             path = Regex.Replace(path, @"^obj/.*?net\d+\.\d+/|/[^/]*$", ""); // generated code counts with its .proto file
             // What reads old data belongs to the folder whose data that is, which its namespace names.
             var name = types.GetString(type.Name);

@@ -57,7 +57,7 @@ internal static class OutboxCommands
             """) { json };
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            var report = await Get<OutboxReport>(endpoints, "/outbox", cancel);
+            var report = await endpoints.Query<OutboxReport>("/outbox", cancel);
             if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, CliJson.Default.OutboxReport));
             else if (report.Groups.Count == 0) terminal.Text.WriteLine("no group declares messages or effects");
             else Print(terminal, report.Groups);
@@ -113,20 +113,18 @@ internal static class OutboxCommands
             where T : class
     {
         var json = JsonOption();
-        var limit = CliOption.Of("--limit", "N", $"List at most N items, up to {OutboxPages.MaxLimit}.", OutboxPages.DefaultLimit);
+        var limit = CliOption.Count("--limit", $"List at most N items, up to {OutboxPages.MaxLimit}.", OutboxPages.DefaultLimit,
+            OutboxPages.MaxLimit);
         command.Description += "\nExits with 1 if a group does not answer.";
         foreach (var option in new Option?[] { type, limit, json }.OfType<Option>()) command.Add(option);
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            if (parsed.GetValue(limit) is < 1 or > OutboxPages.MaxLimit)
-                throw new CliException($"--limit must be from 1 to {OutboxPages.MaxLimit}", 2);
             var filter = type is not null && parsed.GetValue(type) is { } name ? $"&type={Uri.EscapeDataString(name)}" : "";
-            var report = await Get<T>(endpoints, $"/outbox/{command.Name}?limit={parsed.GetValue(limit)}{filter}", cancel);
+            var report = await endpoints.Query<T>($"/outbox/{command.Name}?limit={parsed.GetValue(limit)}{filter}", cancel);
             var (lines, hasMore, problem) = read(report);
             if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, format));
             else if (problem is null && !lines.Any()) terminal.Text.WriteLine(none);
-            // Ids, contents and errors may come from the application's users, and must not control the terminal.
-            else foreach (var line in lines) terminal.Text.WriteLine(string.Concat(line.Select(c => char.IsControl(c) ? ' ' : c)));
+            else foreach (var line in lines) terminal.WriteEscaped(line);
             if (hasMore) terminal.Error.WriteLine("warning: there are more; raise --limit to list them");
             if (problem is not null) throw new CliException(problem);
         });
@@ -169,13 +167,6 @@ internal static class OutboxCommands
     private static string Count(int count, string noun) => count == 1 ? $"1 {noun} is" : $"{count} {noun}s are";
 
     private static Option<string> TypeOption(string description) => new("--type") { Description = description, HelpName = "NAME" };
-
-    // The node waits for its call timeout before it reports an unavailable group.
-    private static async Task<T> Get<T>(Endpoints endpoints, string route, CancellationToken cancel) where T : class
-    {
-        var (_, answer, failure) = await endpoints.ForSlowRequest(endpoints.All).GetFirst<T>(route, cancel);
-        return answer ?? throw new CliException(failure!);
-    }
 
     private static Option<bool> JsonOption() => new("--json") { Description = "Print JSON." };
 

@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using Spectre.Console;
 
 namespace AkkaPaxos.Cli;
 
 /// <summary>The part of <c>akkapaxos status</c> that shows the placement.</summary>
-internal static class PlacementTables
+internal static partial class PlacementTables
 {
     /// <param name="terminal">The output.</param>
     /// <param name="status">The placement.</param>
@@ -11,7 +12,7 @@ internal static class PlacementTables
     public static void Print(Terminal terminal, PlacementStatus status, bool listsHealthyGroups)
     {
         if (status.Groups.Count == 0) return; // its problems have the reason
-        terminal.Text.WriteLine($"placement, as reported by node {status.Node}:");
+        terminal.Text.WriteLine(WithAddresses($"placement, as reported by node {status.Node}:", status));
         var nodes = NewTable(["node", "address", "zone", "state", "groups", "leaders"], status.Nodes.Select(node => new[]
         {
             $"{node.Id}",
@@ -24,8 +25,8 @@ internal static class PlacementTables
         nodes.Columns[0].Alignment = nodes.Columns[4].Alignment = nodes.Columns[5].Alignment = Justify.Right;
         terminal.Write(nodes);
         if (status.Cluster is { } cluster) terminal.Text.WriteLine($"cluster: {Program.OneLine($"{cluster}, {cluster.Lineage}")}");
-        terminal.Text.WriteLine($"master: {(status.Groups[^1].Leader is > 0 and var master ? $"node {master}" : "none")}");
-        foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(warning)}");
+        terminal.Text.WriteLine(WithAddresses($"master: {(status.Groups[^1].Leader is > 0 and var id ? $"node {id}" : "none")}", status));
+        foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(WithAddresses(warning, status))}");
         if (status.Routers.Count > 0) terminal.Text.WriteLine($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
 
         var listed = status.Groups.Where(group => listsHealthyGroups || group.IsMoving || group.State != PlacedGroupState.Healthy).ToList();
@@ -34,8 +35,8 @@ internal static class PlacementTables
             {
                 group.Name,
                 Word(group.State) + (group.IsMoving ? ", moving" : ""),
-                group.Leader == 0 ? "none" : $"{group.Leader}",
-                string.Join(", ", group.Replicas.Select(replica => Describe(group, replica)).DefaultIfEmpty("none")),
+                group.Leader == 0 ? "none" : WithAddresses($"{group.Leader}", status),
+                WithAddresses(string.Join(", ", group.Replicas.Select(replica => Describe(group, replica)).DefaultIfEmpty("none")), status),
                 group.Version == 0 ? "-" : $"{group.Version}",
             })));
         var counts = status.Groups.CountBy(group => group.State).OrderBy(count => count.Key).Select(c => $"{c.Value} {Word(c.Key)}");
@@ -43,10 +44,18 @@ internal static class PlacementTables
             + (listed.Count < status.Groups.Count ? " (--all-groups lists every group)" : ""));
     }
 
+    /// <summary>Replaces generated node ids with addresses, except in commands, and unless two nodes have had the same address.</summary>
+    public static string WithAddresses(string text, PlacementStatus? status) => CommandOrId().Replace(text, found =>
+        status?.Nodes.FirstOrDefault(node => $"{node.Id}" == found.Groups[1].Value) is { } named
+        && status.Nodes.Count(node => node.Address == named.Address) == 1 ? HostAndPort(named.Address) : found.Value);
+
+    [GeneratedRegex(@"`[^`]*`|\b(\d{6,})\b(?: at akka\S+:\d+)?")]
+    private static partial Regex CommandOrId();
+
     public static Table NewTable(string[] columns, IEnumerable<string[]> rows)
     {
         var table = new Table { Border = TableBorder.Ascii }.AddColumns(columns);
-        foreach (var row in rows) table.AddRow(row.Select(cell => new Text(cell)));
+        foreach (var row in rows) table.AddRow(row.Select(cell => new Text(Node.PlainText.Escape(cell))));
         return table;
     }
 

@@ -64,7 +64,8 @@ internal static class StatusCommand
             }
             if (!isJson && placement.Answer is { } shown) PlacementTables.Print(terminal, shown, isAll);
             wrong.AddRange(placement.Answer?.Problems ?? (placement.Failure is { } why ? [$"the placement is unknown: {why}"] : []));
-            foreach (var what in wrong) terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(what)}");
+            foreach (var what in wrong)
+                terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(PlacementTables.WithAddresses(what, placement.Answer))}");
             return wrong.Count == 0 ? 0 : 1;
         });
         return command;

@@ -11,6 +11,19 @@ internal static class CliOption
     public static Option<T> Of<T>(string name, string placeholder, string description, T defaultValue) =>
         new(name) { Description = description, HelpName = placeholder, DefaultValueFactory = _ => defaultValue };
 
+    public static Option<int> Count(string name, string description, int defaultValue, int max) => new(name)
+    {
+        HelpName = "N",
+        Description = description,
+        DefaultValueFactory = _ => defaultValue,
+        CustomParser = result =>
+        {
+            if (!int.TryParse(result.Tokens[0].Value, out var count) || count < 1 || count > max)
+                result.AddError($"{name} must be a number from 1 to {max}");
+            return count;
+        },
+    };
+
     public static Option<string?> Text(string name, string placeholder, string description) => Of<string?>(name, placeholder, description);
 
     public static Option<TimeSpan?> Duration(string name, string description) =>

@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
@@ -408,6 +409,26 @@ internal sealed class Endpoints : IDisposable
         return (All[0], null, $"no endpoint answers: {string.Join("; ", failures)}");
     }
 
+    /// <summary>Like <see cref="GetFirst"/>, for a page that may wait for a group until the node's call timeout.</summary>
+    /// <exception cref="CliException">No endpoint has it. If a node has explained why, that is the message.</exception>
+    public async Task<T> Query<T>(string path, CancellationToken cancel) where T : class
+    {
+        const string Explained = "akkapaxos: ";
+        List<(string Endpoint, string Why)> failures = [];
+        foreach (var endpoint in All.OrderBy(endpoint => endpoint != _lastAnswered))
+        {
+            var (_, answer, failure) = await Get<T>(endpoint, path, _timeoutOfBulk, cancel);
+            _lastAnswered = endpoint;
+            if (answer is not null) return answer;
+            var isEarlier = IsUnknownRoute(failure ??= NoGateway)
+                && (await Get<VersionPage>(endpoint, "/version", _timeout, cancel)).Failure is null;
+            failures.Add((endpoint, isEarlier ? "the node runs an earlier release of AkkaPaxos, which lacks this command" : failure));
+        }
+        throw new CliException(failures.Find(failure =>
+            failure.Why.StartsWith(Explained, StringComparison.Ordinal)).Why?[Explained.Length..]
+            ?? $"no endpoint answers: {string.Join("; ", failures.Select(failure => $"{failure.Endpoint}: {failure.Why}"))}");
+    }
+
     /// <summary>Why an endpoint's <c>/health</c>, which needs no credentials, reports a failure; null if it is healthy.</summary>
     public async Task<string?> WhyUnhealthy(string endpoint, CancellationToken cancel) =>
         (await Get<JsonElement>(endpoint, "/health", _timeout, cancel)).Failure;
@@ -422,7 +443,7 @@ internal sealed class Endpoints : IDisposable
             using var response = await _http.GetAsync($"{Url(endpoint)}{path}", patience.Token);
             var text = await response.Content.ReadAsStringAsync(patience.Token);
             return response.IsSuccessStatusCode
-                ? (endpoint, (T?)JsonSerializer.Deserialize(text, typeof(T), CliJson.Default), null)
+                ? (endpoint, (T?)JsonSerializer.Deserialize(text, FormatOf(typeof(T))), null)
                 : (endpoint, default, ErrorIn(text) ?? Why(response));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
@@ -438,6 +459,8 @@ internal sealed class Endpoints : IDisposable
             return (endpoint, default, WhyNoGateway(endpoint));
         }
     }
+
+    private static JsonTypeInfo FormatOf(Type type) => CliJson.Default.GetTypeInfo(type) ?? Typed.InspectionJson.Default.GetTypeInfo(type)!;
 
     /// <summary>Downloads a file from the first gateway that sends all of it.</summary>
     /// <param name="path">The request's path.</param>

@@ -13,6 +13,9 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     /// <summary>Standard output, as text.</summary>
     public TextWriter Text { get; } = text;
 
+    /// <summary>Standard output, as bytes.</summary>
+    public Stream Output => output;
+
     /// <summary>Standard error.</summary>
     public TextWriter Error { get; } = error;
 
@@ -65,6 +68,9 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
 
     [DllImport("libc", ExactSpelling = true)]
     private static extern int fcntl(int descriptor, int command);
+
+    /// <summary>Writes a line that may have text from the service's users.</summary>
+    public void WriteEscaped(string line) => Text.WriteLine(Node.PlainText.Escape(line));
 
     /// <summary>Writes a table with one line for each row, in a pipe as well.</summary>
     public void Write(Table table)

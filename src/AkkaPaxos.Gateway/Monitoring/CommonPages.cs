@@ -14,21 +14,24 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
     // A skip waits for the members for more than half a minute, and then explains its failure better than a timeout would.
     private static readonly TimeSpan SkipTimeout = TimeSpan.FromSeconds(50);
 
-    /// <summary>A page for browsers that shows the cluster's health with advice, from <c>/status</c> and <c>/metrics</c>.</summary>
+    /// <summary>A page for browsers that shows the cluster's health with advice and, to an operator, its activity and entities.</summary>
     /// <remarks>
     /// A content security policy usually forbids inline scripts and styles. The page names them by a query, which works under any prefix.
     /// </remarks>
     public static async Task Dashboard(HttpContext context)
     {
-        var (extension, type) = (string?)context.Request.Query["file"] switch
+        (string Type, string[] Parts) file = (string?)context.Request.Query["file"] switch
         {
-            "js" => ("js", "javascript"),
-            "css" => ("css", "css"),
-            _ => ("html", "html"),
+            "js" => ("javascript", new[] { "js", "operator.js", "activity.js", "entities.js" }),
+            "css" => ("css", ["css"]),
+            _ => ("html", ["html"]),
         };
-        context.Response.ContentType = $"text/{type}; charset=utf-8";
-        await using var page = typeof(CommonPages).Assembly.GetManifestResourceStream($"dashboard.{extension}")!;
-        await page.CopyToAsync(context.Response.Body, context.RequestAborted);
+        context.Response.ContentType = $"text/{file.Type}; charset=utf-8";
+        foreach (var part in file.Parts)
+        {
+            await using var content = typeof(CommonPages).Assembly.GetManifestResourceStream($"dashboard.{part}")!;
+            await content.CopyToAsync(context.Response.Body, context.RequestAborted);
+        }
     }
 
     /// <summary>Answers with the checks that failed, or with all of them if the query has <c>verbose</c>.</summary>

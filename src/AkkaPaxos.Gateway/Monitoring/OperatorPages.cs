@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using AkkaPaxos.Gateway.Access;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway.Monitoring;
@@ -14,9 +16,10 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     private readonly CommonPages _common = new(node, answers);
     private readonly PlacementPages _placement = new(node, answers);
     private readonly OutboxPages _outbox = new(node, answers);
+    private readonly InspectionPages _inspection = new(node, answers);
     private readonly BackupPage _backup = new();
 
-    /// <summary>The handlers by path. All accept <c>GET</c> and <c>HEAD</c>, unless they name a method.</summary>
+    /// <summary>The handlers by path. Those for operators name their method; the others accept <c>GET</c> and <c>HEAD</c>.</summary>
     private Dictionary<string, (string? Method, Func<HttpContext, Task> Serve)> Pages => field ??= new()
     {
         ["/"] = (null, CommonPages.Dashboard),
@@ -42,6 +45,12 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
         ["/placement/recover"] = (HttpMethods.Post, _placement.Recover),
         ["/placement/discard"] = (HttpMethods.Post, _placement.Discard),
+        ["/activity"] = (HttpMethods.Get, _inspection.Activity),
+        ["/entities"] = (HttpMethods.Get, _inspection.Types),
+        ["/entities/list"] = (HttpMethods.Get, _inspection.List),
+        ["/entities/show"] = (HttpMethods.Get, _inspection.Show),
+        ["/entities/stuck"] = (HttpMethods.Get, _inspection.Stuck),
+        ["/entities/largest"] = (HttpMethods.Get, _inspection.Largest),
         ["/outbox"] = (HttpMethods.Get, _outbox.Status),
         ["/outbox/effects"] = (HttpMethods.Get, _outbox.Effects),
         ["/outbox/running"] = (HttpMethods.Get, _outbox.Running),
@@ -61,6 +70,8 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         // HAProxy's default health check.
         if (path == "/" && HttpMethods.IsOptions(context.Request.Method)) return Task.CompletedTask;
         if (!Pages.TryGetValue(PageOf(path), out var page)) return null;
+        if (page.Method is not null && CrossSite.Includes(context.Request))
+            return answers.Refuse(context, Refusal.Of(StatusCode.PermissionDenied, $"access denied: {CrossSite.Refused}"));
         return page.Method is null && HttpMethods.IsHead(context.Request.Method)
             ? page.Serve(context) : answers.Only(page.Method ?? HttpMethods.Get, context, page.Serve);
     }

@@ -1,3 +1,5 @@
+using Akka.Event;
+using AkkaPaxos.Node;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -42,50 +44,52 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     }
 
     /// <summary><c>POST /outbox/retry?id=ID</c>, <c>id=all</c> for the failing effects, or <c>type=NAME</c> for parked work.</summary>
-    public async Task Retry(HttpContext context)
+    public Task Retry(HttpContext context) => Change(context, "retry", async (outbox, cancel) =>
     {
-        var (outbox, cancel) = (await Open(context), context.RequestAborted);
         var type = TypeIn(context);
         if (type is not null && (await outbox.GetStatusAsync(cancel)).Any(group => group.Parked.Any(p => p.Name == type && p.IsPaused)))
             throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {type} is paused; first run `akkapaxos outbox resume {type}`");
-        var changed = type is not null ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.RetryAsync, cancel)
+        return type is not null ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.RetryAsync, cancel)
             : context.Request.Query["id"] == "all"
                 ? await ChangeAll(outbox.ListFailingEffectsAsync(cancel), outbox.RetryEffectAsync, cancel)
             : await ChangeOne(context, outbox, outbox.RetryEffectAsync, outbox.RetryAsync);
-        await answers.Answer(context, changed, GatewayJson.Default.OutboxChanged);
-    }
+    });
 
     /// <summary><c>POST /outbox/discard?id=ID</c>, or <c>type=NAME</c> for parked work.</summary>
-    public async Task Discard(HttpContext context)
-    {
-        var (outbox, cancel) = (await Open(context), context.RequestAborted);
-        var changed = TypeIn(context) is { } type ? await ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.DiscardAsync, cancel)
-            : await ChangeOne(context, outbox, outbox.DiscardEffectAsync, outbox.DiscardAsync);
-        await answers.Answer(context, changed, GatewayJson.Default.OutboxChanged);
-    }
+    public Task Discard(HttpContext context) => Change(context, "discard", (outbox, cancel) =>
+        TypeIn(context) is { } type ? ChangeParked(outbox.ListParkedAsync(type, cancel), outbox.DiscardAsync, cancel)
+            : ChangeOne(context, outbox, outbox.DiscardEffectAsync, outbox.DiscardAsync));
 
     /// <summary><c>POST /outbox/pause?type=NAME</c>.</summary>
-    public async Task Pause(HttpContext context)
+    public Task Pause(HttpContext context) => Change(context, "pause", async (outbox, _) =>
     {
-        await SetPaused(context, (await Open(context)).PauseAsync);
-        await answers.Answer(context, new OutboxChanged(0, null), GatewayJson.Default.OutboxChanged);
-    }
+        await SetPaused(context, outbox.PauseAsync);
+        return new(0, null);
+    });
 
     /// <summary><c>POST /outbox/resume?type=NAME</c>. It also retries what the pause has parked.</summary>
-    public async Task Resume(HttpContext context)
+    public Task Resume(HttpContext context) => Change(context, "resume", async (outbox, cancel) =>
     {
-        var (outbox, cancel) = (await Open(context), context.RequestAborted);
         await SetPaused(context, outbox.ResumeAsync);
         var paused = outbox.ListParkedAsync(TypeIn(context), cancel).Where(item => item.Error is null);
-        await answers.Answer(context, await ChangeParked(paused, outbox.RetryAsync, cancel), GatewayJson.Default.OutboxChanged);
-    }
+        return await ChangeParked(paused, outbox.RetryAsync, cancel);
+    });
 
     private async Task<PaxosOutbox> Open(HttpContext context)
     {
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
-        // A node that only routes runs no group.
-        return PaxosOutbox.Get(node.Placement?.Node.System ?? node.Groups.FirstOrDefault()?.Node.System
-            ?? throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support messages and effects"));
+        return PaxosOutbox.Get(node.RequireSystem());
+    }
+
+    // The request is logged first, because it may take effect although the node or the connection fails.
+    private async Task Change(HttpContext context, string action, Func<PaxosOutbox, CancellationToken, Task<OutboxChanged>> change)
+    {
+        var outbox = await Open(context);
+        var subject = TypeIn(context) is { } type ? $"type {type}" : $"id {context.Request.Query["id"]}";
+        var caller = $"{await node.NameCaller(context)} at {context.Connection.RemoteIpAddress?.ToString() ?? "a local socket"}";
+        NodeExtension.Of(node.RequireSystem()).Node.Logger.Warning("{0}",
+            PlainText.Escape($"{caller} requested the {action} of {subject}"));
+        await answers.Answer(context, await change(outbox, context.RequestAborted), GatewayJson.Default.OutboxChanged);
     }
 
     // An empty name must not select all types.
@@ -127,6 +131,7 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
         if (!Guid.TryParse((string?)context.Request.Query["id"], out var id))
             throw Refusal.Invalid("akkapaxos: give the id of one effect or parked item, or select parked work with --type");
         var cancel = context.RequestAborted;
+        outbox.OnlyGroup = context.Request.Query["group"];
         var effects = await ChangeAll(outbox.ListFailingEffectsAsync(cancel).Where(effect => effect.Id == id).Take(1),
             changeEffect, cancel);
         if (effects.Count > 0) return effects;

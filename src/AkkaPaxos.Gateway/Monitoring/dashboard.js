@@ -86,15 +86,21 @@ function judgeAll(status, placement) {
   return { ...rank(own) > rank(placed) ? own : placed, todo: todo.length ? todo : [nothingToDo] };
 }
 
+// Generated ids remain only in commands, and for nodes that have had the same address.
+const withAddresses = (text, nodes) => text.replace(/`[^`]*`|\b(\d{6,})\b(?: at akka\S+:\d+)?/g, (found, id) => {
+  const address = nodes.find(node => node.id === +id)?.address;
+  return nodes.filter(node => node.address === address).length === 1 ? hostAndPort(address) : found;
+});
+
 // Commands stand between backquotes.
-function show({ word, tone, todo }, who) {
+function show({ word, tone, todo }, who, nodes = []) {
   document.title = `${tone === 'good' ? '' : '! '}${word} – AkkaPaxos`;
   $('state').className = tone;
   if ($('word').textContent !== word) $('word').textContent = word; // a screen reader says each change
-  $('who').textContent = who;
+  $('who').textContent = withAddresses(who, nodes);
   $('todo').replaceChildren(...todo.map(text => {
     const item = element('li', '');
-    item.append(...text.split('`').map((part, i) => i % 2 ? element('code', part) : part));
+    item.append(...withAddresses(text, nodes).split('`').map((part, i) => i % 2 ? element('code', part) : part));
     return item;
   }));
 }
@@ -171,16 +177,16 @@ function showPlacement(placement) {
   $('map').setAttribute('aria-label', summary);
   showMap(nodes, groups);
   showAttention(listed, new Map(nodes.map(node => [node.id, hostAndPort(node.address)])));
-  const row = (address, id, zone, state, tone, ...numbers) => {
+  const row = (address, zone, state, tone, ...numbers) => {
     const made = element('tr', '');
-    made.append(cell('address', hostAndPort(address)), cell('node', id), cell('zone', zone || '–'), cell('state', state, tone),
+    made.append(cell('node', hostAndPort(address)), cell('zone', zone || '–'), cell('state', state, tone),
       cell('groups', numbers[0], 'number'), cell('leaders', numbers[1], 'number'));
     return made;
   };
-  $('nodes').replaceChildren(...nodes.map(node => row(node.address, node.id, node.zone,
+  $('nodes').replaceChildren(...nodes.map(node => row(node.address, node.zone,
     node.isReachable ? stateName(node.state) : node.state === 'Active' ? 'unreachable' : `${stateName(node.state)}, unreachable`,
     !node.isReachable && node.groups ? 'bad' : '', node.groups, node.leaders)),
-  ...routers.map(address => row(address, '–', '', 'router', '', '–', '–')));
+  ...routers.map(address => row(address, '', 'router', '', '–', '–')));
 }
 
 function showMap(nodes, groups) {
@@ -189,11 +195,12 @@ function showMap(nodes, groups) {
     for (const replica of group.replicas) {
       const kind = kindOf(group, replica), made = mark(kind);
       made.style.setProperty('--at', at);
-      made.title = `${group.name}: ${replica.problem ?? markNames[kind] ?? kind}`;
+      made.title = `${group.name}: ${withAddresses(replica.problem ?? markNames[kind] ?? kind, nodes)}`;
       strips.get(replica.node)?.append(made);
     }
   });
   $('map').style.setProperty('--groups', groups.length);
+  $('map').classList.toggle('dense', groups.length > 100);
   $('map').replaceChildren(...nodes.flatMap(node => [element('span', hostAndPort(node.address)), strips.get(node.id)]));
   $('legend').replaceChildren(...Object.keys(marks).map(kind => {
     const entry = element('span', ` ${markNames[kind] ?? kind}`);
@@ -321,7 +328,8 @@ async function look() {
     const placement = status.hasPlacement ? await get(`${from}/placement`).then(answer => answer.json()).catch(() => null) : null;
     show(judgeAll(status, placement),
       (status.group ? `Group ${status.group}, as seen by node ${status.node}: ${leader}.` : `As seen by node ${status.node}.`)
-      + (from === home ? '' : ` The node hosting this page is ${answers[0].from === home ? 'not serving' : 'not responding'}.`));
+      + (from === home ? '' : ` The node hosting this page is ${answers[0].from === home ? 'not serving' : 'not responding'}.`),
+      placement?.nodes);
     showMembers(status, from === home ? 'this node' : 'queried');
     showGroups(status.groups?.filter(group => !group.isPlaced) ?? []);
     showPlacement(placement);
@@ -331,7 +339,7 @@ async function look() {
     $('durability').textContent = status.durability?.level ?? '–';
     $('durability').title = status.durability?.detail ?? '';
     try {
-      showFigures(read(await (await get(`${from}/metrics`)).text(), from));
+      if (!$('overview').hidden) showFigures(read(await (await get(`${from}/metrics`)).text(), from));
     } catch {
       before = null;
     }
@@ -339,6 +347,6 @@ async function look() {
   while (points.length && points[0].at < performance.now() / 1000 - longest) points.shift();
   draw('writes', number.format);
   draw('latency', time);
-  setTimeout(look, interval);
+  setTimeout(look, $('overview').hidden ? 3 * interval : interval);
 }
 look();

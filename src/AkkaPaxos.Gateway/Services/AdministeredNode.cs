@@ -1,6 +1,8 @@
+using Akka.Actor;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 using RefusalCode = AkkaPaxos.MultiPaxos.RefusalCode;
 
 namespace AkkaPaxos.Gateway;
@@ -36,6 +38,14 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     /// <summary>Checks that the client may administer the cluster.</summary>
     /// <exception cref="RpcException">The client may not, or the check was not answered in time.</exception>
     public abstract Task RequireRoot(ServerCallContext context, CancellationToken cancel);
+
+    /// <summary>Who has sent an authorized request, for the log.</summary>
+    public abstract Task<string> NameCaller(HttpContext context);
+
+    /// <summary>The node's actor system. A node that only routes has it through its placement.</summary>
+    /// <exception cref="RpcException">The gateway has a custom backend.</exception>
+    public ActorSystem RequireSystem() => Placement?.Node.System ?? Groups.FirstOrDefault()?.Node.System
+        ?? throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support typed groups, messages and effects");
 
     /// <summary>The known problems in one line, to explain a timeout; null if there are none.</summary>
     protected abstract Task<string?> Problems();

@@ -92,6 +92,9 @@ internal sealed class ServedNode : AdministeredNode
     public override Task RequireRoot(ServerCallContext context, CancellationToken cancel) =>
         Ask<AuthorizationResponse>(new Operation { Authorization = new() { Administer = true } }, context, cancel);
 
+    public override async Task<string> NameCaller(Microsoft.AspNetCore.Http.HttpContext context) =>
+        (await IdentifyForStream(new JsonCallContext(context))).User is [_, ..] user ? $"user \"{user}\"" : "an anonymous caller";
+
     /// <summary>Identifies the client once for a stream, which may outlive its token.</summary>
     /// <returns>A caller that stays valid when users or roles change; the store checks its current rights.</returns>
     /// <exception cref="RpcException">Access control is on, and the client is no known user.</exception>

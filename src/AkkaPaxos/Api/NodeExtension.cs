@@ -55,6 +55,7 @@ internal sealed class NodeExtension : IExtension
         if (NodeTls.Of(system) is { } tls)
             system.RegisterOnTermination(new CertificateMeter(MeterOwner.Of(Node), "peer", () => tls.Files.Current.Expiries).Dispose);
         Node.Start(hosts?.DefaultName);
+        system.ActorOf(Props.Create(typeof(ActivityReporter), Node), ActivityReporter.Name);
         if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
     }
 

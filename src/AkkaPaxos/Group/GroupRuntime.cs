@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Node;
 
@@ -46,6 +47,12 @@ internal sealed class GroupRuntime
 
     /// <summary>The condition of the replica on the current disk.</summary>
     public ReplicaHealth Health { get; set; } = new();
+
+    /// <summary>The state of the local replica; null if none runs. See <see cref="ReplicaHealth.State"/> for what may be read.</summary>
+    public ReplicatedState? RunningState => IsHeld && !Replica.IsNobody() && Health.State.TryGetTarget(out var state) ? state : null;
+
+    /// <summary>A recent size of the last snapshot, the log after it, and the state machine's own files.</summary>
+    public long StoredBytes { get; set; }
 
     public Subscriptions Subscriptions { get; } = new();
 

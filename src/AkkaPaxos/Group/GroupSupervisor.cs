@@ -91,11 +91,13 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
         if (_state.Phase == GroupPhase.Detached) return;
         Handle(Tick.Instance);
         _host.SeekLinks();
+        var mayHaveFiles = _group.Memory.HasFiles || _group.Settings.Placed is not null;
+        _group.StoredBytes = _state.Health.StateBytes + (mayHaveFiles ? _host.SizeOf(_state.Folder) : 0);
         _group.Settings.Placed?.Condition = new()
         {
             Group = _group.Settings.Group,
             Fault = _lifecycle.Problems.LocalFault() ?? "",
-            Bytes = _state.Health.StateBytes + _host.SizeOf(_state.Folder),
+            Bytes = _group.StoredBytes,
             Fetched = _state.Health.FetchedPages,
         };
     }

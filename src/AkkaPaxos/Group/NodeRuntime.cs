@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -45,6 +46,9 @@ internal abstract class NodeRuntime : IMonitoredGroups
 
     /// <summary>Null if no class declares a message or an effect. It is set before the node starts.</summary>
     public INodeOutboxes? Outboxes { get; set; }
+
+    /// <summary>The metric of typed calls; null in a simulation.</summary>
+    public Histogram<double>? CallDurations { get; set; }
 
     /// <summary>The other nodes that are running and reachable.</summary>
     public LivePeers LivePeers { get; }

@@ -78,7 +78,7 @@ internal sealed class NodePlacement : IPlacementHost
     /// <summary>Whether <see cref="State"/> has the saved map, if there is one.</summary>
     public bool HasStarted => !ReferenceEquals(_state, Starting);
 
-    public long? FreeBytes => _freeBytes.Read(MeasureFreeBytes);
+    public long? FreeBytes => _freeBytes.Read(() => DiskSpace.Measure(_node.Settings)?.Free);
 
     /// <summary>Sends the agent an <see cref="AllowBootstrap"/>, a <see cref="SuspendGroup"/> or a <see cref="RecoveredMap"/>.</summary>
     public void Tell(INodeMessage message) => _agent.Tell(message, ActorRefs.NoSender);
@@ -124,18 +124,4 @@ internal sealed class NodePlacement : IPlacementHost
     public IActorRef AgentAt(string address) => _system.Provider.ResolveActorRef($"{address}/user/{PlacementAgent.Name}");
 
     public void Refuse(string reason) => _node.Stop(new NodeFailedException($"the cluster refused this node: {reason}"));
-
-    private long? MeasureFreeBytes()
-    {
-        try
-        {
-            // With other plugins, the data may be on another disk.
-            return _file is null || !File.Exists(Path.Combine(_node.Settings.DataDirectory, "snapshots.db")) ? null
-                : new DriveInfo(Path.GetFullPath(_node.Settings.DataDirectory)).AvailableFreeSpace;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return null;
-        }
-    }
 }

@@ -75,6 +75,8 @@ internal sealed class PaxosMeter : IDisposable
             "By", "the limit of each part of the node's memory budget");
         if (node.Outboxes is not null)
         {
+            node.CallDurations = _meter.CreateHistogram("akkapaxos.calls.duration", "s",
+                "duration of the typed commands and queries that this node's callers made", advice: SecondsAdvice);
             Gauge("akkapaxos.messages.pending", "{message}", "messages that the group has sent and that are not acknowledged yet",
                 s => s.Outbox?.Backlogs.Sum(backlog => backlog.Messages));
             Gauge("akkapaxos.messages.oldest", "s", "the age of the oldest pending message; 0 if there is none",

@@ -42,11 +42,12 @@ public class ReplicatedState
         GroupVersion = new GroupVersion(application);
         Change(founding);
         _sessions = new Sessions(sessions);
-        var retaining = application as IRetainsOperations;
+        var (retaining, describing) = (application as IRetainsOperations, application as IDescribesOperations);
         _apply = operation =>
         {
             var answer = retaining?.ApplyAndRetain(operation) ?? application.Apply(operation, _at);
             _answers = Mix(_answers, WasLastRejected ? 0 : XxHash3.HashToUInt64(answer.Span));
+            if ((describing is null ? "" : describing.LastEntity) is { } entity) Commands.Add(_at.Time, entity);
             return answer;
         };
     }
@@ -62,6 +63,12 @@ public class ReplicatedState
 
     /// <summary>The version of the state machine.</summary>
     internal GroupVersion GroupVersion { get; }
+
+    /// <summary>The latest upgrade that this instance has executed; null if there was none. Any thread may read it.</summary>
+    internal Tuple<int, DateTimeOffset>? LastUpgrade { get; private set; }
+
+    /// <summary>The recent load. Any thread may read it.</summary>
+    internal CommandSample Commands { get; } = new();
 
     /// <summary>The commands that were left out.</summary>
     internal SkippedOperations Skips { get; } = new();
@@ -181,6 +188,8 @@ public class ReplicatedState
     private void Upgrade(Command record)
     {
         GroupVersion.Execute(record, _at);
+        // A new group starts with an upgrade.
+        if (GroupVersion.Current > _at.Version && !IsUnused) LastUpgrade = new(GroupVersion.Current, _at.Time);
         _at = _at with { Version = GroupVersion.Current, Revision = GroupVersion.Revision };
         if (GroupVersion.Failure is not null) SnapshotDueAt = SlotOut + 1;
     }

@@ -31,6 +31,16 @@ internal static class PrivateFiles
         return new FileStream(path, options);
     }
 
+    /// <summary>Creates a file in the temporary directory that disappears when it is closed, even if the process is killed.</summary>
+    public static FileStream CreateTemporary()
+    {
+        var path = Path.GetTempFileName(); // only its owner can read it
+        var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 0,
+            OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None);
+        if (!OperatingSystem.IsWindows()) File.Delete(path);
+        return file;
+    }
+
     /// <summary>Like <see cref="CreateNew"/>, but on Windows only this user, administrators and the system get access.</summary>
     public static FileStream CreateSecret(string path)
     {

@@ -5,16 +5,16 @@ namespace AkkaPaxos.Benchmarks.Service;
 /// <summary><c>scripts/bench service</c>.</summary>
 internal static class ServiceCommand
 {
-    private const string Cost = "cost", Overload = "overload";
+    private const string Cost = "cost", Overload = "overload", Export = "export";
 
     public static void AddTo(Command root)
     {
-        string[] names = [Cost, .. ServiceGrowth.Names, Overload];
+        string[] names = [Cost, .. ServiceGrowth.Names, Overload, Export];
         var only = Options.List("--only", "What to measure, comma-separated.", string.Join(',', names));
         only.Validators.Add(result => Options.Each(result, only, names.Contains, $"a list of {string.Join(", ", names)}"));
         var service = new Command("service",
             "Measures a service that is built from the packages, with default settings: compared with PostgreSQL, at usual sizes, at ten "
-                + "times those, and under overload.")
+                + "times those, under overload, and during an export.")
         {
             only,
         };
@@ -28,6 +28,7 @@ internal static class ServiceCommand
                     program, await ServiceProgram.BuildPlainAsync(Environment.CurrentDirectory, cancel), folder, cancel);
             if (chosen.Intersect(ServiceGrowth.Names).Any()) await ServiceGrowth.RunAsync(program, folder, chosen, cancel);
             if (chosen.Contains(Overload)) await ServiceOverload.RunAsync(program, folder, cancel);
+            if (chosen.Contains(Export)) await ServiceExport.RunAsync(program, folder, cancel);
             Comparison.EmptyFolder(folder);
         });
         root.Add(service);

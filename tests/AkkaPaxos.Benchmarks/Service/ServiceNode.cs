@@ -28,6 +28,8 @@ internal sealed class ServiceNode : IDisposable
 
     public string Address => $"127.0.0.1:{_akkaPort}";
 
+    public Uri Url => _http.BaseAddress!;
+
     public string LogFile => Path.Combine(_folder, "node.log");
 
     public TimeSpan CpuTime => ProcessClock.Read(Process);

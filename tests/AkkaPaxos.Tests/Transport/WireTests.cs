@@ -141,6 +141,8 @@ public class WireTests : RoleTestBase
         new Synod.Nack(new NodeId(3), B(4, 2), B(5)),
         new Synod.Chosen(B(4, 2), "X"),
         new Synod.Inquire(new NodeId(2)),
+        new ActivityRequest(new() { Node = 2, Cluster = ulong.MaxValue, Log = new() { Group = "a-1", Entity = "ann", Limit = 20 } }),
+        new ActivityAnswer(new() { Release = "1.1.0", Disk = new() { Free = 1L << 40, GrowthPerMinute = -1 } }),
         new GetLiveReplicas(),
         new LiveReplicas([new("a-1", true, true, new NodeId(2), 1L << 40, null), new("a-2", false, false, NodeId.None, 0, "stopped")]),
         new ReadBackup(ulong.MaxValue, "accounts-1", 7, BackupConsistency.PossiblyStale, ReadBackup.BarrierOnly),

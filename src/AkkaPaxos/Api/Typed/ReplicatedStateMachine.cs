@@ -15,7 +15,7 @@ namespace AkkaPaxos;
 /// </remarks>
 public abstract class ReplicatedStateMachine
     : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
-        IExchangesMessages, IReportsMemory
+        IExchangesMessages, IReportsMemory, IDescribesOperations
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -141,6 +141,10 @@ public abstract class ReplicatedStateMachine
     bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
 
     ReadOnlyMemory<byte> IRejectsOperations.WithoutDetails(ReadOnlyMemory<byte> answer) => Replies.WithoutDetails(answer);
+
+    string? IDescribesOperations.LastEntity => Executor.LastEntity;
+
+    byte[]? IDescribesOperations.Summarize(ReadOnlySpan<byte> operation, string entity) => StateInspector.Summarize(operation, entity);
 
     ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
 

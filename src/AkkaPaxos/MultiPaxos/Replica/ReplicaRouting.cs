@@ -91,6 +91,7 @@ internal sealed class ReplicaRouting
     public ReplicaStep OnLeaderChanged(LeaderChanged changed)
     {
         var hasNewRoute = _leadership.Update(changed);
+        _context.Health.LeaderEpoch = changed.IsActive ? changed.Ballot.Epoch : 0;
         if (!_leadership.IsHere) _reconfigurations.GiveUp();
         if (!hasNewRoute) return ReplicaStep.None;
         if (_logged != (changed.Ballot, _leadership.IsRelayed)) // the relay may change at every poll

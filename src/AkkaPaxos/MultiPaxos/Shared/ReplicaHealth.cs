@@ -62,7 +62,10 @@ internal sealed class ReplicaHealth
     /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
     public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
 
-    /// <summary>The running replica's state. Other threads may only read <see cref="ReplicatedState.RunningCall"/>.</summary>
+    /// <summary>The epoch of the active leader that the replica knows; 0 if there is none.</summary>
+    public long LeaderEpoch { get; set; }
+
+    /// <summary>The running replica's state. Other threads may read its slot, its version, and the members that allow it.</summary>
     public WeakReference<ReplicatedState?> State { get; } = new(null);
 
     /// <summary>The size of the last snapshot and of the log after it. A state machine's own files are not included.</summary>

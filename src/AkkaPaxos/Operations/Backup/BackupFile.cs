@@ -70,16 +70,30 @@ internal sealed class BackupFile : IStateSource, IDisposable
         {
             stream = File.OpenRead(path);
             if (!stream.CanSeek) throw BackupException.Usage($"{path} is a pipe: copy it to a file, because it is verified before use");
-            var file = new BackupFile(stream, path, cancellationToken);
-            file.Verify();
-            return file;
+            return Open(stream, path, cancellationToken);
         }
         catch (Exception e)
         {
             stream?.Dispose();
-            if (e is EndOfStreamException) throw Damaged(path);
             if (e is IOException or UnauthorizedAccessException) throw BackupException.Usage($"{path} cannot be read: {e.OneLine()}");
             throw;
+        }
+    }
+
+    /// <summary>Reads all of a file that is open already.</summary>
+    /// <exception cref="BackupException">It is not a backup, or is damaged.</exception>
+    public static BackupFile Open(FileStream stream, string location, CancellationToken cancellationToken)
+    {
+        var file = new BackupFile(stream, location, cancellationToken);
+        try
+        {
+            stream.Position = 0;
+            file.Verify();
+            return file;
+        }
+        catch (EndOfStreamException)
+        {
+            throw Damaged(location);
         }
     }
 

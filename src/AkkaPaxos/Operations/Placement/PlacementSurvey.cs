@@ -151,7 +151,7 @@ internal sealed class PlacementSurvey
         foreach (var node in _map.Nodes.Values.Where(node => !_answers.ContainsKey(node.Id)))
             if (_map.Groups.Values.Any(group => group.HasMember(node.Id)))
                 yield return $"{node} {(_reachable.Contains(node.Id) ? "does not answer" : "is unreachable")}; start it"
-                    + (_state.Problem is not null ? "" // a drain needs the placement group
+                    + (_state.Problem is not null || _capacity.WhyGroupsStayOn(node.Id) is not null ? ""
                         : ", or drain it to rebuild its groups elsewhere without waiting for akkapaxos.placement.repair-after");
         // Each group words its problem differently, so one stands for all of a node's.
         var failures = from status in groups

@@ -1,3 +1,4 @@
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
@@ -67,6 +68,9 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
 
     /// <summary>Whether the <see cref="Refusal"/> is that a recovered cluster has replaced this one.</summary>
     public bool IsFenced { get; init; }
+
+    /// <inheritdoc cref="PlacementMaster.Repairs"/>
+    public IReadOnlyList<(NodeId Node, TimeSpan At)> Repairs { get; init; } = [];
 
     /// <summary>Problems of the cluster that other nodes may not know of.</summary>
     public IReadOnlyList<string> Alerts { get; init; } = [];

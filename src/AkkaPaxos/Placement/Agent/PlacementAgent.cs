@@ -207,6 +207,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         Refusal = successors.Fence ?? _refusal,
         IsFenced = successors.Fence is not null,
         Alerts = [.. Alerts(), .. _master?.Alerts ?? []],
+        Repairs = _master?.Repairs ?? [],
     });
 
     private IEnumerable<string> Alerts()

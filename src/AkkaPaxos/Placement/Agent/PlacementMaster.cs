@@ -18,6 +18,10 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
     /// <summary>Why reachable nodes get no groups, one line each.</summary>
     public IReadOnlyList<string> Alerts { get; private set; } = [];
 
+    /// <summary>When the master starts to repair the groups of each unreachable node, on its monotonic clock.</summary>
+    public IReadOnlyList<(NodeId Node, TimeSpan At)> Repairs =>
+        [.. _absent.Since.Select(absent => (absent.Key, absent.Value + settings.RepairAfter))];
+
     /// <summary>Whether the last plan changed something, or found a fault that a later one may act on.</summary>
     public bool HasWork { get; private set; } = true;
 

@@ -5,6 +5,8 @@ internal sealed class Stopwatches<T> where T : notnull
 {
     private Dictionary<T, TimeSpan> _since = [];
 
+    public IReadOnlyDictionary<T, TimeSpan> Since => _since;
+
     public void Keep(IEnumerable<T> holding, TimeSpan now) =>
         _since = holding.Distinct().ToDictionary(condition => condition, condition => _since.GetValueOrDefault(condition, now));
 

@@ -34,12 +34,21 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     public int ReachableVoters(GroupRecord group) => group.Voters.Count(node => health(node) == NodeHealth.Reachable);
 
     /// <summary>Why some groups of a node would have nowhere to go; null if all have.</summary>
-    public string? WhyNotDrained(NodeId node) => map.Sets.Values
+    public string? WhyNotDrained(NodeId node) =>
+        ShortageWithout(node) is { } shortage ? $"node {node} cannot be drained: without it, {shortage}" : null;
+
+    /// <summary>Why neither a drain nor a repair can move all groups off a node now; null if they can.</summary>
+    public string? WhyGroupsStayOn(NodeId node) =>
+        map.UsedSets.SelectMany(map.GroupsOf).FirstOrDefault(group => (group.Name == ClusterMap.PlacementGroup || group.HasMember(node))
+            && group.Stage == GroupStage.Established && !HasMajority(group)) is { } stalled ? $"group {stalled.Name} has no majority"
+        : ShortageWithout(node) ?? (map.IsPaused ? "moves are paused; see `akkapaxos placement resume`" : null);
+
+    private string? ShortageWithout(NodeId node) => map.Sets.Values
         .Where(set => map.GroupsOf(set).Any(group => group.HasMember(node) || group.Target.Contains(node)))
         .Where(set => !(map.IsUpgraded && IsRemoved(set)))
         .OrderBy(set => set.Name == ClusterMap.PlacementGroup)
         .Select(set => Shortage(set, HostsOf(set).FindAll(other => other.Id != node && health(other.Id) == NodeHealth.Reachable)))
-        .OfType<string>().Select(shortage => $"node {node} cannot be drained: without it, {shortage}").FirstOrDefault();
+        .OfType<string>().FirstOrDefault();
 
     /// <summary>What an operator has to act on, one line each.</summary>
     public IEnumerable<string> Problems()

@@ -48,16 +48,20 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
         {
             var others = largestFirst.Where(group => node.Sets.Contains(group.Set) && !group.Involves(node.Id));
             if (Suspended.TryGetValue(node.Id, out var reason))
-                yield return $"{node} gets no groups for now, because {reason}; fix that and restart it, or drain it";
+                yield return $"{node} gets no groups for now, because {reason}; fix that and restart it{OrDrain(node)}";
             else if (others.FirstOrDefault(group => HasOtherContract(node.Id, group)) is { } other)
                 yield return $"{node} gets no groups of {other.Set}, because its commands or stored types differ; roll its release back";
             else if (others.FirstOrDefault() is { } largest && !HasRoom(node.Id, BytesOf(largest)))
-                yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk, or drain it";
+                yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk{OrDrain(node)}";
             else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && IsBlocked(group)) is { } newer)
                 yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group's nodes; "
                     + "finish the deployment";
         }
     }
+
+    private string OrDrain(NodeRecord node) =>
+        new Capacity(map, id => answers.ContainsKey(id) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyGroupsStayOn(node.Id) is null
+            ? ", or drain it" : "";
 
     // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
     private bool HasOlderRelease(NodeId node, GroupRecord group)

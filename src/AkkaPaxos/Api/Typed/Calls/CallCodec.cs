@@ -18,7 +18,8 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
         var encodedAt = contract.Codec.IsJson || contract.Version == 1 ? 0 : Math.Min(groupVersion, contract.Version);
         var call = CallOf(contract.HandlerOf(command), command, encodedAt > 0 ? encodedAt : contract.Version);
         call.EncodedAt = encodedAt;
-        if (contract.Outbox.IsUsed && Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } trace }) call.TraceParent = trace;
+        if (Activity.Current is { IdFormat: ActivityIdFormat.W3C } span && (contract.Outbox.IsUsed || span.Recorded))
+            call.TraceParent = span.Id ?? "";
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyLength, "options.IdempotencyKey.Length");
         Keys.RequireWellFormed(key, "idempotency key");

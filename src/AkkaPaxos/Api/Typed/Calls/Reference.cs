@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Event;
 using AkkaPaxos.Node;
@@ -6,7 +7,9 @@ using Google.Protobuf;
 namespace AkkaPaxos.Typed;
 
 /// <summary>Sends typed calls to a group through the node's session, each with a deadline.</summary>
-internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) : IReplicated<T> where T : ReplicatedStateMachine
+/// <param name="codec">Encodes the calls.</param>
+/// <param name="first">The type's first group.</param>
+internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IReplicated<T> where T : ReplicatedStateMachine
 {
     protected CallCodec Codec => codec;
 
@@ -32,7 +35,7 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
             command: null, options: null, cancellationToken).ConfigureAwait(false));
 
     public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
-        StreamedReads.WatchAsync(codec.Query(query), defaultTimeout, RouteAsync, VerifyRoute, cancellationToken)
+        StreamedReads.WatchAsync(codec.Query(query), first.Settings.CallTimeout, RouteAsync, VerifyRoute, cancellationToken)
             .Decode(codec.Result<TResult>, cancellationToken);
 
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
@@ -64,8 +67,10 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout ??= defaultTimeout);
+        deadline.CancelAfter(timeout ??= first.Settings.CallTimeout);
         ClientCall? submitted = null;
+        var durations = first.Node.CallDurations is { Enabled: true } enabled ? enabled : null;
+        var (started, outcome) = (durations is null ? 0 : Stopwatch.GetTimestamp(), "error");
         try
         {
             var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
@@ -77,9 +82,11 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
                 (call.Content, call.EncodedAt) = (codec.Command(command!, options, reply.EncodeAt).Content, reply.EncodeAt);
                 reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
             }
+            outcome = "refused";
             VerifyRoute(reply);
             if (reply.MasterEpoch > 0) throw new EpochOverException(call.MasterEpoch, reply.MasterEpoch);
             if (reply.KeyReused) ReportReusedKey(call, group, options);
+            if (reply.Status != Proto.Status.Refused) outcome = reply.Status == Proto.Status.Ok ? "ok" : "threw";
             return reply;
 
             Task<ReadOnlyMemory<byte>> Send()
@@ -90,8 +97,14 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
                     : group.Runtime.Session.Execute(submitted = new(operation, CallKind.Command) { Epoch = epoch ?? 0 }, deadline.Token);
             }
         }
+        catch (OverloadedException)
+        {
+            outcome = "overloaded";
+            throw;
+        }
         catch (OperationCanceledException e)
         {
+            if (deadline.IsCancellationRequested) outcome = cancellationToken.IsCancellationRequested ? "canceled" : "timeout";
             cancellationToken.ThrowIfCancellationRequested();
             if (!deadline.IsCancellationRequested)
                 throw new NodeFailedException($"{call.Name} failed because the node has stopped: {e.Message}");
@@ -99,6 +112,11 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
             throw new DeadlineExceededException($"{call.Name} got no answer within {timeout.Value.TotalSeconds:0.###} s"
                 + (isSent ? " and may still be executed" : read is null ? " and was not executed" : "")
                 + "; check that a majority of the nodes is running and reachable, and that the group is not overloaded", isSent);
+        }
+        finally
+        {
+            durations?.Record(Stopwatch.GetElapsedTime(started).TotalSeconds, new("type", first.Settings.PartOf ?? first.Settings.Group),
+                new("call", call.Name), new("outcome", outcome), PaxosMeter.NodeTag(first.Settings.NodeId.Value));
         }
     }
 
@@ -113,7 +131,7 @@ internal abstract class Reference<T>(CallCodec codec, TimeSpan defaultTimeout) :
 
 /// <summary>The state machine of one group.</summary>
 internal sealed class StateMachineReference<T>(CallCodec codec, Paxos group)
-    : Reference<T>(codec, group.Settings.CallTimeout) where T : ReplicatedStateMachine
+    : Reference<T>(codec, group.Runtime) where T : ReplicatedStateMachine
 {
     public override IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         group.Log.ReadAsync(fromSlot, cancellationToken).Select(Codec.Logged);
@@ -171,7 +189,7 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     }
 
     private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)
-        : Reference<T>(codec, entities.Groups[0].Settings.CallTimeout)
+        : Reference<T>(codec, entities.Groups[0].Runtime)
     {
         protected override string Id => id;
 

@@ -1,4 +1,5 @@
 using Akka.Event;
+using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
@@ -21,6 +22,8 @@ internal sealed class FailureLog(IOutboxHost host)
 
     public void Discarded(string what, string entity) => Write(LogLevel.WarningLevel, what, entity, null, "was discarded by an operator");
 
+    public void Retried(string what, string entity) => Write(LogLevel.WarningLevel, what, entity, null, "was retried by an operator");
+
     private void Write(LogLevel level, string what, string entity, Reply? reply, string outcome)
     {
         lock (_lock)
@@ -28,7 +31,8 @@ internal sealed class FailureLog(IOutboxHost host)
             if (host.Waiter.Now >= _minuteEnd) (_minuteEnd, _count) = (host.Waiter.Now + TimeSpan.FromMinutes(1), 0);
             if (++_count <= MaxPerMinute)
                 host.Log.Log(level, reply?.Status == Status.Threw ? Replies.ExceptionOf(reply) : null, "{0}",
-                    $"{host.Describe(what, entity)} {outcome}{(reply is null ? "" : $": {Replies.Describe(Replies.ReasonOf(reply))}")}");
+                    PlainText.Escape($"{host.Describe(what, entity)} {outcome}"
+                        + (reply is null ? "" : $": {Replies.Describe(Replies.ReasonOf(reply))}")));
             else if (_count == MaxPerMinute + 1)
                 host.Log.Log(level, null, "in group {0}, further such lines in this minute are omitted; see `akkapaxos outbox status`",
                     host.Group);

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos;
@@ -66,6 +67,9 @@ public sealed record ParkedItem(Guid Id, string Group, long Sequence, ParkedKind
 
     /// <summary>The id of a message's receiver, if that is an entity; otherwise null.</summary>
     public string? ReceiverId { get; init; }
+
+    internal static Guid IdOf(string group, ParkedEntry item) =>
+        Lineage.AsGuid(Lineage.Derive([], FormattableString.Invariant($"{group} {item.Id.Sequence} {item.ParkedMs}")));
 
     internal ParkedId Key => new() { Name = Name, IsPaused = Error is null, Sequence = Sequence };
 }

@@ -23,6 +23,9 @@ public sealed class PaxosOutbox
     /// <summary>The outboxes of the groups that an actor system's node is configured with.</summary>
     public static PaxosOutbox Get(ActorSystem system) => new(NodeExtension.Of(system));
 
+    /// <summary>Limits the listings to one group, so that the others are neither woken nor awaited.</summary>
+    internal string? OnlyGroup { get; set; }
+
     /// <summary>
     /// Reads each group that declares messages or effects, or has parked work. One that fails has a <see cref="OutboxStatus.Problem"/>, and
     /// so has a placed entity type that no node runs.
@@ -90,8 +93,10 @@ public sealed class PaxosOutbox
         ArgumentNullException.ThrowIfNull(item);
         cancellationToken.ThrowIfCancellationRequested();
         var host = HostOf(item.Group);
-        return await host.RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect), LogOf(host))
+        var isDone = await host.RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect), LogOf(host))
             .WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (isDone) LogOf(host).Retried($"the parked {item.Name} {item.Id}", item.EntityId);
+        return isDone;
     }
 
     /// <summary>Deletes parked work permanently. Its onReply and onFailure commands do not run.</summary>
@@ -143,7 +148,7 @@ public sealed class PaxosOutbox
             ? found : throw new ArgumentException($"no class has a command or effect with the wire name \"{name}\"");
 
     private Task<OutboxStatus[]> ReadAllAsync(CancellationToken cancellationToken) =>
-        Task.WhenAll(_outboxes.Hosts.Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken);
+        Task.WhenAll((OnlyGroup is null ? _outboxes.Hosts : [HostOf(OnlyGroup)]).Select(_outboxes.ReadAsync)).WaitAsync(cancellationToken);
 
     private IEnumerable<OutboxStatus> AbandonedTypes() =>
         (_node.Placement?.State.Map?.AbandonedSets ?? []).Select(set => new OutboxStatus(set.Name, [], 0, 0, 0, 0)
@@ -180,8 +185,8 @@ public sealed class PaxosOutbox
     {
         var (entity, content) = item.Message is { } message ? (message.Sender, message.Call.Content)
             : item.Effect is { } effect ? (effect.Entity, effect.Content) : (item.Command.Entity, item.Command.Content);
-        var id = Lineage.Derive([], FormattableString.Invariant($"{host.Group} {item.Id.Sequence} {item.ParkedMs}"));
-        return new(Lineage.AsGuid(id), host.Group, item.Id.Sequence, (ParkedKind)item.Kind, item.Id.Name, entity, TimeOf(item.ParkedMs),
+        var id = ParkedItem.IdOf(host.Group, item);
+        return new(id, host.Group, item.Id.Sequence, (ParkedKind)item.Kind, item.Id.Name, entity, TimeOf(item.ParkedMs),
             item.Id.IsPaused ? null : Replies.Describe(item.Reason),
                 Utf8.IsValid(content.Span) ? content.ToStringUtf8() : content.ToBase64())
         {

@@ -35,6 +35,7 @@ internal enum ReadCase
     /// <summary>Which entities have changed.</summary>
     Changes,
     Outbox,
+    Inspect,
 
     /// <summary>A long poll for deleted rows.</summary>
     Sweep,
@@ -65,6 +66,7 @@ internal static class CallCases
     {
         { Changes: not null } => ReadCase.Changes,
         { OutboxQuery: not null } => ReadCase.Outbox,
+        { Inspect: not null } => ReadCase.Inspect,
         { Scan: not null } => ReadCase.Scan,
         { Watch: not null } => call.Name.Length == 0 ? ReadCase.EntityChange : ReadCase.WatchedQuery,
         { Maintenance: Maintenance.Sweep } => ReadCase.Sweep,

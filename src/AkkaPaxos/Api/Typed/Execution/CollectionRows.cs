@@ -27,8 +27,7 @@ internal sealed class CollectionRows(
     /// <summary>The header of a map (0 and the count) or queue (the numbers of the first item, and of the next to be added).</summary>
     public (long Start, long End) Extent
     {
-        get => Find([]).Span is { IsEmpty: false } header
-            ? (BinaryPrimitives.ReadInt64LittleEndian(header), BinaryPrimitives.ReadInt64LittleEndian(header[sizeof(long)..])) : default;
+        get => ExtentIn(Find([]).Span);
         set
         {
             var header = new byte[2 * sizeof(long)];
@@ -37,6 +36,12 @@ internal sealed class CollectionRows(
             Replace([], value.Start == value.End ? [] : header);
         }
     }
+
+    public static (long Start, long End) ExtentIn(ReadOnlySpan<byte> header) => header.IsEmpty ? default
+        : (BinaryPrimitives.ReadInt64LittleEndian(header), BinaryPrimitives.ReadInt64LittleEndian(header[sizeof(long)..]));
+
+    /// <summary>The serializer's bytes in a row that <see cref="Encode"/> has made.</summary>
+    public static ReadOnlyMemory<byte> ContentOf(ReadOnlyMemory<byte> row) => row.Span[0] == 0 ? row[1..] : row;
 
     public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => transaction.Find(KeyOf(key));
 
@@ -102,7 +107,7 @@ internal sealed class CollectionRows(
 
     public T Decode<T>(ReadOnlyMemory<byte> row)
     {
-        var value = codec.Decode<T>(row.Span[0] == 0 ? row.Span[1..] : row.Span, transaction.Rules.WithRemoved);
+        var value = codec.Decode<T>(ContentOf(row).Span, transaction.Rules.WithRemoved);
         if (unsaved.Warn is not null && !transaction.IsReadOnly) unsaved.OnRead(name, value, transaction.Rules);
         return value;
     }

@@ -38,12 +38,14 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
 
     public static string CommandSubject(string name) => $"command {name}";
 
+    public static string CollectionSubject(string name) => $"collection \"{name}\"";
+
     public Format AddCollection(string name, VersionRange versions, string kind, Type values, Type? keys)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         if (versions.Since < 1 || versions.Until <= versions.Since)
             throw new ArgumentException($"collection \"{name}\" exists in no version: since must be at least 1, and below until");
-        return AddFormat(new($"collection \"{name}\"", versions, at => Codec.Describe(values, at).Prepend(kind),
+        return AddFormat(new(CollectionSubject(name), versions, at => Codec.Describe(values, at).Prepend(kind),
             at => Codec.Details(values, at).Concat(keys is null ? [] : KeyCodec.Details(keys, at))));
     }
 

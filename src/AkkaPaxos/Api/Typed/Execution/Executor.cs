@@ -51,6 +51,9 @@ internal sealed class Executor
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
 
+    /// <inheritdoc cref="IDescribesOperations.LastEntity"/>
+    public string? LastEntity { get; private set; }
+
     /// <inheritdoc cref="IHasContract.RunningCall"/>
     public RunningCall? RunningCall =>
         _running is { } call ? new($"{(Transaction.IsReadOnly ? "query" : "command")} {call.Name}", call.Entity, _runs) : null;
@@ -84,6 +87,7 @@ internal sealed class Executor
     {
         (WasLastRejected, _ordinal, _slot) = (true, at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
         var call = Parse(operation);
+        LastEntity = call.Name.Length > 0 ? call.Entity : null;
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
         return Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at).ToByteArray();
     }
@@ -234,6 +238,7 @@ internal sealed class Executor
         {
             ReadCase.Changes => ReadChanges(call.Changes.FromSlot),
             ReadCase.Outbox => new Proto.Reply { Outbox = Outbox.Query(call.OutboxQuery, at) }.ToByteArray(),
+            ReadCase.Inspect => new Proto.Reply { Inspection = new StateInspector(_store, call.Inspect).Read(at) }.ToByteArray(),
             ReadCase.Scan when _contract.IsEntity => Scan(call, at).ToByteArray(),
             ReadCase.WatchedQuery => (Misrouted(call) ?? RunQueryIfChanged(call, at)).ToByteArray(),
             _ => (Misrouted(call) ?? RunQuery(call, at)).ToByteArray(),

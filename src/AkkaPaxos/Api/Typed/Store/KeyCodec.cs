@@ -17,6 +17,13 @@ internal sealed record KeyCodec(string Shape, Func<object, byte[]> Write, KeyCod
         : throw new NotSupportedException($"{type} cannot be the key of a replicated map; use a string, integer, enum, Guid, "
             + "DateTimeOffset or DateOnly, a type whose only field is one of these, or a value tuple of keys"));
 
+    /// <summary>A codec that reads every key of a shape that is not a tuple.</summary>
+    public static KeyCodec OfScalarShape(string shape) => ByShape[shape];
+
+    private static Dictionary<string, KeyCodec> ByShape => field ??=
+        new[] { typeof(string), typeof(Guid), typeof(DateOnly), typeof(DateTimeOffset), typeof(ulong), typeof(long) }
+            .Select(For).ToDictionary(codec => codec.Shape);
+
     /// <summary>Encodes the start of a text, or the first items of a tuple.</summary>
     /// <exception cref="ArgumentException">The keys cannot start with a value of this type.</exception>
     public byte[] WritePrefix<TPrefix>(TPrefix prefix) where TPrefix : notnull

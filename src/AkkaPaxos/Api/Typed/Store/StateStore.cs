@@ -79,7 +79,7 @@ internal sealed class StateStore(IRows rows)
         return previous;
     }
 
-    private static long SizeOf(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
+    public static long SizeOf(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
         value.IsEmpty ? 0 : key.Length + value.Length + RowOverhead;
 
     /// <inheritdoc cref="IRows.ThrowIfFailed"/>
@@ -128,9 +128,19 @@ internal sealed class StateStore(IRows rows)
     /// <inheritdoc cref="IStateMachine.Restore"/>
     public void Restore(ReadOnlyMemory<byte> part)
     {
-        if (!Take(Magic.Length).Span.SequenceEqual(Magic)) throw Invalid();
-        Groups = Number();
-        while (!part.IsEmpty) Replace(Take(Number()).Span, Take(Number()));
+        Groups = GroupsIn(part) ?? throw Invalid();
+        foreach (var (key, value) in RowsIn(part)) Replace(key.Span, value);
+    }
+
+    /// <summary>The <see cref="Groups"/> of a snapshot part; null if another kind of state machine has written it.</summary>
+    public static int? GroupsIn(ReadOnlyMemory<byte> part) =>
+        part.Span.StartsWith(Magic) && BinaryPrimitives.TryReadInt32LittleEndian(part.Span[Magic.Length..], out var groups) ? groups : null;
+
+    /// <summary>The rows of a snapshot part, including deleted ones. They share its memory.</summary>
+    public static IEnumerable<Row> RowsIn(ReadOnlyMemory<byte> part)
+    {
+        Take(Magic.Length + sizeof(int));
+        while (!part.IsEmpty) yield return new(Take(Number()), Take(Number()));
 
         int Number() => BinaryPrimitives.ReadInt32LittleEndian(Take(sizeof(int)).Span);
 
@@ -140,9 +150,10 @@ internal sealed class StateStore(IRows rows)
             (var taken, part) = (part[..length], part[length..]);
             return taken;
         }
-
-        static FormatException Invalid() => new("the snapshot was not written by a ReplicatedStateMachine; run the class that wrote it");
     }
+
+    private static FormatException Invalid() =>
+        new("the snapshot was not written by a ReplicatedStateMachine; run the class that wrote it");
 
     // ---- IDurableStateMachine, if the rows are on disk ----
 

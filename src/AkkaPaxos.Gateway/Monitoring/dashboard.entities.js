@@ -1,0 +1,129 @@
+// The Entities view, which finds entities and stuck work, and the live view of one entity.
+const staleNote = (view, values) => values.stale && wrap('p', 'warn',
+  'Possibly stale: this is the state of one replica, which may lack acknowledged commands. ',
+  link('Show current state', view, { ...values, stale: false }));
+
+function valueOf(value, showAll) {
+  const text = 'json' in value ? JSON.stringify(value.json) : value.text ?? `${value.size} bytes, Base64: ${value.base64}`;
+  return wrap('span', '', element('span', visible(text), 'data'), value.isTruncated && ` … ${bytes(value.size)} in all `,
+    value.isTruncated && showAll);
+}
+
+// ---- work ----
+
+async function change(action, item) {
+  if (action === 'discard' && !confirm(`Delete this ${item.name} permanently? Its entity gets no answer, reply or onFailure command.`))
+    return;
+  try {
+    await call(`/outbox/${action}`, { id: item.id, group: item.group }, { method: 'POST' });
+    $('outcome').textContent = `${item.name} was ${action === 'retry' ? 'retried. If it fails again, it reappears' : 'discarded'}.`;
+  } catch (failure) {
+    $('outcome').textContent = failure.status ? sentence(failure.message) : `No answer: the ${action} may or may not have happened.`;
+  }
+  refresh();
+}
+
+// Another site could show this page in a frame, and trick the operator into a click.
+function actionsOf(item, stale) {
+  if (!item.id || stale || top !== self) return '';
+  const made = wrap('span', 'actions nowrap', item.state !== 'paused' && button('Retry', () => change('retry', item)),
+    button('Discard', () => change('discard', item)));
+  made.dataset.id = item.id; // a new id makes the section differ
+  return made;
+}
+
+function workSection(title, work, values, view) {
+  const details = item => wrap('div', '', `${item.kind}${item.timer ? ` "${visible(item.timer)}"` : ''} `, element('b', `${item.name} `),
+    valueOf(item.content), item.error && element('div', visible(item.error), 'bad data'),
+    element('div',
+      [item.since && `since ${moment(item.since)}`, item.due && `due ${moment(item.due)}`, item.traceId && `trace ${item.traceId}`]
+      .filter(Boolean).join(' · '), 'dim small'));
+  return section(title, table(work.items, {
+    state: item => element('span', item.state, item.error ? 'bad' : ''),
+    from: item => entityLink(item.owner, values.stale),
+    to: item => item.receiver && entityLink(item.receiver, values.stale),
+    work: details,
+    '': item => actionsOf(item, values.stale),
+  }, work.hasMore ? '' : 'None.'),
+  work.hasMore && wrap('p', 'dim', 'The list may be incomplete. ', !values.limit && link('Show more', view, { ...values, limit: 500 })),
+  work.problem && note(sentence(work.problem), 'warn'));
+}
+
+// ---- finding ----
+
+function searchSection(types, values) {
+  const entities = types.filter(type => type.isEntity), machines = types.filter(type => !type.isEntity);
+  const type = wrap('select', '', ...entities.map(({ name }) => new Option(name, name, false, name === values.type)));
+  const id = Object.assign(element('input', ''), { placeholder: 'id or prefix', ariaLabel: 'id or prefix', value: values.prefix ?? '' });
+  const list = () => {
+    history.pushState(null, '', hashOf('entities', { type: type.value, prefix: id.value, stale: values.stale }));
+    navigate();
+  };
+  const form = wrap('form', '', type, id, element('button', 'List'),
+    button('Open', () => id.value ? location.hash = hashOf('entity', { type: type.value, id: id.value }) : list()));
+  type.ariaLabel = 'type';
+  form.onsubmit = event => list(event.preventDefault());
+  return section('Find an entity', entities.length && form,
+    machines.length && wrap('p', 'actions', 'State machines: ', ...machines.map(({ name }) => entityLink({ type: name, id: '' }))),
+    !types.length && note('No group has a typed state machine or typed entities.'));
+}
+
+function listSection(page, values) {
+  return section(visible(`${values.type} ${values.prefix ?? ''}…`), staleNote('entities', values),
+    table(page.entities, { entity: e => entityLink(e, values.stale), group: e => e.group, '#size': e => bytes(e.bytes) },
+      'No entity matches.'),
+    page.next && wrap('p', '', link('Next page', 'entities', { ...values, after: page.next })),
+    page.problem && wrap('p', 'warn', sentence(page.problem), ' ',
+      !values.stale && link('Show possibly stale state', 'entities', { ...values, stale: true })));
+}
+
+// A listing wakes all groups of its type, so it is read once.
+views.entities = values => {
+  let search, list;
+  return async () => {
+    search ??= searchSection((await call('/entities')).types, values);
+    if (values.type) list ??= listSection(await call('/entities/list', { ...values, limit: 50 }), values);
+    return [search, list ?? workSection('Parked, failing and delayed work', await call('/entities/stuck', values), values, 'entities')];
+  };
+};
+
+// ---- one entity ----
+
+function stateSection(entity, values) {
+  const { type, id, stale } = values, singles = entity.collections.filter(collection => collection.kind === 'value');
+  const nodes = entity.nodes.map(node => node === entity.leader ? `${node} (leader)` : node).join(', ');
+  return section(visible(`${entity.type} ${entity.id}`), staleNote('entity', values),
+    note(`Version ${entity.version} · ${bytes(entity.bytes)} · group ${entity.group} on ${nodes}`),
+    values.collection && wrap('p', '', link('Show the whole entity', 'entity', { type, id, stale })),
+    table(singles, {
+      name: ({ name }) => visible(name),
+      value: ({ name, items }) => valueOf(items[0].value, link('Show all', 'entity', { type, id, stale, collection: name, full: true })),
+    }, entity.collections.length ? '' : 'Nothing is stored.'));
+}
+
+function collectionSection({ name, kind, count, items, hasMore, ...collection }, { type, id, stale, after }) {
+  const from = (at, text, more) =>
+    link(text, 'entity', { type, id, stale, collection: name, after: items[at - 1]?.cursor ?? after, ...more });
+  return section(visible(name), note(`A ${kind} of ${plural(count, 'item')}, ${bytes(collection.bytes)}`), table(items, {
+    ...kind === 'map' && { key: item => valueOf({ json: item.key }) },
+    value: (item, at) => valueOf(item.value, from(at, 'Show all', { limit: 1, full: true })),
+  }, 'No further items.'), hasMore && wrap('p', '', from(items.length, 'Next page', { limit: 100 })));
+}
+
+function commandsSection({ commands }, { stale }) {
+  if (!commands) return section('Recent commands', note('No replica has answered.', 'warn'));
+  return section('Recent commands', table(commands.items, {
+    time: command => element('span', moment(command.time), 'nowrap'),
+    command: command => wrap('span', '', element('b', `${command.name} `), valueOf(command.content),
+      !command.tookEffect && element('div', 'no effect: it threw, was refused, or was a repetition', 'warn small')),
+    sender: ({ origin, sender }) => wrap('span', '', origin, sender && ' from ', sender && entityLink(sender, stale)),
+    trace: command => command.traceId && element('span', command.traceId, 'data nowrap'),
+  }), note(commands.since ? `The log was searched back to ${moment(commands.since)}.` : 'The log is empty since the last snapshot.'));
+}
+
+views.entity = values => async () => {
+  const entity = await call('/entities/show', values);
+  return [stateSection(entity, values), entity.work && workSection('Timers, messages and effects', entity.work, values, 'entity'),
+    ...entity.collections.filter(({ kind }) => kind !== 'value').map(collection => collectionSection(collection, values)),
+    entity.work && commandsSection(entity, values)];
+};
