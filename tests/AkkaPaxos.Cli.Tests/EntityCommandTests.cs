@@ -80,6 +80,7 @@ public sealed class EntityCommandTests(EntityCommandTests.Service service) : ICl
             builder.AddPaxos().AddEntities<Guest>("guests", 3).AddStateMachine<Diary>().AddEffect<Letter, ClosedOffice>();
             (App = builder.Build()).MapPaxos();
             await App.StartAsync();
+            await Eventually.Holds(async () => (await Http.GetAsync($"{App.Urls.Single()}/paxos/readyz")).IsSuccessStatusCode);
         }
 
         public async Task DisposeAsync()
@@ -156,9 +157,31 @@ public sealed class EntityCommandTests(EntityCommandTests.Service service) : ICl
     }
 
     [Fact]
+    public async Task The_size_of_an_entity_is_summed_over_pages()
+    {
+        await Guests["long"].SubmitAsync(new Fill(12_000));
+        var listed = (await Json("entity largest --limit 1000 --json"))["entities"]!.AsArray()
+            .Single(entity => $"{entity!["id"]}" == "long")!;
+        Assert.Equal((long)(await Json("entity show Guest long --json"))["bytes"]!, (long)listed["bytes"]!); // its items are all alike
+    }
+
+    [Fact]
+    public async Task An_endpoint_that_hangs_gets_only_a_probe()
+    {
+        using var hanging = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
+        hanging.Start();
+        Assert.Equal(0, (await CommandLine.Run("entity", "types", "--endpoints", $"{hanging.LocalEndpoint},{Endpoint}")).Code);
+        while (hanging.Pending())
+        {
+            using var request = new StreamReader((await hanging.AcceptTcpClientAsync()).GetStream());
+            Assert.DoesNotContain("/entities", await request.ReadLineAsync() ?? "");
+        }
+    }
+
+    [Fact]
     public async Task Control_characters_never_reach_the_terminal()
     {
-        const string Id = "odd\e[2J\n\0\u009b\u202e[red]&ü";
+        const string Id = "odd\e[2J\n\0\u009b\u202e[red]&ü\u200c";
         await Guests[Id].SubmitAsync(new Note(Id));
         await Guests[Id].SubmitAsync(new Invite(Id));
         string[] outputs =
@@ -166,7 +189,7 @@ public sealed class EntityCommandTests(EntityCommandTests.Service service) : ICl
             await Shows($"entity show Guest {Id}", "is busy"), await Output("entity list Guest --prefix odd"),
             await Output("entity largest --limit 1000"), await Output("outbox parked"), (await Cli($"entity show Guest {Id}2")).Error,
         ];
-        Assert.All(outputs, output => Assert.Matches(@"odd\\u001b\[2J.*\\u0000\\u009b\\u202e\[red]&ü", output));
+        Assert.All(outputs, output => Assert.Matches(@"odd\\u001b\[2J.*\\u0000\\u009b\\u202e\[red]&ü\u200c", output));
         Assert.All(outputs, output => Assert.DoesNotMatch("[\e\0\u009b\u202e]", output));
         Assert.Equal(Id, (string?)(await Json("entity export Guest --prefix odd"))["state"]!["note"]);
     }

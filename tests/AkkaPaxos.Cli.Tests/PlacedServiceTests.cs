@@ -112,7 +112,9 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         Assert.DoesNotContain("stale", await Succeeds(1, "entity show Cart a"));
         await Stop(2, 3);
         Assert.Contains("it may have no majority; a stale read (--stale)", await Fails(1, "entity show Cart a"));
-        Assert.Contains("the result lacks carts-", await Fails(1, "entity list Cart"));
+        foreach (var listing in (string[])["list Cart", "stuck", "largest"])
+            Assert.Matches(@"the result lacks (carts-\d(, |: )){4}", await Fails(1, $"entity {listing}"));
+        Assert.Contains("nothing was exported, because the groups are unavailable", await Fails(1, "entity export Cart"));
         await Shows(1, "entity show Cart a --stale", "possibly stale(.|\n)*count = 1");
         Assert.Equal("a\n", await Succeeds(1, "entity list Cart --stale"));
         await Shows(1, "top", "cannot be repaired, because group carts-1 has no majority");

@@ -31,8 +31,11 @@ internal static class EntityExportCommand
             using var endpoints = path is null ? options.Open(parsed) : null;
             using var download = path is null ? PrivateFiles.CreateTemporary() : null;
             using var file = path is null ? await DownloadAsync(endpoints!, name, download!, cancel) : BackupFile.Open(path, cancel);
-            using var export =
-                new EntityExport(terminal.Output) { Prefix = parsed.GetValue(prefix) ?? "", IncludesWork = parsed.GetValue(work) };
+            using var export = new EntityExport(terminal.Output)
+            {
+                Prefix = parsed.GetValue(prefix) ?? "",
+                Inboxes = parsed.GetValue(work) ? new() : null,
+            };
             Export(file, name, export, terminal);
             return 0;
         }));
@@ -41,11 +44,20 @@ internal static class EntityExportCommand
 
     private static async Task<BackupFile> DownloadAsync(Endpoints endpoints, string? name, FileStream to, CancellationToken cancel)
     {
+        endpoints = endpoints.Only(await endpoints.ResponsiveFirst(cancel));
         // An earlier release does not list its types, and sends all groups.
         var listed = name is null ? null : (await endpoints.GetFirst<TypesReport>("/entities", cancel)).Answer;
         var only = listed is not null && Find(listed.Types, name!) is { ExchangesMessages: false } type
             ? $"&group={Uri.EscapeDataString(type.Name)}" : "";
-        return BackupFile.Open(to, $"the backup from {await endpoints.Download($"/backup?partial=true{only}", to, cancel)}", cancel);
+        try
+        {
+            return BackupFile.Open(to, $"the backup from {await endpoints.Download($"/backup?partial=true{only}", to, cancel)}", cancel);
+        }
+        catch (CliException e) when (e.Message.Contains("cannot back up group", StringComparison.Ordinal))
+        {
+            throw new CliException("nothing was exported, because the groups are unavailable; see `akkapaxos status`, or export an earlier "
+                + "backup with --backup");
+        }
     }
 
     private static void Export(BackupFile file, string? name, EntityExport export, Terminal terminal)
@@ -54,13 +66,18 @@ internal static class EntityExportCommand
         List<InspectedType> types = [.. groups.Select(group => group.Type).OfType<InspectedType>().DistinctBy(type => type.Name)];
         var lost = file.Info.MissingGroups.Select(SetOf).Select(set => new InspectedType(set, set, true, 0, false));
         var only = name is null && types.Count > 0 ? null : Find([.. types.UnionBy(lost, type => type.Name)], name ?? "").Name;
-        foreach (var (group, type) in groups.Where(group => group.Type is not null && group.Type.Name == (only ?? group.Type.Name)))
+        var typed = groups.FindAll(group => group.Type is not null);
+        foreach (var (group, type) in typed)
+            export.Inboxes?.Add(type!.Class, (type.IsEntity ? NumberOf(group.Name) - 1 : null) ?? 0, file.Parts(group).Skip(1));
+        foreach (var (group, type) in typed.Where(group => only is null || group.Type!.Name == only))
             export.Write(type!.Name, group.Name, file.Parts(group).Skip(1));
         terminal.Output.Flush();
 
         terminal.Error.WriteLine($"exported {export.Lines} line{(export.Lines == 1 ? "" : "s")}"
             + (export.OmittedWork > 0 ? $"; --work adds {export.OmittedWork} for timers, messages, effects and parked work" : ""));
-        foreach (var warning in file.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(warning)}");
+        if (file.Info.Consistency == BackupConsistency.PossiblyStale) terminal.Error.WriteLine($"warning: {EntityText.PossiblyStale}");
+        if (file.Info.Warnings.Count > 0)
+            terminal.Error.WriteLine("warning: groups that exchange messages were not all saved together, so totals may not add up");
         if (only is null && groups.Where(group => group.Type is null).Select(group => group.Info.Name).ToList() is [_, ..] untyped)
             terminal.Error.WriteLine($"warning: groups without typed state were left out: {BackupText.List(untyped)}");
         if (file.Info.MissingGroups.Where(group => only is null || group == only || SetOf(group) == only).ToList() is [_, ..] missing)
@@ -79,8 +96,10 @@ internal static class EntityExportCommand
         return new(name, group.StateMachine ?? name, isEntity, count, ExchangesMessages: false);
     }
 
-    private static string SetOf(string group) =>
-        group.LastIndexOf('-') is > 0 and var dash && int.TryParse(group.AsSpan(dash + 1), out _) ? group[..dash] : group;
+    // The groups of a type of entities are named TYPE-N.
+    private static int? NumberOf(string group) => group.Split('-') is [_, .., var last] && int.TryParse(last, out var n) ? n : null;
+
+    private static string SetOf(string group) => NumberOf(group) is null ? group : group[..group.LastIndexOf('-')];
 
     private static InspectedType Find(IReadOnlyList<InspectedType> types, string name)
     {

@@ -30,7 +30,7 @@ internal sealed class EntityText(Terminal terminal)
 
     public void Print(EntityReport entity)
     {
-        Line($"{Name(new(entity.Type, entity.Id))}: version {entity.Version}, {Units.Bytes(entity.Bytes)}");
+        Line($"{Name(new(entity.Type, entity.Id))}: version {entity.Version}, about {Units.Bytes(entity.Bytes)}");
         Line($"group {entity.Group} at slot {entity.Slot}, on "
             + string.Join(", ", entity.Nodes.Select(node => node == entity.Leader ? $"{node} (leader)" : node)));
         if (entity.IsPossiblyStale) Line(PossiblyStale);
@@ -71,7 +71,7 @@ internal sealed class EntityText(Terminal terminal)
             Line($"  {collection.Name} = {Show(collection.Items[0].Value)}");
             return;
         }
-        Line($"  {collection.Name}: a {collection.Kind} of {collection.Count}, {Units.Bytes(collection.Bytes)}");
+        Line($"  {collection.Name}: a {collection.Kind} of {collection.Count}, about {Units.Bytes(collection.Bytes)}");
         foreach (var item in collection.Items) Line($"    {(item.Key is { } key ? $"{Show(key)} = " : "")}{Show(item.Value)}");
         if (collection.HasMore) Line($"    for more, add: --collection \"{collection.Name}\" --after {collection.Items[^1].Cursor}");
     }

@@ -24,7 +24,7 @@ internal sealed class EndpointOptions(bool withGroup = false)
 
     private readonly Option<TimeSpan?> _timeout = CliOption.Duration("--command-timeout",
         "How long to wait for a response. Default: 10s; 3s when all endpoints are queried at once; 30s for the first writes "
-        + "of bench; 60s for skip, drain, init and placement; 60s of inactivity for a snapshot download.");
+        + "of bench; 60s for skip, drain, init, placement, outbox, entity and top; 60s of inactivity for a snapshot download.");
 
     private readonly Option<TimeSpan?> _dialTimeout = CliOption.Duration("--dial-timeout",
         "How long to wait for a connection. Default: 2s.");

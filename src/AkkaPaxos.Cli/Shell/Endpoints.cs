@@ -409,24 +409,39 @@ internal sealed class Endpoints : IDisposable
         return (All[0], null, $"no endpoint answers: {string.Join("; ", failures)}");
     }
 
+    /// <summary>The endpoints, starting with one that answers, so that a slow request does not wait for a process that hangs.</summary>
+    public async Task<IReadOnlyList<string>> ResponsiveFirst(CancellationToken cancel)
+    {
+        for (var i = 0; _lastAnswered is null && i < All.Count; i++)
+            if (i == All.Count - 1 || (await Get<VersionPage>(All[i], "/version", _timeoutOfAll, cancel)).Failure is null)
+                _lastAnswered = All[i];
+        return [.. All.SkipWhile(endpoint => endpoint != _lastAnswered).Union(All)];
+    }
+
     /// <summary>Like <see cref="GetFirst"/>, for a page that may wait for a group until the node's call timeout.</summary>
     /// <exception cref="CliException">No endpoint has it. If a node has explained why, that is the message.</exception>
     public async Task<T> Query<T>(string path, CancellationToken cancel) where T : class
     {
         const string Explained = "akkapaxos: ";
-        List<(string Endpoint, string Why)> failures = [];
-        foreach (var endpoint in All.OrderBy(endpoint => endpoint != _lastAnswered))
+        var (failures, explanation) = (new List<string>(), (string?)null);
+        foreach (var endpoint in await ResponsiveFirst(cancel))
         {
-            var (_, answer, failure) = await Get<T>(endpoint, path, _timeoutOfBulk, cancel);
-            _lastAnswered = endpoint;
+            if (explanation is not null && (await Get<VersionPage>(endpoint, "/version", _timeoutOfAll, cancel)).Failure is not null)
+                continue;
+            var (_, answer, failure) = await Get<T>(_lastAnswered = endpoint, path, _timeoutOfBulk, cancel);
             if (answer is not null) return answer;
-            var isEarlier = IsUnknownRoute(failure ??= NoGateway)
-                && (await Get<VersionPage>(endpoint, "/version", _timeout, cancel)).Failure is null;
-            failures.Add((endpoint, isEarlier ? "the node runs an earlier release of AkkaPaxos, which lacks this command" : failure));
+            failure ??= NoGateway;
+            if (failure.StartsWith(Explained, StringComparison.Ordinal))
+            {
+                // One node may be cut off or run another release, but if two agree, the others would only take time.
+                if (explanation == failure) break;
+                explanation = failure;
+            }
+            else if (IsUnknownRoute(failure) && (await Get<VersionPage>(endpoint, "/version", _timeout, cancel)).Failure is null)
+                failure = "the node runs an earlier release of AkkaPaxos, which lacks this command";
+            failures.Add($"{endpoint}: {failure}");
         }
-        throw new CliException(failures.Find(failure =>
-            failure.Why.StartsWith(Explained, StringComparison.Ordinal)).Why?[Explained.Length..]
-            ?? $"no endpoint answers: {string.Join("; ", failures.Select(failure => $"{failure.Endpoint}: {failure.Why}"))}");
+        throw new CliException(explanation?[Explained.Length..] ?? $"no endpoint answers: {string.Join("; ", failures)}");
     }
 
     /// <summary>Why an endpoint's <c>/health</c>, which needs no credentials, reports a failure; null if it is healthy.</summary>

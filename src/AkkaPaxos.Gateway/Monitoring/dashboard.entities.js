@@ -2,6 +2,8 @@
 const staleNote = (view, values) => values.stale && wrap('p', 'warn',
   'Possibly stale: this is the state of one replica, which may lack acknowledged commands. ',
   link('Show current state', view, { ...values, stale: false }));
+const problemNote = (problem, view, values) => problem && wrap('p', 'warn', sentence(problem), ' ',
+  !values.stale && link('Show possibly stale state', view, { ...values, stale: true }));
 
 function valueOf(value, showAll) {
   const text = 'json' in value ? JSON.stringify(value.json) : value.text ?? `${value.size} bytes, Base64: ${value.base64}`;
@@ -34,7 +36,8 @@ function actionsOf(item, stale) {
 
 function workSection(title, work, values, view) {
   const details = item => wrap('div', '', `${item.kind}${item.timer ? ` "${visible(item.timer)}"` : ''} `, element('b', `${item.name} `),
-    valueOf(item.content), item.error && element('div', visible(item.error), 'bad data'),
+    valueOf(item.content, link('Show all', 'entity', { ...item.owner, stale: values.stale, full: true })),
+    item.error && element('div', visible(item.error), 'bad data'),
     element('div',
       [item.since && `since ${moment(item.since)}`, item.due && `due ${moment(item.due)}`, item.traceId && `trace ${item.traceId}`]
       .filter(Boolean).join(' · '), 'dim small'));
@@ -44,9 +47,9 @@ function workSection(title, work, values, view) {
     to: item => item.receiver && entityLink(item.receiver, values.stale),
     work: details,
     '': item => actionsOf(item, values.stale),
-  }, work.hasMore ? '' : 'None.'),
+  }, work.hasMore || work.problem ? '' : 'None.'),
   work.hasMore && wrap('p', 'dim', 'The list may be incomplete. ', !values.limit && link('Show more', view, { ...values, limit: 500 })),
-  work.problem && note(sentence(work.problem), 'warn'));
+  problemNote(work.problem, view, values));
 }
 
 // ---- finding ----
@@ -60,21 +63,20 @@ function searchSection(types, values) {
     navigate();
   };
   const form = wrap('form', '', type, id, element('button', 'List'),
-    button('Open', () => id.value ? location.hash = hashOf('entity', { type: type.value, id: id.value }) : list()));
+    button('Open', () => id.value ? location.hash = hashOf('entity', { type: type.value, id: id.value, stale: values.stale }) : list()));
   type.ariaLabel = 'type';
   form.onsubmit = event => list(event.preventDefault());
-  return section('Find an entity', entities.length && form,
+  return section('Find an entity', staleNote('entities', values), entities.length && form,
     machines.length && wrap('p', 'actions', 'State machines: ', ...machines.map(({ name }) => entityLink({ type: name, id: '' }))),
     !types.length && note('No group has a typed state machine or typed entities.'));
 }
 
 function listSection(page, values) {
-  return section(visible(`${values.type} ${values.prefix ?? ''}…`), staleNote('entities', values),
-    table(page.entities, { entity: e => entityLink(e, values.stale), group: e => e.group, '#size': e => bytes(e.bytes) },
+  return section(visible(`${values.type} ${values.prefix ?? ''}…`),
+    table(page.entities, { entity: e => entityLink(e, values.stale), group: e => e.group, '#estimated size': e => bytes(e.bytes) },
       'No entity matches.'),
     page.next && wrap('p', '', link('Next page', 'entities', { ...values, after: page.next })),
-    page.problem && wrap('p', 'warn', sentence(page.problem), ' ',
-      !values.stale && link('Show possibly stale state', 'entities', { ...values, stale: true })));
+    problemNote(page.problem, 'entities', values));
 }
 
 // A listing wakes all groups of its type, so it is read once.
@@ -93,7 +95,7 @@ function stateSection(entity, values) {
   const { type, id, stale } = values, singles = entity.collections.filter(collection => collection.kind === 'value');
   const nodes = entity.nodes.map(node => node === entity.leader ? `${node} (leader)` : node).join(', ');
   return section(visible(`${entity.type} ${entity.id}`), staleNote('entity', values),
-    note(`Version ${entity.version} · ${bytes(entity.bytes)} · group ${entity.group} on ${nodes}`),
+    note(`Version ${entity.version} · about ${bytes(entity.bytes)} · group ${entity.group} on ${nodes}`),
     values.collection && wrap('p', '', link('Show the whole entity', 'entity', { type, id, stale })),
     table(singles, {
       name: ({ name }) => visible(name),
@@ -104,7 +106,7 @@ function stateSection(entity, values) {
 function collectionSection({ name, kind, count, items, hasMore, ...collection }, { type, id, stale, after }) {
   const from = (at, text, more) =>
     link(text, 'entity', { type, id, stale, collection: name, after: items[at - 1]?.cursor ?? after, ...more });
-  return section(visible(name), note(`A ${kind} of ${plural(count, 'item')}, ${bytes(collection.bytes)}`), table(items, {
+  return section(visible(name), note(`A ${kind} of ${plural(count, 'item')}, about ${bytes(collection.bytes)}`), table(items, {
     ...kind === 'map' && { key: item => valueOf({ json: item.key }) },
     value: (item, at) => valueOf(item.value, from(at, 'Show all', { limit: 1, full: true })),
   }, 'No further items.'), hasMore && wrap('p', '', from(items.length, 'Next page', { limit: 100 })));

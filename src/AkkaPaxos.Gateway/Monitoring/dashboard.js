@@ -86,6 +86,13 @@ function judgeAll(status, placement) {
   return { ...rank(own) > rank(placed) ? own : placed, todo: todo.length ? todo : [nothingToDo] };
 }
 
+// Failed work stops no group, so it changes the advice but not the word.
+function withFailedWork(verdict, status) {
+  const has = [status, ...status.groups ?? []].some(({ outbox }) => outbox?.failingEffects || outbox?.parked?.some(type => type.count));
+  const advice = 'Some work is parked or failing: see Entities, or `akkapaxos entity stuck`.';
+  return has ? { ...verdict, todo: [...verdict.todo.filter(text => text !== nothingToDo), advice] } : verdict;
+}
+
 // Generated ids remain only in commands, and for nodes that have had the same address.
 const withAddresses = (text, nodes) => text.replace(/`[^`]*`|\b(\d{6,})\b(?: at akka\S+:\d+)?/g, (found, id) => {
   const address = nodes.find(node => node.id === +id)?.address;
@@ -99,7 +106,7 @@ function show({ word, tone, todo }, who, nodes = []) {
   if ($('word').textContent !== word) $('word').textContent = word; // a screen reader says each change
   $('who').textContent = withAddresses(who, nodes);
   $('todo').replaceChildren(...todo.map(text => {
-    const item = element('li', '');
+    const item = element('li', '', text === nothingToDo && 'all-clear');
     item.append(...withAddresses(text, nodes).split('`').map((part, i) => i % 2 ? element('code', part) : part));
     return item;
   }));
@@ -326,7 +333,7 @@ async function look() {
     others = status.peers.map(peer => peer.clientUrl).filter(url => isUrl(url) && url !== home);
     const leader = status.leader ? `node ${status.leader} is the leader` : 'no leader is known';
     const placement = status.hasPlacement ? await get(`${from}/placement`).then(answer => answer.json()).catch(() => null) : null;
-    show(judgeAll(status, placement),
+    show(withFailedWork(judgeAll(status, placement), status),
       (status.group ? `Group ${status.group}, as seen by node ${status.node}: ${leader}.` : `As seen by node ${status.node}.`)
       + (from === home ? '' : ` The node hosting this page is ${answers[0].from === home ? 'not serving' : 'not responding'}.`),
       placement?.nodes);

@@ -10,7 +10,8 @@ const bytes = size => {
   return power ? `${(size / 1024 ** power).toFixed(1)} ${'KMG'[power - 1]}iB` : `${size} B`;
 };
 const moment = text => text ? `${new Date(text).toISOString().slice(0, 19).replace('T', ' ')}Z` : '–';
-const visible = text => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, found => `\\u${found.codePointAt(0).toString(16).padStart(4, '0')}`);
+const visible = text => text.replace(/(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
+  found => `\\u${found.codePointAt(0).toString(16).padStart(4, '0')}`);
 const sentence = text => visible(`${text.replace(/^akkapaxos: /, '').replace(/^[a-z]+ /, word => word[0].toUpperCase() + word.slice(1))}.`);
 const note = (text, tone = 'dim') => text && element('p', text, tone);
 const queryOf = values => new URLSearchParams(Object.entries(values).filter(([, value]) => value));
@@ -47,10 +48,12 @@ const keepDigits = (_, value, context) =>
 async function call(path, values = {}, options = {}) {
   const answer = await fetch(`${home}${path}?${queryOf(values)}`,
     { cache: 'no-store', headers: credentials, signal: AbortSignal.timeout(60_000), ...options });
-  const body = answer.headers.get('content-type')?.includes('json') ? JSON.parse(await answer.text(), keepDigits) : {};
-  if (answer.ok) return body;
-  const isDenied = [401, 403].includes(answer.status) || /user name is empty/.test(body.message);
-  throw Object.assign(new Error(body.message ?? `the node answered with HTTP ${answer.status}`), { status: answer.status, isDenied });
+  const body = answer.headers.get('content-type')?.includes('json') && JSON.parse(await answer.text(), keepDigits);
+  if (answer.ok && body) return body;
+  // A success without JSON is a login page.
+  const isDenied = answer.ok || [401, 403].includes(answer.status) || /user name is empty/.test(body.message);
+  const why = isDenied ? 'access denied: reload the page, and sign in as an operator' : `the node answered with HTTP ${answer.status}`;
+  throw Object.assign(new Error(body.message ?? why), { status: answer.status, isDenied });
 }
 
 // A web service has an admin token, and the key-value store has users.

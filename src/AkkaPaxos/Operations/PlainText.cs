@@ -9,6 +9,7 @@ internal static class PlainText
     public static string Escape(string text) =>
         text.Any(IsSpecial) ? string.Concat(text.Select(c => IsSpecial(c) ? $"\\u{(int)c:x4}" : $"{c}")) : text;
 
-    private static bool IsSpecial(char c) => char.GetUnicodeCategory(c)
+    // Persian and emoji need the two joiners.
+    private static bool IsSpecial(char c) => c is not ('\u200c' or '\u200d') && char.GetUnicodeCategory(c)
         is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 }

@@ -90,6 +90,7 @@ internal sealed class ActivityReporter(PaxosNode node) : UntypedActor, IWithTime
     private Answer Report()
     {
         var answer = new Answer { Events = { _history.Events }, Disk = _disk.Latest, Release = LibraryVersion.Text };
+        answer.Disk?.Directory = Path.GetFullPath(node.Settings.DataDirectory);
         List<EntityLoad> entities = [];
         foreach (var group in node.Groups)
         {
@@ -104,6 +105,7 @@ internal sealed class ActivityReporter(PaxosNode node) : UntypedActor, IWithTime
                 Rate = (float)rate,
                 Version = state.GroupVersion.Current,
                 Leader = Ballot.OfEpoch(group.Health.LeaderEpoch).Leader.Value,
+                KnowsOutbox = outbox is not null,
                 Parked = outbox?.Parked.Sum(type => type.Count) ?? 0,
                 FailingEffects = outbox?.FailingEffects ?? 0,
                 DelayedMessages =

@@ -13,9 +13,10 @@ internal sealed class ActivitySurvey(IReadOnlyList<(KnownNode Node, Answer? Answ
 
     private IEnumerable<Answer> Answers => reports.Select(report => report.Answer).OfType<Answer>();
 
-    /// <summary>The most advanced replica of each group that runs on a node that has answered.</summary>
+    /// <summary>The best informed replica of each group. One that has just started knows neither its leader nor its outbox.</summary>
     public IEnumerable<ReplicaLoad> Groups => Answers.SelectMany(answer => answer.Replicas)
-        .GroupBy(replica => replica.Group, (_, replicas) => replicas.MaxBy(replica => (replica.SlotOut, replica.Leader))!);
+        .GroupBy(replica => replica.Group, (_, replicas) => replicas.MaxBy(replica =>
+            (replica.Leader > 0, replica.KnowsOutbox, replica.SlotOut))!);
 
     public static async Task<ActivitySurvey> TakeAsync(PaxosNode node, CancellationToken cancellationToken)
     {
@@ -45,6 +46,7 @@ internal sealed class ActivitySurvey(IReadOnlyList<(KnownNode Node, Answer? Answ
         var (id, replicas) = (node.Id.Value, answer?.Replicas ?? []);
         return new(id, node.Name, answer?.Release, replicas.Count, replicas.Sum(r => r.Bytes), Round(replicas.Sum(r => r.Rate)))
         {
+            DataDirectory = answer?.Disk?.Directory,
             DiskFreeBytes = answer?.Disk?.Free,
             DiskTotalBytes = answer?.Disk?.Total,
             DiskGrowthPerMinute = answer?.Disk?.GrowthPerMinute,
@@ -84,7 +86,7 @@ internal sealed class ActivitySurvey(IReadOnlyList<(KnownNode Node, Answer? Answ
         return !isFilling && free >= total / 10 ? null
             : $"the disk of {node.Name} has {Units.Bytes(free)} of {Units.Bytes(total)} free"
                 + (isFilling ? $", and at {Units.Bytes(growth)} per minute is full in {Units.Duration(left)}" : "")
-                + $"; the state of its groups is {Units.Bytes(node.Bytes)}; enlarge the disk, or delete files outside the data directory";
+                + $"; the state of its groups is {Units.Bytes(node.Bytes)}; enlarge the disk, or delete files outside {node.DataDirectory}";
     }
 
     private static double Round(double rate) => Math.Round(rate, 1);

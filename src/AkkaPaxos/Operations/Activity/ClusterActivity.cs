@@ -10,6 +10,8 @@ internal sealed record ClusterActivity(IReadOnlyList<NodeActivity> Nodes, IReadO
 /// <summary>A node, with the totals of its replicas. Its release is null if it did not answer.</summary>
 internal sealed record NodeActivity(int Id, string Name, string? Release, int Groups, long Bytes, double CommandsPerSecond)
 {
+    public string? DataDirectory { get; init; }
+
     public long? DiskFreeBytes { get; init; }
 
     public long? DiskTotalBytes { get; init; }

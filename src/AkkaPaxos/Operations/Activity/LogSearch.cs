@@ -19,9 +19,10 @@ internal static class LogSearch
     public static async Task<LogExcerpt?> FindAsync(PaxosNode node, LogQuery query)
     {
         var group = node.Groups.FirstOrDefault(held => held.Settings.Group == query.Group);
-        if (group?.RunningState is not { Application: IDescribesOperations machine } state) return null;
+        if (group?.RunningState is not { Application: IDescribesOperations machine }
+            || await group.AskReplica(default).ConfigureAwait(false) is not { } status) return null;
         var (found, id, started) = (new LogExcerpt(), Encoding.UTF8.GetBytes(query.Entity), Stopwatch.GetTimestamp());
-        var (end, bytes) = (state.SlotOut, 0);
+        var (end, bytes) = (Math.Min(status.SlotOut, status.SkippingSlot ?? long.MaxValue), 0);
         do
         {
             if (await ReadAsync(group, end - SlotsPerStep, end).ConfigureAwait(false) is not { } slots) return null;

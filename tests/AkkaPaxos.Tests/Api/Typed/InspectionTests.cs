@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.Typed;
@@ -15,19 +16,24 @@ public sealed class InspectionTests
     [JsonDerivedType(typeof(Circle), "circle")]
     public abstract record Shape;
 
-    public sealed record Circle(Color Fill, int Radius) : Shape;
+    public sealed record Circle(Color Fill, int Radius, Shape? Inner) : Shape;
 
     public sealed record Drawing(Color? Border, List<Shape> Shapes, Dictionary<string, Color> Layers, long Id);
 
     public sealed record Add(int Count) : ICommand;
+
+    public sealed record Give(int Count) : ICommand;
 
     public sealed class Basket : ReplicatedEntity
     {
         public Basket()
         {
             var (items, last, seen) = (Map<int, bool>("items"), Value<int?>("last"), Queue<int>("seen"));
+            Sends<Basket, Add>();
+            Command<Give>((give, context) => context.Send<Basket>("b", new Add(give.Count)));
             Command<Add>((add, _) =>
             {
+                ArgumentOutOfRangeException.ThrowIfNegative(add.Count);
                 for (var i = 0; i < add.Count; i++) items[i] = true;
                 last.Value = add.Count > 0 ? add.Count : null;
                 if (add.Count > 0) seen.Enqueue(add.Count);
@@ -41,13 +47,14 @@ public sealed class InspectionTests
         var driver = new Driver<Open>(new Open());
         var map = driver.Machine.Map<(string, (Color, long), ulong, Guid, DateOnly, DateTimeOffset), Drawing>("m");
         driver.Run(_ => map[("a\0)", (Color.Green, -1), ulong.MaxValue, Guid.Empty, new(2030, 1, 2), DateTimeOffset.UnixEpoch)] =
-            new(Color.Red, [new Circle(Color.Green, 1)], new() { ["top"] = Color.Green, ["odd"] = (Color)7 }, long.MaxValue));
+            new(Color.Red, [new Circle(Color.Green, 1, new Circle(Color.Red, 0, null))],
+                new() { ["top"] = Color.Green, ["odd"] = (Color)7 }, long.MaxValue));
         Assert.Equal("""
             {"type":"t","collection":"m",
             "key":["a\u0000)",["Green",-1],18446744073709551615,"00000000-0000-0000-0000-000000000000","2030-01-02",
             "1970-01-01T00:00:00+00:00"],
             "value":{"Border":"Red","Id":9223372036854775807,"Layers":{"top":"Green","odd":7},
-            "Shapes":[{"$type":"circle","Fill":"Green","Radius":1}]}}
+            "Shapes":[{"$type":"circle","Fill":"Green","Inner":{"$type":"circle","Fill":"Red","Inner":null,"Radius":0},"Radius":1}]}}
             """.ReplaceLineEndings(""), Assert.Single(Export(driver.Snapshot())));
     }
 
@@ -63,7 +70,7 @@ public sealed class InspectionTests
         Assert.True(driver.Snapshot().Length > 2);
         Assert.Collection(Export(driver.Snapshot()),
             a => Assert.Equal("""{"type":"t","id":"a","state":{"items":[{"key":0,"value":true}],"last":1,"seen":[1]}}""", a),
-            b => Assert.Equal(5000, System.Text.Json.JsonElement.Parse(b).GetProperty("state").GetProperty("items").GetArrayLength()),
+            b => Assert.Equal(5000, JsonNode.Parse(b)!["state"]!["items"]!.AsArray().Count),
             c => Assert.Equal("""{"type":"t","id":"c","state":{"last":null}}""", c));
     }
 
@@ -93,6 +100,39 @@ public sealed class InspectionTests
     }
 
     [Fact]
+    public async Task A_message_that_was_executed_but_not_settled_is_not_exported_as_pending()
+    {
+        List<LocalOutbox> service = [];
+        var group = new LocalOutbox("t-1", new Basket(), service) { Driver = { Entity = "a" } };
+        service.Add(group);
+        group.Driver.Submit(new Give(1));
+        group.Driver.Submit(new Give(-1));
+        Assert.Equal(["pending", "pending"], States(hasReceiver: true));
+        group.BeforeSubmit = call => group.IsDown = call.OutboxChange?.Settlements.Count > 0;
+        await Record.ExceptionAsync(() => group.DeliverAsync());
+        group.Driver.Submit(new Give(2));
+        Assert.Equal(["delivered", "failed", "pending"], States(hasReceiver: true));
+        Assert.Equal(["unknown", "unknown", "unknown"], States(hasReceiver: false));
+
+        IEnumerable<string> States(bool hasReceiver)
+        {
+            var (inboxes, snapshot) = (new SavedInboxes(), group.Driver.Snapshot());
+            if (hasReceiver) inboxes.Add(nameof(Basket), 0, snapshot.Select(part => (ReadOnlyMemory<byte>)part));
+            return Export(snapshot, inboxes).Select(line => (string?)JsonNode.Parse(line)!["work"]?["state"]).OfType<string>();
+        }
+    }
+
+    [Fact]
+    public void A_page_is_bounded_by_the_bytes_that_it_reads_and_not_by_those_that_it_shows()
+    {
+        var driver = new Driver<Open>(new Open());
+        var queue = driver.Machine.Queue<string>("q");
+        for (var i = 0; i < 5; i++) driver.Run(_ => queue.Enqueue(new string('x', 200_000)));
+        var page = Inspect(driver, []);
+        Assert.Equal((2, true, 99, 200_002), (page.Items.Count, page.HasMore, page.Items[0].Value.Length, page.Items[0].Size));
+    }
+
+    [Fact]
     public void A_value_that_is_too_deep_to_embed_is_text()
     {
         var deep = new string('[', 60) + new string(']', 60);
@@ -105,10 +145,10 @@ public sealed class InspectionTests
         return driver.Parse(driver.Raw.Query(new Calls.Call { Inspect = request }.ToByteArray())).Inspection.Collections.Single();
     }
 
-    private static string[] Export(byte[][] snapshot)
+    private static string[] Export(byte[][] snapshot, SavedInboxes? inboxes = null)
     {
         var output = new MemoryStream();
-        using var export = new EntityExport(output);
+        using var export = new EntityExport(output) { Inboxes = inboxes };
         export.Write("t", "t-1", snapshot.Select(part => (ReadOnlyMemory<byte>)part));
         return Encoding.UTF8.GetString(output.ToArray()).Split('\n')[..^1];
     }

@@ -15,7 +15,7 @@ public sealed class PaxosOutbox
 {
     private readonly NodeOutboxes _outboxes;
     private readonly PaxosNode _node;
-    private readonly ConcurrentDictionary<IOutboxHost, FailureLog> _logs = [];
+    private readonly ConcurrentDictionary<(IOutboxHost, bool), FailureLog> _logs = [];
 
     private PaxosOutbox(NodeExtension node) =>
         (_outboxes, _node) = (node.Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], node.Entities), node.Node);
@@ -95,7 +95,7 @@ public sealed class PaxosOutbox
         var host = HostOf(item.Group);
         var isDone = await host.RetryAsync(item.Key, isCommand: item.Kind is not (ParkedKind.Message or ParkedKind.Effect), LogOf(host))
             .WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (isDone) LogOf(host).Retried($"the parked {item.Name} {item.Id}", item.EntityId);
+        if (isDone) LogOf(host, ofRetries: true).Retried($"the parked {item.Name} {item.Id}", item.EntityId);
         return isDone;
     }
 
@@ -207,7 +207,8 @@ public sealed class PaxosOutbox
         return isDone;
     }
 
-    private FailureLog LogOf(IOutboxHost host) => _logs.GetOrAdd(host, _ => new(host));
+    // Each has its own rate limit, so that many retries do not suppress the lines of those that fail again.
+    private FailureLog LogOf(IOutboxHost host, bool ofRetries = false) => _logs.GetOrAdd((host, ofRetries), _ => new(host));
 
     private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms);
 

@@ -12,6 +12,7 @@ internal sealed class CollectionFormat
 
     private readonly string _kind;
     private readonly Dictionary<(string Path, string Number), string> _enumMembers = [];
+    private readonly Dictionary<string, string> _recursions = []; // to the enclosing path that has the same type
     private readonly HashSet<string> _paths = [];
 
     public CollectionFormat(ReadOnlyMemory<byte> record)
@@ -23,6 +24,8 @@ internal sealed class CollectionFormat
             if (line.Split(": ", 2) is not [var path, var description]) continue;
             _paths.Add(path);
             if (description.Split(" = ") is [var name, var number]) _enumMembers.TryAdd((path, number), name);
+            else if (description.Split("as at depth ") is ["", var text] && int.TryParse(text, out var depth))
+                _recursions[path] = path[..path.Index().Where(c => c.Item is '.' or '[' or '(').ElementAtOrDefault(depth).Index];
         }
         IsJson = _paths.Any(path => path.StartsWith('$'));
     }
@@ -87,6 +90,7 @@ internal sealed class CollectionFormat
 
     private void WriteValue(Utf8JsonWriter json, JsonElement value, string path)
     {
+        path = _recursions.GetValueOrDefault(path, path);
         switch (value.ValueKind)
         {
             case JsonValueKind.Object:
@@ -97,7 +101,7 @@ internal sealed class CollectionFormat
                     // A type discriminator comes first.
                     if (index == 0 && property.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number
                         && !_paths.Contains($"{path}.{property.Name}") && _paths.Contains($"{path}({property.Value})"))
-                        path = $"{path}({property.Value})";
+                        path = _recursions.GetValueOrDefault($"{path}({property.Value})") ?? $"{path}({property.Value})";
                     json.WritePropertyName(property.Name);
                     WriteValue(json, property.Value, isDictionary ? $"{path}[]" : $"{path}.{property.Name}");
                 }

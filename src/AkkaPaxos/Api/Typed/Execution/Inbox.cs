@@ -23,15 +23,15 @@ internal sealed class Inbox
     /// <summary>The reply to a message that was received before, or has overtaken another; null if it is the next.</summary>
     public Reply? Screen(Envelope message)
     {
-        if (!IsNew(message.Epoch, message.Sequence, message.Stamp)) return ReplyToDuplicate(message.Sequence);
+        if (!IsNew(_last, message.Epoch, message.Sequence, message.Stamp)) return ReplyToDuplicate(message.Sequence);
         // If the sender was rolled back, the last number that was received here may be that of another message.
         var followsLast = message.Sequence == _last.Sequence + 1
-            && !(_transaction.At.KeepsWork && IsNew(message.PreviousEpoch, _last.Sequence, message.PreviousStamp));
+            && !(_transaction.At.KeepsWork && IsNew(_last, message.PreviousEpoch, _last.Sequence, message.PreviousStamp));
         return followsLast || message.Sequence == message.Settled + 1 ? null : Replies.Refusal("an earlier message has not arrived yet");
     }
 
-    private bool IsNew(long epoch, long sequence, long stamp) =>
-        (epoch, sequence).CompareTo((_last.Epoch, _last.Sequence)) > 0 || (_last.Stamp > 0 && stamp > _last.Stamp);
+    public static bool IsNew(InboxState last, long epoch, long sequence, long stamp) =>
+        (epoch, sequence).CompareTo((last.Epoch, last.Sequence)) > 0 || (last.Stamp > 0 && stamp > last.Stamp);
 
     /// <summary>Records a message, and keeps its outcome until the sender has settled it.</summary>
     public void Record(Envelope message, Reply outcome)

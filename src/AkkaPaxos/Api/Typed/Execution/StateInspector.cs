@@ -48,6 +48,7 @@ internal sealed class StateInspector(StateStore store, Inspect request)
         if (request.State is { } state) ReadState(state);
         else if (request.List is { } list) ReadEntities(list);
         else if (request.Work is { } work) ReadWork(work);
+        else if (request.Sizes) ReadSizes();
         return _page;
     }
 
@@ -59,14 +60,15 @@ internal sealed class StateInspector(StateStore store, Inspect request)
         {
             _page.Collections.Add(collection);
             if (state.Collection.Length > 0 && state.Collection != collection.Name) continue;
+            var bytes = 0L; // a row on disk is read whole, even if only its start is shown
             foreach (var item in isValue ? [header] : RowsAfter(Keys.Join(header.Key.Span, request.Cursor.Span), header.Key))
             {
-                if (collection.HasMore = collection.Items.Count > 0 && (collection.Items.Count >= request.Limit || _bytes >= MaxBytes))
+                if (collection.HasMore = collection.Items.Count > 0 && (collection.Items.Count >= request.Limit || bytes >= MaxBytes))
                     break;
                 var value = CollectionRows.ContentOf(item.Value);
                 var shown = value[..Math.Min(value.Length, state.MaxValueBytes)];
                 collection.Items.Add(new StoredRow { Key = Wrap(item.Key[header.Key.Length..]), Value = Wrap(shown), Size = value.Length });
-                _bytes += item.Key.Length + shown.Length;
+                bytes += SizeOf(item);
             }
         }
     }
@@ -75,9 +77,30 @@ internal sealed class StateInspector(StateStore store, Inspect request)
     {
         foreach (var id in EntityScan.Ids(store, new() { Prefix = list.Prefix, After = list.After }))
         {
-            if (_page.HasMore = _page.Entities.Count >= request.Limit || (_page.Entities.Count >= MinEntities && IsFull)) break;
+            _page.HasMore = _page.Entities.Count >= request.Limit || (_page.Entities.Count < MinEntities ? _bytes >= MaxBytes : IsFull);
+            if (_page.HasMore) break;
             _page.Entities.Add(new EntitySize { Entity = id, Bytes = CollectionsOf(id).Sum(collection => collection.Page.Bytes) });
             _bytes += id.Length;
+        }
+    }
+
+    private void ReadSizes()
+    {
+        var prefix = Keys.Collections.ToArray();
+        var last = request.Cursor.IsEmpty ? prefix : request.Cursor.Memory;
+        foreach (var row in RowsAfter(last, prefix))
+        {
+            var key = row.Key.Span[prefix.Length..];
+            var id = Keys.ReadText(ref key);
+            var isNext = _page.Entities.LastOrDefault()?.Entity != id;
+            if (_page.Entities.Count > 0 && (IsFull || (isNext && _page.Entities.Count >= request.Limit)))
+            {
+                _page.Cursor = Wrap(last);
+                return;
+            }
+            if (isNext) _page.Entities.Add(new EntitySize { Entity = id });
+            _page.Entities[^1].Bytes += SizeOf(row);
+            (last, _bytes) = (row.Key, _bytes + (isNext ? id.Length : 0));
         }
     }
 
@@ -91,6 +114,7 @@ internal sealed class StateInspector(StateStore store, Inspect request)
             var (record, isValue) = FormatOf(name);
             var (start, end) = isValue ? (0, 1) : CollectionRows.ExtentIn(header.Value.Span);
             var bytes = SizeOf(header) + (isValue ? 0 : EstimateItems(header, end - start));
+            _bytes += SizeOf(header);
             yield return (header, new() { Name = name, Format = Wrap(record), Count = end - start, Bytes = bytes }, isValue);
         }
     }
@@ -105,14 +129,17 @@ internal sealed class StateInspector(StateStore store, Inspect request)
     private long EstimateItems(Row header, long count)
     {
         var (first, last) = (header.Key, (ReadOnlyMemory<byte>)Keys.Beyond(header.Key.Span));
-        var (sampled, bytes) = (0, 0L);
-        for (; sampled < Math.Min(count, 2 * SampledItems) && bytes < MaxBytes; sampled++)
+        var (sizes, bytes) = (new List<long>(), 0L);
+        while (sizes.Count < Math.Min(count, 2 * SampledItems) && (bytes < MaxBytes || sizes.Count < 2))
         {
-            var item = (sampled % 2 == 0 ? store.After(first.Span, header.Key.Span) : store.Before(last.Span, header.Key.Span))!.Value;
-            (first, last) = sampled % 2 == 0 ? (item.Key, last) : (first, item.Key);
-            bytes += SizeOf(item);
+            var isFirst = sizes.Count % 2 == 0;
+            var item = (isFirst ? store.After(first.Span, header.Key.Span) : store.Before(last.Span, header.Key.Span))!.Value;
+            (first, last, bytes) = (isFirst ? item.Key : first, isFirst ? last : item.Key, bytes + SizeOf(item));
+            sizes.Add(SizeOf(item));
         }
-        return bytes * count / sampled;
+        _bytes += bytes;
+        sizes.Sort();
+        return bytes + ((count - sizes.Count) * sizes[(sizes.Count - 1) / 2]); // one large item must not stand for thousands
     }
 
     // ---- timers, messages, effects and parked work ----

@@ -23,8 +23,8 @@ internal sealed class EntityExport : IDisposable
     /// <summary>Only entities whose id starts with it are written.</summary>
     public string Prefix { get; init; } = "";
 
-    /// <summary>Whether to write timers, messages, effects and parked work, too.</summary>
-    public bool IncludesWork { get; init; }
+    /// <summary>If they are given, timers, messages, effects and parked work are written, too.</summary>
+    public SavedInboxes? Inboxes { get; init; }
 
     public long Lines { get; private set; }
 
@@ -60,7 +60,8 @@ internal sealed class EntityExport : IDisposable
     }
 
     private bool IsIndexed(ReadOnlySpan<byte> key) => key.StartsWith(Keys.Formats) || key.StartsWith(Keys.FormatDetails)
-        || key.StartsWith(Keys.DeletedRanges) || (IncludesWork && key.StartsWith(Keys.Annotations) && key[1..].StartsWith(Keys.Parked));
+        || key.StartsWith(Keys.DeletedRanges) || key.StartsWith(Keys.Routes)
+        || (Inboxes is not null && key.StartsWith(Keys.Annotations) && key[1..].StartsWith(Keys.Parked));
 
     private void AddToEntity(string type, string entity, string name, CollectionFormat format, ReadOnlySpan<byte> key,
         ReadOnlyMemory<byte> row)
@@ -129,7 +130,7 @@ internal sealed class EntityExport : IDisposable
     {
         var work = StoredWork.Parse(row);
         if (!work.Owner.StartsWith(Prefix, StringComparison.Ordinal)) return;
-        if (!IncludesWork)
+        if (Inboxes is null)
         {
             OmittedWork++;
             return;
@@ -137,8 +138,9 @@ internal sealed class EntityExport : IDisposable
         BeginLine(type);
         if (work.Owner.Length > 0) _json.WriteString("id", work.Owner);
         _json.WritePropertyName("work");
-        var reason = index.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span;
-        JsonSerializer.Serialize(_json, WorkItem.Of(work, reason, type, group, Show), InspectionJson.Default.WorkItem);
+        var item = WorkItem.Of(work, index.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span, type, group, Show);
+        if (work is { Message: { } message, Parked: null }) item = item with { State = Inboxes.StateOf(row.Key.Span, message, index) };
+        JsonSerializer.Serialize(_json, item, InspectionJson.Default.WorkItem);
         EndLine();
         FlushIfFull();
 

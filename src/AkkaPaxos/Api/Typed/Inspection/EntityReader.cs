@@ -47,7 +47,7 @@ internal sealed class EntityReader(TypedGroups groups, int limit, int maxValueBy
         var commands = ReadCommandsAsync(group, id, nodes.Where(node => members.Contains(node.Id)));
         var work = await new WorkFinder(groups, limit, maxValueBytes).FindOfEntityAsync(group, id).ConfigureAwait(false);
         report = report with { Work = work, Commands = await commands.ConfigureAwait(false) };
-        return type.IsEntity && report is { Collections: [], Work: { Items: [], HasMore: false }, Commands: null or { Items: [] } }
+        return type.IsEntity && report is { Collections: [], Work: { Items: [], HasMore: false, Problem: null }, Commands.Items: [] }
             ? throw new KeyNotFoundException($"{type.Name} \"{id}\" has no state, pending work or recent commands in "
                 + $"{(groups.AllowsStale ? "a possibly stale replica of " : "")}group {report.Group}; ids are case-sensitive")
             : report;

@@ -11,6 +11,8 @@ namespace AkkaPaxos.Typed;
 /// <param name="cancellationToken">Cancels all reads.</param>
 internal sealed class TypedGroups(NodeExtension node, bool allowsStale, CancellationToken cancellationToken)
 {
+    private const string StaleAdvice = "a stale read (--stale) shows the state of one replica";
+
     private readonly ILookup<string, Paxos> _byType = node.AllGroups.Where(group => group.Upkeep is GroupServices).ToLookup(TypeOf);
 
     public PaxosNode Node => node.Node;
@@ -42,9 +44,21 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
     public EntityAddress AddressOf(string className, string id) =>
         new(Types.Where(type => type.Class == className).ToList() is [var only] ? only.Name : className, id);
 
-    /// <summary>The load of each group that runs on a reachable node.</summary>
-    public async Task<Dictionary<string, ReplicaLoad>> LoadsAsync() =>
-        (await ActivitySurvey.TakeAsync(Node, cancellationToken).ConfigureAwait(false)).Groups.ToDictionary(load => load.Group);
+    /// <summary>Returns the groups that can answer, with their load, without waking any. It adds the others to the failures.</summary>
+    public async Task<List<(Paxos Group, ReplicaLoad Load)>> SurveyAsync(List<Paxos> groups, List<(string Group, string Why)> failures)
+    {
+        List<(Paxos, ReplicaLoad)> readable = [];
+        if (groups.Count == 0) return readable;
+        var loads = (await ActivitySurvey.TakeAsync(Node, cancellationToken).ConfigureAwait(false)).Groups.ToDictionary(load => load.Group);
+        foreach (var group in groups)
+        {
+            var name = group.Settings.Group;
+            if (!loads.TryGetValue(name, out var load)) failures.Add((name, "no replica has reported; see `akkapaxos status`"));
+            else if (load.Leader == 0 && !allowsStale) failures.Add((name, $"no leader is known; {StaleAdvice}"));
+            else readable.Add((group, load));
+        }
+        return readable;
+    }
 
     /// <summary>The groups that a type's entities are spread over. Unlike a call, this does not fix their number.</summary>
     public async Task<List<Paxos>> GroupsOfAsync(InspectedType type)
@@ -68,8 +82,8 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
             var answer = await Deadline.RunAsync(deadline => group.Query(query, isLocal, deadline), timeout, () =>
                 throw new DeadlineExceededException(isLocal
                     ? $"no replica of group {name} answered within {timeout.TotalSeconds:0.###} s; see `akkapaxos status`"
-                    : $"group {name} did not answer within {timeout.TotalSeconds:0.###} s, so it may have no majority; a stale read "
-                        + "(--stale) shows the state of one replica", isOutcomeUnknown: false), cancellationToken).ConfigureAwait(false);
+                    : $"group {name} did not answer within {timeout.TotalSeconds:0.###} s, so it may have no majority; {StaleAdvice}",
+                    isOutcomeUnknown: false), cancellationToken).ConfigureAwait(false);
             return Reply.Parser.ParseFrom(answer.Span).Inspection
                 ?? throw OutboxHosts.EarlierRelease(((GroupServices)group.Upkeep!).Outbox);
         }

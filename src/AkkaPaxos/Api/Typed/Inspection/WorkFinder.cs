@@ -12,16 +12,8 @@ namespace AkkaPaxos.Typed;
 /// <param name="maxContentBytes">How much of each command or effect to include.</param>
 internal sealed class WorkFinder(TypedGroups groups, int limit, int maxContentBytes)
 {
-    private const int MinPages = 8;
-    private const int MaxTotalBytes = 4 << 20;
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(3);
-
-    private readonly List<(Table Table, WorkItem Item)> _found = [];
+    private readonly Search[] _searches = [.. Enum.GetValues<Table>().Select(_ => new Search())]; // by table
     private readonly List<(string Group, string Why)> _failures = [];
-    private readonly Stopwatch _elapsed = new();
-    private int _pages;
-    private long _bytes;
-    private bool _hasMore;
 
     /// <summary>An entity's own work, and the parked or delayed messages to it.</summary>
     public async Task<WorkList> FindOfEntityAsync(Paxos home, string id)
@@ -41,42 +33,34 @@ internal sealed class WorkFinder(TypedGroups groups, int limit, int maxContentBy
 
     private async Task<WorkList> AddStuckAsync(List<Paxos> searched, WorkRequest request)
     {
-        var loads = searched.Count == 0 ? [] : await groups.LoadsAsync().ConfigureAwait(false);
-        foreach (var group in searched)
+        foreach (var (group, load) in await groups.SurveyAsync(searched, _failures).ConfigureAwait(false))
         {
-            var load = loads.GetValueOrDefault(group.Settings.Group);
-            if (load is null) _failures.Add((group.Settings.Group, "no replica has reported; see `akkapaxos status`"));
-            if (load?.FailingEffects > 0 && !request.HasEntity) await ReadTable(Table.Effects).ConfigureAwait(false);
-            if (load?.DelayedMessages > 0) await ReadTable(Table.Messages).ConfigureAwait(false);
-            if (load?.Parked > 0) await ReadTable(Table.Parked).ConfigureAwait(false);
+            if (load.FailingEffects > 0 && !request.HasEntity) await ReadTable(Table.Effects).ConfigureAwait(false);
+            if (load.DelayedMessages > 0) await ReadTable(Table.Messages).ConfigureAwait(false);
+            if (load.Parked > 0) await ReadTable(Table.Parked).ConfigureAwait(false);
 
-            // A group without a leader may be why its messages are delayed.
-            Task ReadTable(Table table) => ReadAsync(group, new(request) { Table = table }, isLocal: load!.Leader == 0);
+            Task ReadTable(Table table) => ReadAsync(group, new(request) { Table = table });
         }
-        return new([.. _found.OrderBy(found => (found.Table, found.Item.Since)).Select(found => found.Item)], _hasMore,
+        return new([.. _searches.SelectMany(search => search.Found.OrderBy(item => item.Since))], _searches.Any(search => search.HasMore),
             TypedGroups.Lacking(_failures));
     }
 
-    private async Task ReadAsync(Paxos group, WorkRequest work, bool isLocal = false)
+    private async Task ReadAsync(Paxos group, WorkRequest work)
     {
-        var (name, request) = (group.Settings.Group, new Inspect { Work = work });
+        var (name, request, search) = (group.Settings.Group, new Inspect { Work = work }, _searches[(int)work.Table]);
         if (_failures.Exists(failure => failure.Group == name)) return;
-        _elapsed.Start();
+        search.Clock.Start();
         try
         {
             do
             {
-                var room = limit - _found.Count(found => found.Table == work.Table);
-                if ((room == 0 && _hasMore) || _bytes > MaxTotalBytes || (_pages++ >= MinPages && _elapsed.Elapsed > MaxDuration))
-                {
-                    _hasMore = true;
-                    return;
-                }
+                search.HasMore |= search.IsExhausted;
+                if (search.HasMore) return;
+                var room = limit - search.Found.Count;
                 request.Limit = room + 1;
-                var page = await groups.ReadAsync(group, request, isLocal).ConfigureAwait(false);
-                _found.AddRange(page.Work.Take(room).Select(row => (work.Table, Show(group, row))));
-                _hasMore |= page.Work.Count > room;
-                request.Cursor = page.Cursor;
+                var page = await groups.ReadAsync(group, request).ConfigureAwait(false);
+                search.Found.AddRange(page.Work.Take(room).Select(row => Show(group, row)));
+                (search.HasMore, search.Bytes, request.Cursor) = (page.Work.Count > room, search.Bytes + page.CalculateSize(), page.Cursor);
             }
             while (!request.Cursor.IsEmpty);
         }
@@ -86,17 +70,32 @@ internal sealed class WorkFinder(TypedGroups groups, int limit, int maxContentBy
         }
         finally
         {
-            _elapsed.Stop();
+            search.Clock.Stop();
         }
     }
 
     private WorkItem Show(Paxos group, StoredRow row)
     {
-        var work = StoredWork.Parse(new(row.Key.Memory, row.Value.Memory));
-        var item = WorkItem.Of(work, row.Annotation.Span, TypedGroups.TypeOf(group), group.Settings.Group, content =>
-            ShownValue.Of(content[..Math.Min(content.Length, maxContentBytes)], content.Length,
-                TypedGroups.ContractOf(group).Codec.IsJson));
-        _bytes += Math.Min(item.Content.Size, maxContentBytes);
+        var (work, isJson) = (StoredWork.Parse(new(row.Key.Memory, row.Value.Memory)), TypedGroups.ContractOf(group).Codec.IsJson);
+        var item = WorkItem.Of(work, row.Annotation.Span, TypedGroups.TypeOf(group), group.Settings.Group,
+            content => ShownValue.Of(content[..Math.Min(content.Length, maxContentBytes)], content.Length, isJson));
         return item.Receiver is var (receiver, id) ? item with { Receiver = groups.AddressOf(receiver, id) } : item;
+    }
+
+    /// <summary>The search of one table in all groups. Each has its own budget, so that a long backlog hides no parked work.</summary>
+    private sealed class Search
+    {
+        private const int MaxBytes = 2 << 20;
+        private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(1.5);
+
+        public List<WorkItem> Found { get; } = [];
+
+        public Stopwatch Clock { get; } = new();
+
+        public long Bytes { get; set; }
+
+        public bool HasMore { get; set; }
+
+        public bool IsExhausted => Bytes > MaxBytes || Clock.Elapsed > MaxDuration;
     }
 }

@@ -4,8 +4,10 @@ using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
+internal sealed record FollowUp(string Name, ShownValue Content);
+
 /// <summary>A timer, a message, an effect or a parked command, for display.</summary>
-/// <param name="State">One of pending, running, failing, parked and paused.</param>
+/// <param name="State">One of pending, running, failing, parked and paused; in an export also see <see cref="SavedInboxes"/>.</param>
 /// <param name="Kind">A <see cref="ParkedKind"/>, in camel case.</param>
 /// <param name="Name">The wire name of its command or effect.</param>
 /// <param name="Owner">The entity that has sent, emitted or scheduled it.</param>
@@ -17,6 +19,12 @@ internal sealed record WorkItem(string State, string Kind, string Name, EntityAd
     public Guid? Id { get; init; }
 
     public EntityAddress? Receiver { get; init; }
+
+    /// <summary>The command that a message's sender has yet to execute if it succeeds.</summary>
+    public FollowUp? OnReply { get; init; }
+
+    /// <summary>The command that a message's sender has yet to execute if it fails.</summary>
+    public FollowUp? OnFailure { get; init; }
 
     /// <summary>The name of a timer.</summary>
     public string? Timer { get; init; }
@@ -46,6 +54,8 @@ internal sealed record WorkItem(string State, string Kind, string Name, EntityAd
             call?.Name ?? effect!.Name, new(type, work.Owner), group, show((call?.Content ?? effect!.Content).Memory))
         {
             Receiver = work.Message is null ? null : new(work.Receiver, work.Message.Call.Entity),
+            OnReply = work.Message?.OnReply is { } onReply ? new(onReply.Name, show(onReply.Content.Memory)) : null,
+            OnFailure = work.Message?.OnFailure is { } onFailure ? new(onFailure.Name, show(onFailure.Content.Memory)) : null,
             Timer = kind == ParkedKind.Timer ? call!.Timer : null,
             Since = TimeOf(work.Parked?.ParkedMs ?? work.Message?.SentMs ?? effect?.EmittedMs),
             TraceId = TraceIdIn(call?.TraceParent ?? effect!.TraceParent),
