@@ -113,7 +113,9 @@ internal abstract partial class ClusterWorld
     private bool CorruptSomeRecord(SeededChance chance)
     {
         var node = Someone(ref chance);
-        if ((HasHandshakes && !MayDamage(node.Name)) || node.Disk.Corrupt(chance) is not { } repair) return false;
+        // With the handshake, a node may give its damaged disk up.
+        if (HasHandshakes && !(Faults.Has("lost-disk") && MayDamage(node.Name))) return false;
+        if (node.Disk.Corrupt(chance) is not { } repair) return false;
         if (!_corrupt.TryGetValue(node.Name, out var repairs)) _corrupt.Add(node.Name, repairs = []);
         repairs.Add(repair);
         if (node.Current is not null) Crash(node, ref chance);
