@@ -50,11 +50,11 @@ internal static class ServiceExport
             node.TryPostAsync($"/accounts/{LoadRun<InMemory>.Id(Random.Shared.Next(Entities))}/deposits?amount=1", cancel);
     }
 
-    // The program has a low priority, because it would usually run on another machine.
+    // The program would usually run on another machine, so it has a low priority, and its temporary file is not on the nodes' disk.
     private static async Task<TimeSpan> ExportAsync(string tool, ServiceNode node, CancellationToken cancel)
     {
-        var (clock, script) =
-            (Stopwatch.StartNew(), $"DOTNET_GCHeapHardLimit={ExportHeapBytes:x} dotnet \"$0\" entity export \"$@\" | wc -l");
+        var (clock, temporary) = (Stopwatch.StartNew(), Directory.Exists("/dev/shm") ? "TMPDIR=/dev/shm" : "");
+        var script = $"{temporary} DOTNET_GCHeapHardLimit={ExportHeapBytes:x} dotnet \"$0\" entity export \"$@\" | wc -l";
         var lines = await Build.Run(null, "nice",
             ["-n", "19", "sh", "-c", script, Path.Combine(tool, "AkkaPaxos.Cli.dll"), "--endpoints", $"{node.Url}paxos"],
             "the export failed", cancel);

@@ -16,6 +16,7 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
     public const string Name = "paxos-backup";
 
     private const int MaxPageBytes = 512 << 10;
+    private static readonly TimeSpan NearRoundTrip = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<ulong, Transfer> _transfers = [];
@@ -93,6 +94,7 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
         private Task<BackupChunk> _current = Task.FromResult(new BackupChunk(0, default, false));
         private long _page = -1;
         private long _slotOut;
+        private bool _isNear = reader.HasLocalScope;
 
         public Address Reader => reader;
 
@@ -110,7 +112,11 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
         public Task<BackupChunk>? Read(long page, bool isEmpty)
         {
             if (page == _page + 1 && _current is { IsCompleted: true, Result.IsLast: false })
-                (_page, _current) = (page, Run(() => NextPageAsync(isEmpty)));
+            {
+                _isNear |= page > 0 && Now - UsedAt < NearRoundTrip;
+                var isDistant = !_isNear && page > 2;
+                (_page, _current) = (page, Run(() => NextPageAsync(isEmpty, isDistant)));
+            }
             return page == _page ? _current : null;
         }
 
@@ -129,7 +135,7 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
                 : throw new BackupException($"node {group.Settings.NodeId} has another cluster's group of that name");
         }
 
-        private async Task<BackupChunk> NextPageAsync(bool isEmpty)
+        private async Task<BackupChunk> NextPageAsync(bool isEmpty, bool isDistant)
         {
             if (_chunks is null)
             {
@@ -137,6 +143,8 @@ internal sealed class BackupSource(PaxosNode node, TimeSpan idleTimeout) : Untyp
                 (_slotOut, _chunks) = (state.SlotOut, state.Chunks.GetEnumerator());
             }
             if (isEmpty) return new BackupChunk(_slotOut, default, false);
+            // A page of several chunks is a large object, and those cause full garbage collections. It pays only for a distant reader.
+            if (!isDistant) return _chunks.MoveNext() ? new(_slotOut, _chunks.Current, false) : new(_slotOut, default, true);
             using var page = new MemoryStream();
             bool hasMore;
             do

@@ -62,7 +62,8 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         var cut = names.ConvertAll(name => available[name]);
         try
         {
-            await outboxes.CaptureCutAsync(names, () => Task.WhenAll(cut.Select(group => group.FreezeAsync()))).ConfigureAwait(false);
+            await outboxes.CaptureCutAsync(names, () => Task.WhenAll(Staggered.Start(cut, group => group.FreezeAsync())))
+                .ConfigureAwait(false);
             return cut;
         }
         catch (BackupException e)
@@ -110,7 +111,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
     private async Task<List<IGroupReader>> PassBarriersAsync(List<IGroupReader> groups)
     {
-        var barriers = groups.ConvertAll(group => group.PassBarrierAsync());
+        var barriers = Staggered.Start(groups, group => group.PassBarrierAsync());
         await Task.WhenAll(barriers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {

@@ -78,7 +78,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
         {
             Close(voter);
         }
-        await write(chunk.Bytes).ConfigureAwait(false);
+        if (!chunk.Bytes.IsEmpty) await write(chunk.Bytes).ConfigureAwait(false);
         return chunk.SlotOut;
     }
 

@@ -1,3 +1,4 @@
+using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
@@ -42,8 +43,9 @@ internal static class BackupCut
     }
 
     private static Task<Receipt[]> SubmitToAllAsync(IReadOnlyList<IOutboxHost> senders, OutboxChange change) =>
-        Task.WhenAll(senders.Select(async sender =>
+        Task.WhenAll(senders.Select(async (sender, index) =>
         {
+            await Staggered.WaitForTurn(index, senders.Count, sender.Waiter).ConfigureAwait(false);
             try
             {
                 return (await sender.SubmitAsync(new Call { OutboxChange = change }).ConfigureAwait(false)).Receipt;

@@ -96,7 +96,7 @@ internal sealed class StateStore(IRows rows)
 
     private static IEnumerable<ReadOnlyMemory<byte>> Parts(IEnumerable<Row> frozen, int groups)
     {
-        var part = new ArrayBufferWriter<byte>();
+        var part = new ArrayBufferWriter<byte>(320); // it doubles to 80 KiB, which holds a part and is not yet a large object
         BeginPart();
         foreach (var (key, value) in frozen)
         {
