@@ -239,7 +239,12 @@ internal sealed class LeadershipPolicy(
         var mayIdle = IsActive && tryJoinIdle() && !_master.IsWanted && !Transfer.IsAwaited && !slots.Commanders.Any() && _fitness.CanServe;
         foreach (var step in _election.OnTick(slots.Floor, mayIdle)) yield return step;
 
-        if (IsActive)
+        // A variant may have used the next slot already (C1), so it can begin an epoch only with a ballot.
+        if (IsActive && IsEpochDue && slots.MayBeIncomplete)
+        {
+            foreach (var step in NewBallot) yield return step;
+        }
+        else if (IsActive)
         {
             foreach (var step in CheckStall(hasCallers)) yield return step;
             foreach (var step in RenewMasterLease()) yield return step;
@@ -271,11 +276,13 @@ internal sealed class LeadershipPolicy(
         return [new LeaderStep.TellLeader(next, request)];
     }
 
+    // The last member may have been upgraded since the ballot was adopted, and a master needs its epoch.
+    private bool IsEpochDue => _master.IsWanted && !slots.HasBegunEpoch && context.Membership.Version.HasStamps;
+
     private IEnumerable<LeaderStep> RenewMasterLease()
     {
         if (!_master.IsWanted) yield break;
-        // The last member may have been upgraded since the ballot was adopted, and a master needs its epoch.
-        if (!slots.HasBegunEpoch && context.Membership.Version.HasStamps) yield return new LeaderStep.BeginEpoch();
+        if (IsEpochDue) yield return new LeaderStep.BeginEpoch();
         yield return new LeaderStep.Probe(ProbeReason.MasterLease, _ballot);
     }
 
