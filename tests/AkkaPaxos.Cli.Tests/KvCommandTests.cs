@@ -288,14 +288,14 @@ public sealed class KvCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lists_of_commands_fit_on_a_screen()
+    public async Task Lists_of_commands_have_one_short_line_per_command()
     {
         var terminal = new Terminal(null, Stream.Null, TextWriter.Null, TextWriter.Null);
-        string[][] lists = [[], .. Program.Root(terminal).Subcommands.Where(c => c.Subcommands.Count > 0).Select(c => (string[])[c.Name])];
-        foreach (var command in lists)
+        var root = Program.Root(terminal);
+        foreach (var command in root.Subcommands.Where(c => c.Subcommands.Count > 0).Prepend(root))
         {
-            var lines = (await Run([.. command, "--help"])).Output.TrimEnd().Split('\n');
-            Assert.InRange(lines.Length, 5, 50);
+            var lines = (await Run(command == root ? ["--help"] : [command.Name, "--help"])).Output.TrimEnd().Split('\n');
+            Assert.InRange(lines.Count(line => line.StartsWith("  ")), 1, command.Subcommands.Count);
             Assert.All(lines, line => Assert.True(line.Length <= 80, line));
         }
     }

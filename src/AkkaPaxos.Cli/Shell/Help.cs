@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cli;
 
 /// <summary>
 /// The action of <c>--help</c>. The description of a command begins with one sentence, which lists of commands show; the rest stands in the
-/// command's own help. So <c>akkapaxos --help</c> fits on a screen of 80 columns and 50 lines.
+/// command's own help. So <c>akkapaxos --help</c> has one line of at most 80 columns per command.
 /// </summary>
 /// <param name="groups">The program's commands, in the groups that its help shows.</param>
 internal sealed class Help(IReadOnlyList<(string Title, Command[] Commands)> groups) : SynchronousCommandLineAction

@@ -101,7 +101,7 @@ internal sealed class ActivityReporter(PaxosNode node) : UntypedActor, IWithTime
             {
                 Group = name,
                 SlotOut = state.SlotOut,
-                Bytes = state.Application is StateMachine.IReportsMemory && !state.HasFiles ? group.Memory.State.Used : group.StoredBytes,
+                Bytes = group.StateBytes,
                 Rate = (float)rate,
                 Version = state.GroupVersion.Current,
                 Leader = Ballot.OfEpoch(group.Health.LeaderEpoch).Leader.Value,

@@ -57,7 +57,7 @@ internal sealed class ActivitySurvey(IReadOnlyList<(KnownNode Node, Answer? Answ
 
         DateTimeOffset? Earliest(Func<Answer, IDictionary<int, long>> times) =>
             Answers.Select(times).Where(byNode => byNode.ContainsKey(id))
-            .Min(byNode => (DateTimeOffset?)DateTimeOffset.FromUnixTimeMilliseconds(byNode[id]));
+                .Min(byNode => (DateTimeOffset?)DateTimeOffset.FromUnixTimeMilliseconds(byNode[id]));
     }
 
     private string? WarningOf(NodeActivity node) =>

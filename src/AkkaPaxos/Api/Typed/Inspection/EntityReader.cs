@@ -38,10 +38,10 @@ internal sealed class EntityReader(TypedGroups groups, int limit, int maxValueBy
             Cursor = ByteString.CopyFrom(Convert.FromHexString(after)),
         }).ConfigureAwait(false);
         var (members, leader) = Locate(group);
+        var shown = state.Collections.Where(page => collection.Length == 0 || page.Name == collection);
         var report = new EntityReport(type.Name, id, group.Settings.Group, KnownNode.Names(nodes, members),
             nodes.Find(node => node.Id == leader && node.IsReachable)?.Name, state.Version, state.Slot, state.Collections.Sum(c => c.Bytes),
-            groups.AllowsStale,
-                [.. state.Collections.Where(c => collection.Length == 0 || c.Name == collection).Select(c => Show(c, contract))]);
+            groups.AllowsStale, [.. shown.Select(page => Show(page, contract))]);
         if (collection.Length > 0) return report;
 
         var commands = ReadCommandsAsync(group, id, nodes.Where(node => members.Contains(node.Id)));
@@ -63,8 +63,8 @@ internal sealed class EntityReader(TypedGroups groups, int limit, int maxValueBy
     private static CollectionReport Show(CollectionPage page, Contract contract)
     {
         var format = new CollectionFormat(page.Format.Memory);
-        var items = page.Items.Select(item =>
-            new CollectionItem(format.IsMap ? ShownValue.Build(json => format.WriteKey(json, item.Key.Span)) : null,
+        var items = page.Items.Select(item => new CollectionItem(
+            format.IsMap ? ShownValue.Build(json => format.WriteKey(json, item.Key.Span)) : null,
             ShownValue.Of(item.Value.Memory, item.Size, contract.Codec.IsJson, format), Convert.ToHexStringLower(item.Key.Span)));
         return new(page.Name, format.Kind, page.Count, page.Bytes, [.. items], page.HasMore);
     }
