@@ -49,6 +49,16 @@ public class QuiescenceTests
     }
 
     [Fact]
+    public void Capturing_the_state_for_a_backup_does_not_wake_the_group()
+    {
+        var before = _cluster.Messages - Sent(typeof(NodeHeartbeat));
+        foreach (var node in (string[])["n1", "n2", "n3"])
+            Assert.IsType<CapturedState>(_cluster.Ask(node, "replica", GetSnapshot.Instance).Single());
+        _cluster.RunFor(Soon);
+        Assert.Equal(before, _cluster.Messages - Sent(typeof(NodeHeartbeat)));
+    }
+
+    [Fact]
     public void A_dead_leader_is_replaced_without_a_command_and_the_groups_quiesce_again()
     {
         var ballot = Status("n3").Ballot;

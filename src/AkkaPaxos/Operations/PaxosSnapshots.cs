@@ -27,11 +27,15 @@ internal static class PaxosSnapshots
     private static readonly TimeSpan DecisionTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>See <see cref="Paxos.Snapshot"/>.</summary>
-    public static async Task<StateSnapshot> Snapshot(this GroupRuntime group, CancellationToken cancellation)
+    public static Task<StateSnapshot> Snapshot(this GroupRuntime group, CancellationToken cancellation) =>
+        group.Snapshot(reusesBuffer: false, cancellation);
+
+    /// <summary>The same. With <paramref name="reusesBuffer"/>, each chunk is overwritten by the next one.</summary>
+    public static async Task<StateSnapshot> Snapshot(this GroupRuntime group, bool reusesBuffer, CancellationToken cancellation)
     {
         ThrowIfSlotless(group);
         var captured = await Ask<CapturedState>(group, "replica", GetSnapshot.Instance, cancellation).ConfigureAwait(false);
-        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(Labeled(group, captured), StateSnapshot.ChunkBytes));
+        return new StateSnapshot(captured.SlotOut, StateStream.Chunks(Labeled(group, captured), StateSnapshot.ChunkBytes, reusesBuffer));
     }
 
     private static IEnumerable<ReadOnlyMemory<byte>> Labeled(GroupRuntime group, CapturedState captured)

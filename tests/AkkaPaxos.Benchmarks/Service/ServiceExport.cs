@@ -7,7 +7,7 @@ internal static class ServiceExport
 {
     private const int Entities = 1_000_000;
     private const int RequestsPerSecond = 100;
-    private const int Rounds = 3;
+    private const int Rounds = 6;
     private const long ExportHeapBytes = 64 << 20;
 
     /// <summary>Prints a table with a row for each case.</summary>
@@ -18,7 +18,7 @@ internal static class ServiceExport
         await cluster.StartAsync(cancel);
         var node = cluster.Nodes[0];
         await node.LoadAsync(new(Operation.Save) { Count = Entities, Bytes = 100, Callers = 4096 }, cancel);
-        await CallAsync(node, Task.Delay(TimeSpan.FromSeconds(20), cancel), cancel); // warm-up
+        await CallAsync(node, Task.Delay(TimeSpan.FromSeconds(40), cancel), cancel); // the load's snapshots and elections end
         var (alone, during, duration) = (new List<TimeSpan>(), new List<TimeSpan>(), TimeSpan.Zero);
         for (var round = 0; round < Rounds; round++)
         {

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Node;
 /// <summary>Sends the placed groups of this node to the members of the Akka cluster that save a backup.</summary>
 /// <remarks>
 /// A page is encoded only when its reader asks for it, and kept until it asks for the next, so a lost message can be repeated. State
-/// machines encode on the thread pool, not in this actor.
+/// machines encode on the thread pool, not in this actor. The next page may overwrite the previous one, which its reader has consumed.
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="idleTimeout">A captured state is released if its reader is silent for this long, or leaves the Akka cluster.</param>

@@ -15,6 +15,7 @@ internal interface IGroupReader
     void Release();
 
     /// <summary>Writes the stream of the frozen state, or else captures one, after <see cref="PassBarrierAsync"/>.</summary>
+    /// <param name="write">Takes each chunk, which is valid only until its task completes.</param>
     /// <returns>The first slot that the state does not include.</returns>
     Task<long> CopyAsync(Func<ReadOnlyMemory<byte>, Task> write);
 }

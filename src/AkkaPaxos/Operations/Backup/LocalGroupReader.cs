@@ -49,10 +49,10 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
         return state.SlotOut;
     }
 
-    /// <summary>Captures the state, after <see cref="PassBarrierAsync"/>.</summary>
+    /// <summary>Captures the state, after <see cref="PassBarrierAsync"/>. Each chunk is overwritten by the next one.</summary>
     public async Task<StateSnapshot> CaptureAsync()
     {
-        var state = await WithDeadlineAsync(group.Snapshot).ConfigureAwait(false);
+        var state = await WithDeadlineAsync(deadline => group.Snapshot(reusesBuffer: true, deadline)).ConfigureAwait(false);
         // A replica that has restarted since the barrier may be at an earlier slot.
         return group.Replica.Equals(_passed) ? state with { Chunks = Guarded(state.Chunks) }
             : throw Failure("its replica restarted during the backup; try again");

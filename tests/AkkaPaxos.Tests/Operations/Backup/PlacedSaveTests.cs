@@ -75,6 +75,11 @@ public sealed class PlacedSaveTests : PlacedTestBase
         Assert.Equal("node 1 has another cluster's group of that name",
             (await source.Ask<BackupChunk>(read with { Transfer = 2, Identity = 2 }, Soon)).Failure);
 
+        // A backup reuses its buffer. The callers of the public API may keep their chunks.
+        Assert.True((await source.Ask<BackupChunk>(read with { Page = 1 }, Soon)).Bytes.Span.Overlaps(first.Bytes.Span));
+        var chunks = (await Paxos.Get(node, "notes-1").Snapshot(Soon)).Chunks.ToList();
+        Assert.False(chunks[0].Span.Overlaps(chunks[1].Span));
+
         // Empty pages freeze a state and keep it alive, but never capture it again.
         var frozen = read with { Transfer = 3, IsEmpty = true };
         foreach (var page in (int[])[0, 1, 1])

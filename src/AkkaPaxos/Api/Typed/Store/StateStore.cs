@@ -90,13 +90,14 @@ internal sealed class StateStore(IRows rows)
     /// <inheritdoc cref="IStateMachine.Snapshot"/>
     public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
     {
-        var (frozen, groups) = (rows.Freeze(), Groups);
-        return () => Parts(frozen, groups);
+        var (frozen, groups, isLarge) = (rows.Freeze(), Groups, Bytes > PartBytes);
+        return () => Parts(frozen, groups, isLarge);
     }
 
-    private static IEnumerable<ReadOnlyMemory<byte>> Parts(IEnumerable<Row> frozen, int groups)
+    private static IEnumerable<ReadOnlyMemory<byte>> Parts(IEnumerable<Row> frozen, int groups, bool isLarge)
     {
-        var part = new ArrayBufferWriter<byte>(320); // it doubles to 80 KiB, which holds a part and is not yet a large object
+        // 80 KiB hold a part and are not yet a large object. The smaller capacity doubles to that.
+        var part = new ArrayBufferWriter<byte>(isLarge ? 80 << 10 : 320);
         BeginPart();
         foreach (var (key, value) in frozen)
         {
