@@ -102,10 +102,11 @@ public sealed class Campaign
         IEnumerable<SimulationCase> seeds, int threads, Action? ended = null, CancellationToken cancellationToken = default)
     {
         var campaign = new Campaign();
-        if (seeds.FirstOrDefault() is { } first)
+        using var seed = seeds.GetEnumerator();
+        if (seed.MoveNext())
         {
-            var search = new GuidedSearch(first);
-            foreach (var outcome in search.Run(seeds, threads, cancellationToken))
+            var search = new GuidedSearch(seed.Current);
+            foreach (var outcome in search.Run(Remaining(), threads, cancellationToken))
             {
                 campaign.Add(outcome);
                 ended?.Invoke();
@@ -115,6 +116,12 @@ public sealed class Campaign
         }
         campaign._watch.Stop();
         return campaign;
+
+        IEnumerable<SimulationCase> Remaining()
+        {
+            do yield return seed.Current;
+            while (seed.MoveNext());
+        }
     }
 
     private void Add(SimulationOutcome outcome)
