@@ -111,3 +111,6 @@ internal sealed class GroupVersion(IStateMachine application)
         Failure = Attempted > Current ? new UpgradeRolledBackException(state.UpgradeFailure, null) : null;
     }
 }
+
+/// <summary>An upgrade of a group's state machine to <paramref name="Version"/>, at the log's <paramref name="Time"/>.</summary>
+internal sealed record ExecutedUpgrade(int Version, DateTimeOffset Time);

@@ -65,7 +65,7 @@ public class ReplicatedState
     internal GroupVersion GroupVersion { get; }
 
     /// <summary>The latest upgrade that this instance has executed; null if there was none. Any thread may read it.</summary>
-    internal Tuple<int, DateTimeOffset>? LastUpgrade { get; private set; }
+    internal ExecutedUpgrade? LastUpgrade { get; private set; }
 
     /// <summary>The recent load. Any thread may read it.</summary>
     internal CommandSample Commands { get; } = new();

@@ -26,7 +26,7 @@ internal sealed class EventWatch(EventHistory history)
             _met.Remove(gone.Id);
         }
         _nodes = nodes;
-        // A node that has just started reaches nobody yet.
+        // A node that has just started has no connections yet.
         foreach (var node in nodes)
         {
             var hasChanged = node.IsReachable ? DownSince.Remove(node.Id) : DownSince.TryAdd(node.Id, now);
