@@ -108,9 +108,15 @@ public static class HistoryCheck
         var calls = events.Where(e => e.Type == HistoryEventType.Invoke).ToList();
         if (model != "kv" && calls.Exists(e => e.Key is not null) && calls.Find(e => e.Key is null) is { } keyless)
             yield return $"calls without a :key, as on line {keyless.Line}, are checked separately from those with one";
-        if (report.Verdict != Verdict.Violation) yield break;
-        if (events.FirstOrDefault(e => e is { Type: HistoryEventType.Ok, Function: "read" or "get", LacksValueKey: true }) is { } empty)
+        var reads = events.Where(e => e is { Type: HistoryEventType.Ok, Function: "read" or "get" or "dequeue" });
+        if (reads.FirstOrDefault(e => e.LacksValueKey) is { } empty)
             yield return $"the response on line {empty.Line} has no :value, and is read as nil";
+        if (calls.Find(KvForm.OrdersNumbers) is { } numeric)
+            yield return $"the :txn on line {numeric.Line} compares numbers as strings, as etcd does, so 10 is less than 9";
+        if (report.Verdict == Verdict.Ok && options.Order == EventOrder.Time && TimeOrder.FirstUnordered(events) is { } tied)
+            yield return $"the call on line {tied.Line} is treated as concurrent with the previous one of its process, "
+                + "because several processes have the same :time; use a finer clock";
+        if (report.Verdict != Verdict.Violation) yield break;
         if (options.Initial is null && events.TakeWhile(e => e.Function == "read").Any(e => e is { Type: HistoryEventType.Ok, Value: { } }))
             yield return "a value is read before any write; if the register does not start as nil, use --initial";
         if (failed.Contains(FailedCas.Mismatch))

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using static AkkaPaxos.TestKit.Linearizability.HistoryValue;
 
 namespace AkkaPaxos.TestKit.Linearizability;
@@ -27,7 +28,7 @@ internal enum HistoryEventType
 /// <param name="Key">The key; null: the event has none.</param>
 /// <param name="Value">The call's arguments, or the answer.</param>
 /// <param name="HasError">Whether the event names an error.</param>
-internal sealed record HistoryEvent(
+internal sealed partial record HistoryEvent(
     int Line, string Process, HistoryEventType Type, string Function, string? Key, HistoryValue? Value, bool HasError)
 {
     /// <summary>Whether the event is a map without the key :value, as opposed to one whose value is nil.</summary>
@@ -66,7 +67,18 @@ internal sealed record HistoryEvent(
     private static decimal? TimeOf(string? text) =>
         text?.Split(' ') is [var day, var clock, ['+' or '-', ..] offset, _, ..] ? TimeOf($"{day} {clock} {offset}")
         : decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
-        : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time.UtcTicks : null;
+        : text is null ? null : TicksOf(text);
+
+    // DateTimeOffset would round nanoseconds to ticks.
+    private static decimal? TicksOf(string text)
+    {
+        var (rest, culture) = (DigitsBelowTick().Match(text), CultureInfo.InvariantCulture);
+        return DateTimeOffset.TryParse(text.Remove(rest.Index, rest.Length), culture, DateTimeStyles.AssumeUniversal, out var time)
+            ? time.UtcTicks + decimal.Parse($"0.{rest.Value}0", culture) : null;
+    }
+
+    [GeneratedRegex(@"(?<=\.[0-9]{7})[0-9]+")]
+    private static partial Regex DigitsBelowTick();
 
     /// <summary>
     /// The event that a tuple describes: process, type, function, value, and maybe an error. Null: it belongs to no client.

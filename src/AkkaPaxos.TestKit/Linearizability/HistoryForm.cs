@@ -32,7 +32,7 @@ internal abstract class HistoryForm<TCall, TResult>
     {
         var recorder = new HistoryRecorder<TCall, TResult>();
         var asked = new Dictionary<string, HistoryEvent>(); // each process's last invocation
-        var times = new Dictionary<object, (decimal? From, decimal? To)>(ReferenceEqualityComparer.Instance); // by call
+        var spans = new Dictionary<object, (HistoryEvent From, HistoryEvent? To)>(ReferenceEqualityComparer.Instance); // by call
         foreach (var e in events)
         {
             if (e.Type == HistoryEventType.Invoke)
@@ -42,7 +42,7 @@ internal abstract class HistoryForm<TCall, TResult>
                 var invoked = Call(e)
                     ?? throw Wrong(e, $"unknown function :{e.Function}; expected {string.Join(", ", Functions.Select(f => $":{f}"))}");
                 recorder.Invoke(e.Process, invoked);
-                times[invoked] = (e.Time, null);
+                spans[invoked] = (e, null);
                 asked[e.Process] = e;
                 continue;
             }
@@ -51,7 +51,7 @@ internal abstract class HistoryForm<TCall, TResult>
                 throw Wrong(e, $"process {e.Process} invoked :{asked[e.Process].Function}, but the response is for :{e.Function}");
             if (e is { Type: HistoryEventType.Ok, Key: [_, ..] } && asked[e.Process].Key is { } key && key != e.Key)
                 throw Wrong(e, $"process {e.Process} invoked an operation on key {key}, but the response is for key {e.Key}");
-            times[call!] = times[call!] with { To = e.Time };
+            spans[call!] = spans[call!] with { To = e };
             switch (e.Type)
             {
                 case HistoryEventType.Ok: recorder.Ok(e.Process, Result(call!, e)); break;
@@ -61,12 +61,11 @@ internal abstract class HistoryForm<TCall, TResult>
             }
         }
         if (order == EventOrder.File) return recorder.Operations;
-        // Events with equal times get the same number, so that their operations overlap.
-        var sorted = events.Select(e => e.Time).Distinct().Order().ToList();
+        var numbers = TimeOrder.Number(events);
         return [.. recorder.Operations.Select(o => o with
         {
-            Invoked = sorted.BinarySearch(times[o.Call!].From) + 1,
-            Returned = o.IsOpen ? null : sorted.BinarySearch(times[o.Call!].To) + 1,
+            Invoked = numbers[spans[o.Call!].From],
+            Returned = o.IsOpen ? null : numbers[spans[o.Call!].To!],
         })];
     }
 
@@ -144,12 +143,19 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
     /// </summary>
     public static bool TellsMissing(HistoryEvent e) => e is { Type: HistoryEventType.Ok, Function: "get", Value: null };
 
+    /// <summary>Whether an event is a transaction that tests whether a value is less or greater than a number.</summary>
+    public static bool OrdersNumbers(HistoryEvent e) =>
+        e is { Function: "txn", Value: HistoryMap map } && map["compare"] is HistoryList compares
+        && compares.Items.OfType<HistoryMap>().Any(compare => Content(compare["op"]) is "<" or ">" && compare["value"] is HistoryAtom);
+
     /// <inheritdoc/>
     public override KvCall? Call(HistoryEvent invocation)
     {
         if (invocation.Function != "txn") return Call(invocation, invocation.Function, invocation.Key, invocation.Value);
         var map = invocation.Value as HistoryMap
             ?? throw Wrong(invocation, "the value of :txn must be a map of :compare, :success and :failure");
+        RefuseMisnamed(invocation, map, ["compare", "success", "failure"], value => value is HistoryList { Items: [HistoryMap, ..] });
+        foreach (var compare in Maps("compare")) RefuseMisnamed(invocation, compare, ["key", "op", "value"], value => value is not null);
         return new KvTransaction([.. Maps("compare").Select(Compare)], [.. Maps("success").Select(Inner)],
             [.. Maps("failure").Select(Inner)]);
 
@@ -179,6 +185,14 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
     {
         result = new KvCompared(false);
         return call is KvCompareAndSet && fail.IsMismatch;
+    }
+
+    // An omitted field has a default and an unknown one is ignored, so a misnamed field would silently change the transaction.
+    private static void RefuseMisnamed(HistoryEvent e, HistoryMap map, string[] fields, Func<HistoryValue?, bool> fitsField)
+    {
+        if (fields.Except(map.Entries.Select(entry => entry.Key)).ToList() is [_, ..] omitted
+            && map.Entries.FirstOrDefault(entry => !fields.Contains(entry.Key) && fitsField(entry.Value)).Key is { } unknown)
+            throw Wrong(e, $":txn has the unknown field :{unknown}; remove it, or rename it to :{string.Join(" or :", omitted)}");
     }
 
     private static KvCall? Call(HistoryEvent e, string function, string? key, HistoryValue? value)
@@ -220,6 +234,7 @@ internal sealed class KvForm : HistoryForm<KvCall, KvResult>
                 var map = value as HistoryMap;
                 if (map?["succeeded"] is not HistoryAtom { Value: "true" or "false" } flag)
                     throw Wrong(ok, "the result of :txn must be a map of :succeeded (true or false) and :results");
+                RefuseMisnamed(ok, map, ["succeeded", "results"], other => other is HistoryList { Items: [_, ..] });
                 var succeeded = flag.Value == "true";
                 var calls = succeeded ? transaction.Success : transaction.Failure;
                 IReadOnlyList<HistoryValue?> results = map["results"] is HistoryList list ? list.Items : new HistoryValue?[calls.Count];

@@ -68,6 +68,7 @@ public class HistoryMeaningTests
     [InlineData("{0}")]
     [InlineData("170000000000000000{0}")]
     [InlineData("0.{0}")]
+    [InlineData("\"2026-01-01T10:00:00.00000009{0}Z\"")]
     [InlineData("\"2026-01-01T10:00:0{0}Z\"")]
     [InlineData("\"2026-01-01 10:00:0{0}.123456789 +0100 CET m=+0.5\"")]
     public void Joined_logs_get_no_verdict_that_depends_on_their_order(string format)
@@ -102,5 +103,37 @@ public class HistoryMeaningTests
         Assert.True(Check(text, options: options) is { Unexplainable.Count: 3, Notes: [] });
         var limited = Check(text, options: options with { Limit = new() { ExplanationSteps = 100 } });
         Assert.All([HistoryWords.Of(limited), HistoryPage.Draw(limited, "")], report => Assert.Contains("may not be minimal", report));
+    }
+
+    [Fact]
+    public void Equal_times_keep_the_order_within_a_process_but_not_between_processes()
+    {
+        var options = new HistoryOptions { Order = EventOrder.Time, Initial = "0" };
+        var write = Call(1, "write", 1, 1, 2);
+        Assert.Equal(Verdict.Violation, Check(write + Call(1, "read", 0, 2, 3), options: options).Verdict);
+        var overlapping = write + Call(1, "write", 2, 2, 3) + Call(2, "read", 0, 2, 3) + Call(3, "read", 2, 1, 2);
+        Assert.True(Check(overlapping, options: options) is { Verdict: Verdict.Ok, Notes: [] });
+        Assert.Contains("line 9", Assert.Single(Check(overlapping + Call(3, "read", 2, 2, 3), options: options).Notes));
+    }
+
+    private static HistoryReport CheckTransaction(string call, string result = "") =>
+        Check($"[0 :invoke :put [a 9]]\n[0 :ok :put]\n[0 :invoke :txn {{{call}}}]\n[0 :ok :txn {{:succeeded true {result}}}]", "kv");
+
+    [Theory]
+    [InlineData(":then [{:f :put :key a :value 1}]", "", ":then")]
+    [InlineData(":compare [{:key a :operator > :value 9}]", "", ":operator")]
+    [InlineData(":success [{:f :get :key b}]", ":responses [5]", ":responses")]
+    public void A_misnamed_field_of_a_transaction_is_refused(string call, string result, string field) =>
+        Assert.Contains($"unknown field {field};", Assert.Throws<HistoryFormatException>(() => CheckTransaction(call, result)).Message);
+
+    [Fact]
+    public void Extra_fields_of_a_transaction_are_ignored() => Assert.True(
+        CheckTransaction(":id 7 :keys [a] :compare [{:key a :op = :value 9 :id 1}]", ":revision 3") is { Verdict: Verdict.Ok, Notes: [] });
+
+    [Fact]
+    public void A_passing_verdict_notes_missing_values_and_numbers_that_were_ordered_as_strings()
+    {
+        Assert.Contains("as strings", Assert.Single(CheckTransaction(":compare [{:key a :op > :value 10}]").Notes));
+        Assert.Contains("read as nil", Assert.Single(Check("[0 :invoke :read]\n{:process 0 :type :ok :f :read :result 5}").Notes));
     }
 }
