@@ -179,9 +179,10 @@ internal static class Program
         if (!RuntimeFeature.IsDynamicCodeSupported) return [demo, bench, trace, .. JitBuild.Commands.Select(JitBuild.Placeholder)];
         return
         [
-            demo, PlayCommand.Create(terminal), bench, trace, ScenarioCommands.Create(terminal), ExploreCommand.Create(terminal),
-            SimulateCommand.Create(terminal), GradeCommand.Create(terminal), SweepCommand.Create(terminal),
-            CheckHistoryCommand.Create(terminal), ExperimentCommand.Create(terminal),
+            demo, PlayCommand.Create(terminal), bench, trace, WatchedAction.Wrap(ScenarioCommands.Create(terminal)),
+            WatchedAction.Wrap(ExploreCommand.Create(terminal)), WatchedAction.Wrap(SimulateCommand.Create(terminal)),
+            WatchedAction.Wrap(GradeCommand.Create(terminal)), WatchedAction.Wrap(SweepCommand.Create(terminal)),
+            CheckHistoryCommand.Create(terminal), WatchedAction.Wrap(ExperimentCommand.Create(terminal)),
         ];
     }
 

@@ -153,6 +153,22 @@ public sealed class ScheduleSearchTests
         Assert.Matches("Searched: 3 random schedules; .* states with ",
             Find(Cluster + Set<SameAcceptor>("role.acceptor"), Limits with { States = 3 }).Summary);
 
+    public sealed class NeverAccepts(RoleContext context) : Acceptor(context)
+    {
+        protected override void OnCommand(object message)
+        {
+            if (message is not Accept) base.OnCommand(message);
+        }
+    }
+
+    [Fact]
+    public void The_search_of_states_warns_only_of_roles_that_complete_no_operation()
+    {
+        var limits = Limits with { States = 1 };
+        Assert.Contains("warning: no run completed", Find(Cluster + Set<NeverAccepts>("role.acceptor"), limits).Summary);
+        Assert.DoesNotContain("warning", Find(Cluster + Set<SameAcceptor>("role.acceptor"), limits).Summary);
+    }
+
     public sealed class FailsOnce(RoleContext context) : Acceptor(context)
     {
         private static int _accepts;

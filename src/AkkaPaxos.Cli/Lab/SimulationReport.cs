@@ -78,10 +78,11 @@ internal sealed partial class SimulationReport(Terminal terminal)
     public string Failed(SimulationOutcome failed, string? keep, CancellationToken cancel)
     {
         terminal.Text.WriteLine($"{failed.Case}\n  {FirstLine(failed)}");
-        var small = Shrink(failed, terminal.Text, cancel);
-        if (small.Case.WhyNotReplayable is null)
-            terminal.Text.WriteLine($"to step through these events in a browser: akkapaxos play {OptionsOf(small.Case)}");
-        SeedScenario.Report(small, null, keep, terminal.Text, cancel);
+        var shrunk = Shrink(failed, terminal.Text, cancel);
+        if (shrunk is { Case.WhyNotReplayable: null })
+            terminal.Text.WriteLine($"to step through these events in a browser: akkapaxos play {OptionsOf(shrunk.Case)}");
+        if (shrunk is not null) SeedScenario.Report(shrunk, null, keep, terminal.Text, cancel);
+        var small = shrunk ?? failed;
         if (keep is not null) Keep(small, keep);
         return $"seed {failed.Case.Seed}: {small.Violation!.Invariant} violated: {small.Case}";
     }
@@ -90,11 +91,17 @@ internal sealed partial class SimulationReport(Terminal terminal)
     /// <param name="failed">The run.</param>
     /// <param name="text">Gets the text.</param>
     /// <param name="cancel">Ends the search early, with the smallest run so far.</param>
-    /// <returns>The smaller run.</returns>
-    internal static SimulationOutcome Shrink(SimulationOutcome failed, TextWriter text, CancellationToken cancel)
+    /// <returns>The smaller run, or null if the violation does not repeat.</returns>
+    internal static SimulationOutcome? Shrink(SimulationOutcome failed, TextWriter text, CancellationToken cancel)
     {
         var shrinker = Shrinker.Shrink(failed, cancel: cancel);
         var small = shrinker.Smallest.Case.Run(LastEvents);
+        if (small.Violation is not { } again || again.Invariant != failed.Violation!.Invariant)
+        {
+            text.WriteLine("not shrunk: the violation does not repeat, so a replay may pass; "
+                + "make sure that no role or checker uses the real clock, unseeded random numbers or static state");
+            return null;
+        }
         text.WriteLine($"shrunk in {shrinker.Runs} runs, from {Size(failed)} to {Size(small)}:");
         text.WriteLine($"{small.Case}\n  {FirstLine(small)}");
         if (shrinker.IsOver) text.WriteLine("shrinking reached its limit, so this run may not be minimal");

@@ -51,6 +51,7 @@ internal sealed class SimulationDriver
         var before = Interlocked.CompareExchange(ref _thread, self, 0);
         if (before != 0 && before != self)
             throw new InvalidOperationException($"thread {self} entered a simulation that thread {before} is running; use one thread");
+        if (before == 0) TurnWatchdog.OnEnter(this);
         var context = SynchronizationContext.Current;
         // Without a context, continuations stay on this thread.
         SynchronizationContext.SetSynchronizationContext(null);
@@ -182,7 +183,11 @@ internal sealed class SimulationDriver
     {
         public void Dispose()
         {
-            if (outermost) Volatile.Write(ref driver._thread, 0);
+            if (outermost)
+            {
+                driver.Running = null; // an exception may have ended the turn
+                Volatile.Write(ref driver._thread, 0);
+            }
             SynchronizationContext.SetSynchronizationContext(context);
         }
     }

@@ -39,7 +39,7 @@ internal sealed class ExperimentCheck(Experiment experiment, string command, Tex
             text.WriteLine($"seed {failed.Case.Seed}: {failed.Violation}");
             text.WriteLine(IsGuided(failed) ? $"to replay: {failed.Case}"
                 : $"to replay: {command} --check --runs 1 --seed {failed.Case.Seed}{(nodes is null ? "" : $" --nodes {nodes}")}");
-            SeedScenario.Report(SimulationReport.Shrink(failed, text, cancel), experiment, null, text, cancel);
+            if (SimulationReport.Shrink(failed, text, cancel) is { } small) SeedScenario.Report(small, experiment, null, text, cancel);
             LastRun.Save(experiment, LastRun.Check, $"FAILED: {Describe(failed)}");
             return false;
         }

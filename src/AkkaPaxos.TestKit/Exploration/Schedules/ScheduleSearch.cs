@@ -10,10 +10,14 @@ namespace AkkaPaxos.TestKit.Exploration;
 internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
 {
     private const int MaxRandomRuns = 5000, MaxSteps = 2000;
+    private const string NothingCompleted = "no run completed its clients' writes and reads";
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private int _randomRuns, _schedules;
     private bool _isTruncated, _hasViolation;
+
+    // Even a short search should end with a short counterexample.
+    private TimeSpan ShrinkTime => TimeSpan.FromTicks(Math.Max(limits.Time.Ticks, 2 * TimeSpan.TicksPerMinute));
 
     /// <summary>Tries random schedules for up to half of the time, and then all schedules up to the depth.</summary>
     /// <exception cref="InvalidOperationException">The roles never become quiet, or are not deterministic.</exception>
@@ -24,12 +28,12 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
         for (var depth = 0; depth <= (limits.Depth ?? 1); depth++)
         {
             _schedules = 0;
-            if (Search([], depth) is { } steps) return ScheduleShrinker.Explain(space, steps);
+            if (Search([], depth) is { } steps) return ScheduleShrinker.Explain(space, steps, ShrinkTime);
             if (_isTruncated) return NothingFound(Verdict.Inconclusive, $"but the time ended at depth {depth}", searched);
             searched = $"; all schedules to depth {depth} ({ExplorationResult.Counted(_schedules, "run")})";
         }
         return space.HasCompletedOperations ? NothingFound(Verdict.NoViolation, "which is not a proof", searched)
-            : NothingFound(Verdict.Inconclusive, "but no run completed its clients' writes and reads", searched);
+            : NothingFound(Verdict.Inconclusive, $"but {NothingCompleted}", searched);
     }
 
     /// <summary>Tries only the random schedules. Without a violation, the summary is a phrase that reports how many ran.</summary>
@@ -38,7 +42,10 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
     {
         try
         {
-            return Sample() ?? Passed("");
+            if (Sample() is { } sampled) return sampled;
+            // Faults may explain why the random schedules completed nothing, but the default schedule has none.
+            if (!space.HasCompletedOperations && Search([], 0) is { } steps) return ScheduleShrinker.Explain(space, steps, ShrinkTime);
+            return Passed(space.HasCompletedOperations || _isTruncated ? "" : $" (warning: {NothingCompleted})");
         }
         catch (InvalidOperationException e) when (!_hasViolation) // roles that never become quiet can still get the search of states
         {
@@ -57,7 +64,7 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
         {
             using var run = new ScheduleRun(space);
             Wander(run, new Random(_randomRuns));
-            if (_hasViolation |= run.Violation is not null) return ScheduleShrinker.Explain(space, run.Steps);
+            if (_hasViolation |= run.Violation is not null) return ScheduleShrinker.Explain(space, run.Steps, ShrinkTime);
         }
         return null;
     }
@@ -104,7 +111,7 @@ internal sealed class ScheduleSearch(ScheduleSpace space, SearchLimits limits)
         {
             Follow(run, new(deviations), deviations.Count < depth ? later : null);
             _schedules++;
-            if (run.Violation is not null) return run.Steps;
+            if (_hasViolation |= run.Violation is not null) return run.Steps;
         }
         return later.Select(next => Search([.. deviations, next], depth)).FirstOrDefault(steps => steps is not null);
     }

@@ -1,22 +1,26 @@
+using System.Diagnostics;
 using AkkaPaxos.TestKit.Scenarios;
 
 namespace AkkaPaxos.TestKit.Exploration;
 
 /// <summary>Shortens a schedule while it still violates the same invariant, and writes it as a scenario.</summary>
-internal sealed class ScheduleShrinker(ScheduleSpace space, string invariant, List<ScheduleStep> steps)
+internal sealed class ScheduleShrinker(ScheduleSpace space, string invariant, List<ScheduleStep> steps, TimeSpan maxTime)
 {
     private const string NotDeterministic = "a run does not repeat, so they depend on time, chance or static state";
 
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
     private int _runsLeft = 1000;
     private bool _endsExactly;
 
+    private bool HasBudget => _runsLeft > 0 && _clock.Elapsed < maxTime;
+
     /// <summary>Returns a short scenario, with a note before the command that violates the invariant.</summary>
     /// <exception cref="InvalidOperationException">The violation does not happen again.</exception>
-    public static Finding Explain(ScheduleSpace space, List<ScheduleStep> failing)
+    public static Finding Explain(ScheduleSpace space, List<ScheduleStep> failing, TimeSpan maxTime)
     {
         using var first = new ScheduleRun(space).Take(failing);
         var name = first.Violation?.Invariant ?? throw new InvalidOperationException(NotDeterministic);
-        using var shortest = new ScheduleRun(space).Take(new ScheduleShrinker(space, name, failing).Shrink());
+        using var shortest = new ScheduleRun(space).Take(new ScheduleShrinker(space, name, failing, maxTime).Shrink());
         var scenario = shortest.Commands is [.. var before, var last]
             ? space.Draft.Then([.. before, $"note the next step {(name == "failure" ? "causes an exception" : $"violates {name}")}", last])
             : space.Draft;
@@ -46,7 +50,7 @@ internal sealed class ScheduleShrinker(ScheduleSpace space, string invariant, Li
         {
             count = steps.Count;
             for (var size = (count + 1) / 2; size > 0; size /= 2)
-                for (var end = steps.Count - 1; end >= size && _runsLeft > 0; end = Math.Min(end - (size + 1) / 2, steps.Count - 1))
+                for (var end = steps.Count - 1; end >= size && HasBudget; end = Math.Min(end - (size + 1) / 2, steps.Count - 1))
                 {
                     var (head, tail) = (steps[..(end - size)], steps[end..]);
                     if (!TryKeep([.. head, .. tail]) && size > 1) TryKeep([.. head, ScheduleStep.Quiet, .. tail]);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using AkkaPaxos.TestKit.Simulation;
 using static System.TimeSpan;
 
@@ -32,7 +31,11 @@ internal sealed class GuidedSearch
         public double Weight { get; set; }
     }
 
-    private sealed record Started(SimulationCase Case, RunCoverage Reached, Task<SimulationOutcome> Outcome);
+    private sealed record Started(SimulationCase Case, RunCoverage Reached, TurnWatchdog Watchdog, Task<SimulationOutcome> Outcome)
+    {
+        public SimulationOutcome Wait(CancellationToken cancellationToken) =>
+            Watchdog.Wait(Outcome, () => $"to debug it: {Case}", cancellationToken);
+    }
 
     public GuidedSearch(SimulationCase first)
     {
@@ -43,7 +46,7 @@ internal sealed class GuidedSearch
     public SearchCoverage Coverage { get; } = new();
 
     /// <summary>The CPU time for which a role may handle one message.</summary>
-    public TimeSpan MaxTurn { get; init; } = FromSeconds(20);
+    public TimeSpan MaxTurn { get; init; } = TurnWatchdog.DefaultMaxTurn;
 
     /// <summary>The outcomes of the seeds and of the guided runs between them, in order.</summary>
     /// <exception cref="OperationCanceledException">The search was canceled.</exception>
@@ -58,7 +61,7 @@ internal sealed class GuidedSearch
         {
             var small = _first with { Nodes = SmallCluster, Profile = SimulationProfile.Calm, Time = FromSeconds(1) };
             _hasSmallRuns = _first is { MayUseFewerNodes: true, Nodes: > SmallCluster }
-                && Wait(Start(small, workers), cancellationToken).Violation is null;
+                && Start(small, workers).Wait(cancellationToken).Violation is null;
             foreach (var run in seeds.SelectMany(seed => Enumerable.Repeat(seed, RunsPerSeed).Select(Plan).Prepend(seed)))
             {
                 running.Enqueue(Start(run, workers));
@@ -74,7 +77,7 @@ internal sealed class GuidedSearch
         SimulationOutcome Next()
         {
             var run = running.Dequeue();
-            var outcome = Wait(run, cancellationToken);
+            var outcome = run.Wait(cancellationToken);
             Learn(outcome, run.Reached);
             return outcome;
         }
@@ -82,27 +85,12 @@ internal sealed class GuidedSearch
 
     private Started Start(SimulationCase run, TaskFactory workers)
     {
-        var reached = new RunCoverage();
-        return new(run, reached, workers.StartNew(() =>
+        var (reached, watchdog) = (new RunCoverage(), new TurnWatchdog(MaxTurn));
+        return new(run, reached, watchdog, watchdog.Start(workers, () =>
         {
             (var outcome, reached.Branches) = Coverage.Probes.Record(() => run.Run(0, null, reached));
             return outcome;
         }));
-    }
-
-    // A role that blocks looks like a process that gets no CPU time, so it takes much longer to report than one that loops.
-    private SimulationOutcome Wait(Started run, CancellationToken cancellationToken)
-    {
-        var (steps, cpu, stalled, poll) = (0L, Zero, Zero, MaxTurn / 10);
-        for (; Task.WaitAny([run.Outcome], (int)poll.TotalMilliseconds, cancellationToken) < 0; stalled += poll)
-        {
-            if (Debugger.IsAttached || run.Reached.Driver is not { Running: { } actor, Steps: var current }) continue;
-            if (current != steps) (steps, cpu, stalled) = (current, Environment.CpuUsage.TotalTime, Zero);
-            if (stalled >= (Environment.CpuUsage.TotalTime - cpu >= MaxTurn ? 1 : 30) * MaxTurn)
-                throw new TimeoutException(
-                    $"{actor} loops or blocks: one message has taken {stalled.TotalSeconds} s; to debug it: {run.Case}");
-        }
-        return run.Outcome.GetAwaiter().GetResult();
     }
 
     private void Learn(SimulationOutcome outcome, RunCoverage reached)

@@ -35,7 +35,6 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         _disks = new Random(SeededChance.Seed(seed, "disks"));
         _messageFaults = new MessageFaults(seed, settings, ClientNode);
         if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
-        settings.Coverage?.Driver = Driver;
         Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
         Faults = new FaultSchedule(seed, Driver, () => Settings);
     }

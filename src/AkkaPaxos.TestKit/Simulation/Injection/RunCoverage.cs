@@ -29,9 +29,6 @@ internal sealed class RunCoverage
     /// <summary>The messages and journal events, by name, that a kind of fault has affected.</summary>
     public HashSet<(string Fault, string Name)> Faulted { get; } = [];
 
-    /// <summary>Set once the run has started.</summary>
-    public SimulationDriver? Driver { get; set; }
-
     /// <summary>The probes of <see cref="BranchProbes"/> that ran.</summary>
     public IReadOnlyList<string> Branches { get; set; } = [];
 
