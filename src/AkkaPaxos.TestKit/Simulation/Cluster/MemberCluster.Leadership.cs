@@ -124,10 +124,17 @@ internal sealed partial class MemberCluster
     // Each new leader starts the same long query, as a master service would.
     private void CheckMasterWork(bool hasCallers)
     {
+        var settled = Observer.HighestAdopted;
         RunTo(Now + ResendAfter); // so that no slot is in flight
         var (master, slot) = (Ballot.Bottom, LowestOpen(First));
         var moves = CountMoves(hasCallers, ballot =>
         {
+            // A node may take over by its priority. Until it has executed the slot that begins its epoch, it assumes that callers wait.
+            if (!hasCallers && ballot != settled)
+            {
+                settled = ballot;
+                return ResendAfter;
+            }
             if (ballot != master) Stall(BlockedReplica, First.Name, Node($"n{(master = ballot).Leader}"), MasterWork);
             return Step;
         });
