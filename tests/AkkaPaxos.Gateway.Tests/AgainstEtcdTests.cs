@@ -30,7 +30,7 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
         _gateway = await HttpGateway.StartAsync(_node,
             new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos { max-request-bytes = 1536 KiB, gateway.port = 0 }")));
         _etcd = await RealEtcd.Start(program);
-        (_theirs, _ours) = (new EtcdServer(_etcd.Address), new EtcdServer(_gateway.Address));
+        (_theirs, _ours) = (new EtcdServer("etcd", _etcd.Address), new EtcdServer("the gateway", _gateway.Address));
     }
 
     public async Task DisposeAsync()
@@ -123,7 +123,8 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
                 ("maintenance/defragment", "{}"), ("maintenance/alarm", """{"action":"ACTIVATE","alarm":"NOSPACE"}"""),
                 ("kv/put", """{"key":"YQ=="}"""), ("kv/deleterange", """{"key":"YQ=="}"""),
                 ("maintenance/alarm", """{"action":"DEACTIVATE","alarm":"NOSPACE"}"""), ("kv/put", """{"key":"YQ=="}"""),
-                ("cluster/member/remove", """{"ID":"5"}"""), ("cluster/member/promote", """{"ID":"5"}"""),
+                // Raft takes one membership change at a time. The put ensures that etcd has finished the first.
+                ("cluster/member/remove", """{"ID":"5"}"""), ("kv/put", """{"key":"YQ=="}"""), ("cluster/member/promote", """{"ID":"5"}"""),
                 ("maintenance/transfer-leadership", """{"targetID":"5"}"""),
                 ("kv/put", $$"""{"key":"YQ==","value":"{{Convert.ToBase64String(new byte[2_200_000])}}"}"""),
             ])

@@ -73,15 +73,15 @@ public sealed class AuthAgainstEtcdTests
         using var etcd = await RealEtcd.Start(program);
         await using var gateway = await HttpGateway.StartAsync(new FakeNode(),
             new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway { port = 0, request-timeout = 60s }")));
-        var (theirs, ours) = (await Answers(etcd.Address), await Answers(gateway.Address));
+        var (theirs, ours) = (await Answers("etcd", etcd.Address), await Answers("the gateway", gateway.Address));
         var differences = theirs.Zip(ours).Where(answers => answers.First != answers.Second)
             .Select(answers => $"etcd: {answers.First}\nours: {answers.Second}").ToList();
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
-    private static async Task<List<string>> Answers(string address)
+    private static async Task<List<string>> Answers(string serverName, string address)
     {
-        using var server = new EtcdServer(address);
+        using var server = new EtcdServer(serverName, address);
         Dictionary<string, string> tokens = new() { ["nobody"] = "nothing" };
         List<string> answers = [];
         foreach (var (user, path, body) in Requests)

@@ -15,7 +15,7 @@ namespace AkkaPaxos.Gateway.Tests;
 /// <summary>
 /// One of the two servers that are compared. Its answers are texts, without the ids and terms that differ between any two servers.
 /// </summary>
-internal sealed partial class EtcdServer(string address) : IDisposable
+internal sealed partial class EtcdServer(string name, string address) : IDisposable
 {
     private static readonly Dictionary<MessageDescriptor, MethodDescriptor> Methods =
         ServicesReflection.Descriptor.Services.SelectMany(s => s.Methods).ToDictionary(m => m.InputType);
@@ -58,7 +58,7 @@ internal sealed partial class EtcdServer(string address) : IDisposable
             Content = new StringContent(body, Encoding.UTF8, "application/json")
         };
         if (token is not null) request.Headers.TryAddWithoutValidation("Authorization", token);
-        using var answer = await _http.SendAsync(request);
+        using var answer = await Send(request);
         var lines = (await answer.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => JsonNode.Parse(line)).ToList();
         // etcd 3.5 has one there, unlike 3.4
@@ -66,6 +66,18 @@ internal sealed partial class EtcdServer(string address) : IDisposable
         return lines is [JsonObject error] && error.ContainsKey("code") && !error.ContainsKey("error")
             ? InFormOf34((int)answer.StatusCode, error)
             : $"{(int)answer.StatusCode} {Nameless(string.Join('\n', lines.Select(line => line!.ToJsonString(Plain))))}";
+    }
+
+    private async Task<HttpResponseMessage> Send(HttpRequestMessage request)
+    {
+        try
+        {
+            return await _http.SendAsync(request);
+        }
+        catch (TaskCanceledException e)
+        {
+            throw new TimeoutException($"{name} did not answer {request.RequestUri}", e);
+        }
     }
 
     // etcd 3.5 has an error's text only as the message, and another status for one of the codes.
