@@ -46,6 +46,15 @@ public sealed class FaultyRoleTests
         Assert.Matches(@"^\w+/.* loops or blocks: ", Assert.IsType<TimeoutException>(error).Message);
     }
 
+    [Theory]
+    [InlineData("simulate"), InlineData("explore"), InlineData("experiment"), InlineData("sweep"), InlineData("grade")]
+    [InlineData("scenario run")]
+    public void The_program_watches_the_commands_that_run_roles(string command)
+    {
+        var root = Program.Root(new Terminal(null, Stream.Null, TextWriter.Null, TextWriter.Null));
+        Assert.IsType<WatchedAction>(root.Parse(command).CommandResult.Command.Action);
+    }
+
     [Fact]
     public async Task Time_outside_a_role_is_not_limited()
     {
