@@ -52,6 +52,8 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
         Assert.Equal(0, _released[node].ExitCode);
     }
 
+    public string Url(int node) => $"http://127.0.0.1:{_httpPorts[node - 1]}";
+
     public Task<T> Get<T>(int node, string path) => Call<T>(HttpMethod.Get, () => node, path);
 
     public Task<T> Post<T>(int node, string path) => Call<T>(HttpMethod.Post, () => node, path);
@@ -94,8 +96,6 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
         }
         TestLogs.KeepAndDelete(Folder);
     }
-
-    private string Url(int node) => $"http://127.0.0.1:{_httpPorts[node - 1]}";
 
     private string[] Arguments(int node, string[] settings) =>
         [$"--urls={Url(node)}", $"--AkkaPaxos:DataDirectory={Path.Combine(Folder, $"node-{node}")}", .. settings];
