@@ -245,6 +245,7 @@ public sealed class EntityCommandTests(EntityCommandTests.Service service) : ICl
     [InlineData("entity show Guest a --collection nights", 1, "guests has no collection \"nights\"")]
     [InlineData("entity show Guest a --collection days --after 1", 1, "to continue a listing")]
     [InlineData("entity show Guest a --limit 0", 2, "--limit must be a number from 1 to 1000")]
+    [InlineData("entity export --rate 0", 2, "--rate must be a number from 1 to 10000")]
     [InlineData("entity export --backup file", 2, "give either --backup or --endpoints")]
     public async Task A_mistake_is_explained(string command, int code, string message)
     {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Threading.RateLimiting;
 using AkkaPaxos.Node;
 using AkkaPaxos.Storage;
 using AkkaPaxos.Typed;
@@ -16,12 +17,13 @@ internal static class EntityExportCommand
         var backup = CliOption.Text("--backup", "FILE", "Read this backup instead of a running service.");
         var prefix = CliOption.Text("--prefix", "TEXT", "Export only the entities whose id starts with this text.");
         var work = new Option<bool>("--work") { Description = "Also write a line for each timer, message, effect and parked item." };
+        var rate = CliOption.Count("--rate", "Download at most N MiB per second. A higher rate delays the service's commands.", 16, 10_000);
         var command = new Command("export", """
             Writes entities and typed state to standard output, as JSON Lines.
 
             From a running service, it first downloads a backup to a temporary file.
             If groups are missing, it exports the others and exits with 1.
-            """) { type, backup, prefix, work };
+            """) { type, backup, prefix, work, rate };
         options.AddTo(command);
         command.SetAction((parsed, cancel) => SnapshotCommand.Call(async () =>
         {
@@ -30,7 +32,8 @@ internal static class EntityExportCommand
                 throw new CliException("give either --backup or --endpoints", 2);
             using var endpoints = path is null ? options.Open(parsed) : null;
             using var download = path is null ? PrivateFiles.CreateTemporary() : null;
-            using var file = path is null ? await DownloadAsync(endpoints!, name, download!, cancel) : BackupFile.Open(path, cancel);
+            using var file = path is null
+                ? await DownloadAsync(endpoints!, name, download!, parsed.GetValue(rate), cancel) : BackupFile.Open(path, cancel);
             using var export = new EntityExport(terminal.Output)
             {
                 Prefix = parsed.GetValue(prefix) ?? "",
@@ -42,22 +45,39 @@ internal static class EntityExportCommand
         return command;
     }
 
-    private static async Task<BackupFile> DownloadAsync(Endpoints endpoints, string? name, FileStream to, CancellationToken cancel)
+    private static async Task<BackupFile> DownloadAsync(Endpoints endpoints, string? name, FileStream to, int mibPerSecond,
+        CancellationToken cancel)
     {
         endpoints = endpoints.Only(await endpoints.ResponsiveFirst(cancel));
         // An earlier release does not list its types, and sends all groups.
         var listed = name is null ? null : (await endpoints.GetFirst<TypesReport>("/entities", cancel)).Answer;
         var only = listed is not null && Find(listed.Types, name!) is { ExchangesMessages: false } type
             ? $"&group={Uri.EscapeDataString(type.Name)}" : "";
+        using var limiter = CreateLimiter(mibPerSecond);
         try
         {
-            return BackupFile.Open(to, $"the backup from {await endpoints.Download($"/backup?partial=true{only}", to, cancel)}", cancel);
+            var sender = await endpoints.Download($"/backup?partial=true&export=true{only}", to, cancel, limiter);
+            return BackupFile.Open(to, $"the backup from {sender}", cancel);
         }
         catch (CliException e) when (e.Message.Contains("cannot back up group", StringComparison.Ordinal))
         {
             throw new CliException("nothing was exported, because the groups are unavailable; see `akkapaxos status`, or export an earlier "
                 + "backup with --backup");
         }
+    }
+
+    // A node encodes its state as fast as it is read, which takes a whole core. Short periods keep the bursts short.
+    private static TokenBucketRateLimiter CreateLimiter(int mibPerSecond)
+    {
+        const int PeriodsPerSecond = 100;
+        var bytesPerPeriod = (1 << 20) / PeriodsPerSecond * mibPerSecond;
+        return new(new()
+        {
+            ReplenishmentPeriod = TimeSpan.FromSeconds(1) / PeriodsPerSecond,
+            TokensPerPeriod = bytesPerPeriod,
+            TokenLimit = bytesPerPeriod + (64 << 10),
+            QueueLimit = int.MaxValue,
+        });
     }
 
     private static void Export(BackupFile file, string? name, EntityExport export, Terminal terminal)

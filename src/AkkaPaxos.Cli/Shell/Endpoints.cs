@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using System.Threading.RateLimiting;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
@@ -481,9 +482,10 @@ internal sealed class Endpoints : IDisposable
     /// <param name="path">The request's path.</param>
     /// <param name="to">Gets the bytes, and is emptied where a gateway breaks off and the next is asked.</param>
     /// <param name="cancel">Gives up.</param>
+    /// <param name="limiter">Limits the rate, with one permit per byte. It must grant 64 KiB at once.</param>
     /// <returns>The gateway that sent the file.</returns>
     /// <exception cref="CliException">No gateway sent all of it.</exception>
-    public async Task<string> Download(string path, Stream to, CancellationToken cancel)
+    public async Task<string> Download(string path, Stream to, CancellationToken cancel, RateLimiter? limiter = null)
     {
         List<string> failures = [];
         foreach (var endpoint in All)
@@ -510,7 +512,9 @@ internal sealed class Endpoints : IDisposable
                 var part = new byte[64 << 10];
                 for (int read; (read = await from.ReadAsync(part, patience.Token)) > 0;)
                 {
+                    patience.CancelAfter(Timeout.InfiniteTimeSpan);
                     await to.WriteAsync(part.AsMemory(0, read), cancel);
+                    if (limiter is not null) (await limiter.AcquireAsync(read, cancel)).Dispose();
                     patience.CancelAfter(_timeoutOfBulk);
                 }
                 return endpoint;

@@ -6,12 +6,13 @@ using Microsoft.AspNetCore.Http;
 namespace AkkaPaxos.Gateway.Monitoring;
 
 /// <summary>
-/// <c>GET /backup[?group=NAME][&amp;partial=true]</c>: streams a <see cref="PaxosBackup"/>. A node sends one at a time, because each keeps
-/// overwritten values in memory.
+/// <c>GET /backup[?group=NAME][&amp;partial=true][&amp;export=true]</c>: streams a <see cref="PaxosBackup"/>. A node sends one at a time,
+/// because each keeps overwritten values in memory. Exports count separately, so that a slow one cannot make a scheduled backup fail.
 /// </summary>
 internal sealed class BackupPage
 {
-    private int _isSending;
+    private int _isSendingBackup;
+    private int _isSendingExport;
 
     /// <exception cref="RpcException">The backup was refused, or failed before its first byte.</exception>
     public async Task Serve(HttpContext context, AdministeredNode node)
@@ -24,7 +25,10 @@ internal sealed class BackupPage
         // Clients would retry an unavailable node.
         if (groups.All(group => group.Settings.Registry.Variant.IsSlotless))
             throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {anyGroup.Settings.Registry.WhySlotless}");
-        if (Interlocked.Exchange(ref _isSending, 1) == 1) throw new OverloadedException($"node {node.Id} is already sending a backup");
+        var isExport = context.Request.Query["export"] == "true";
+        if (Interlocked.Exchange(ref IsSending(isExport), 1) == 1)
+            throw new OverloadedException(
+                $"node {node.Id} is already sending {(isExport ? "an export" : "a backup")}; wait for it, or use another node");
         try
         {
             context.Response.ContentType = "application/octet-stream";
@@ -49,7 +53,9 @@ internal sealed class BackupPage
         }
         finally
         {
-            Volatile.Write(ref _isSending, 0);
+            Volatile.Write(ref IsSending(isExport), 0);
         }
     }
+
+    private ref int IsSending(bool isExport) => ref isExport ? ref _isSendingExport : ref _isSendingBackup;
 }
