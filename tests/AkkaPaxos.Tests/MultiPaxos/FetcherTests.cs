@@ -318,6 +318,25 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
         Assert.False(Snapshotter.HasMessages);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(20, false)]
+    public void Without_another_peer_a_silent_source_is_abandoned_only_if_it_is_behind(long sourceSlot, bool isAbandoned)
+    {
+        var fetcher = Start();
+        var pending = new TransferPending(new NodeId(2), new SnapshotOffer(45, 30), IsPartial: true);
+        fetcher.Tell(pending, Snapshotter.Ref);
+        Keep(fetcher, 45, 30, 20);
+        for (var look = 0; look < 35; look++)
+        {
+            Say(fetcher, 2, sourceSlot);
+            Looks(fetcher, 1, At(20));
+        }
+        fetcher.Tell(pending, Snapshotter.Ref);
+        if (isAbandoned) Snapshotter.ExpectMsg<TransferEnded>(InTime);
+        else ExpectNone<TransferEnded>(fetcher, Snapshotter);
+    }
+
     [Fact]
     public void After_a_restart_it_fetches_the_rest_and_the_log_from_the_same_source_until_the_replica_has_caught_up()
     {

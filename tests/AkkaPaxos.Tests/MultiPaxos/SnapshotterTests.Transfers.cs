@@ -234,4 +234,39 @@ public sealed partial class SnapshotterTests
         AwaitStored(snapshotter, At(4), [5], []);
         AwaitStored(snapshotter, At(5), [], []);
     }
+
+    [Fact]
+    public void A_partial_snapshot_is_deleted_for_an_export_only_once_its_transfer_is_abandoned()
+    {
+        var (snapshotter, status) = (StartWithPartial(Sent(90, new byte[40])), At(6) with { HasFiles = true });
+        AwaitStored(snapshotter, status, [90], []);
+        Assert.Empty(CatchUpFrom(snapshotter, 2));
+
+        snapshotter.Tell(new TransferEnded(), Fetcher.Ref);
+        var behind = CreateTestProbe();
+        snapshotter.Tell(new CatchUp(2, ReadsParts: true), behind.Ref);
+        AwaitCapture(snapshotter, status, CaptureState.Whole);
+        snapshotter.Tell(new CapturedState(6, () => [new byte[] { 1 }]), Replica.Ref);
+        behind.FishForMessage(m => m is SnapshotOffer { Slot: 6, Size: > 0 }, InTime);
+        snapshotter.Tell(Fetch(6, 0), behind.Ref);
+        Assert.Equal(Sent(6, [1]).Bytes, Next<SnapshotChunk>(behind).Bytes.ToArray());
+        AwaitStored(snapshotter, status, [6], []);
+    }
+
+    [Fact]
+    public void An_abandoned_transfer_can_resume_until_an_export_has_replaced_it()
+    {
+        var sent = Sent(90, new byte[40]);
+        var (snapshotter, status) = (StartWithPartial(sent), At(6) with { HasFiles = true });
+        snapshotter.Tell(new TransferEnded(), Fetcher.Ref);
+        snapshotter.Tell(status, Replica.Ref);
+        snapshotter.Tell(new CatchUp(2, ReadsParts: true), CreateTestProbe().Ref);
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            snapshotter.Tell(sent.Chunk(0, 10) with { Source = new NodeId(2) }, Fetcher.Ref);
+            Assert.Equal(new SnapshotKept(90, 20), Next<SnapshotKept>(Fetcher));
+            Pass(TimeSpan.FromSeconds(11)); // the download stalls
+            Look(snapshotter, status);
+        }
+    }
 }

@@ -125,7 +125,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private void OnProgress(Progress other)
     {
         _lag.Heard(other);
-        _source?.OnReport(other.From);
+        _source?.OnReport(other.From, isBehind: other.SlotOut < _slotOut);
         // A peer that is awake gets reports as from an idle group. The answer to this replica's own report comes too soon to cause another.
         if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.ReportInterval(_context.Settings))
         {

@@ -20,7 +20,7 @@ internal sealed class TransferSource(NodeId node, long receivedBytes)
     private long _silent;
     private long _caughtUp;
     private bool _hasAdvanced;
-    private bool _hasAlternative;
+    private bool _countsSilence;
 
     /// <summary>The peer.</summary>
     public NodeId Node => node;
@@ -32,15 +32,19 @@ internal sealed class TransferSource(NodeId node, long receivedBytes)
     public void OnAdvanced() => _hasAdvanced = true;
 
     /// <summary>A peer has reported its progress.</summary>
-    public void OnReport(NodeId from) => _hasAlternative |= from != node;
+    /// <param name="from">That peer.</param>
+    /// <param name="isBehind">Whether it is behind this replica. Such a source may have lost its state, and need this node's.</param>
+    public void OnReport(NodeId from, bool isBehind) => _countsSilence |= from != node || isBehind;
 
-    /// <summary>Counts a progress interval. Silence counts only while another peer is reachable, as this node may be cut off.</summary>
+    /// <summary>
+    /// Counts a progress interval. This node may be cut off, so silence counts only if another peer is reachable or the source is behind.
+    /// </summary>
     /// <param name="isCaughtUp">Whether every peer has in memory what the replica lacks.</param>
     public void Tick(bool isCaughtUp)
     {
         _caughtUp = isCaughtUp ? _caughtUp + 1 : 0;
         if (_hasAdvanced) (_timeout, _silent) = (_timeout + 1, 0);
-        else if (_hasAlternative) _silent++;
-        (_hasAdvanced, _hasAlternative) = (false, false);
+        else if (_countsSilence) _silent++;
+        (_hasAdvanced, _countsSilence) = (false, false);
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Akka.Actor;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
@@ -61,7 +62,8 @@ internal sealed class SnapshotServer(
         else if (CanExport) MakeWait(asker);
     }
 
-    private bool CanExport => stored.HasFiles && stored.Partial is null;
+    // An export and a download need the same place in the store. The snapshotter deletes an abandoned download to make room.
+    private bool CanExport => stored.HasFiles && (stored.Partial is null || stored.Source == NodeId.None);
 
     // The application's own files cannot be fetched, so they are exported first.
     private void MakeWait(IActorRef fetcher)

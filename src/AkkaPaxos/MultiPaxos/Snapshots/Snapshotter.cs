@@ -290,6 +290,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         else if (_stored.Partial is { } partial && (chunk.Slot, chunk.Size) == (partial.SlotOut, partial.Size)
             && (chunk.Offset > 0 || chunk.Bytes.Length == partial.ChunkBytes))
         {
+            _server.DropWaiting();
             if (IsDownloading) _writer.Forward(chunk);
             else Download(partial, chunk);
         }
@@ -387,7 +388,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private void TrimTransfers(ReplicaStatus replica)
     {
         _server.Trim(replica);
-        if (_stored.Partial?.SlotOut <= replica.SlotOut && !IsDownloading) (_stored.Partial, _stored.MustSweep) = (null, true);
+        if (_stored.Partial is { } partial && !IsDownloading && (partial.SlotOut <= replica.SlotOut || _server.NeedsExport))
+            (_stored.Partial, _stored.MustSweep) = (null, true);
         if (_stored.MustSweep && !_isTaking && _writer is null && Now >= _sweepAgainAt)
             Write(Job.Sweep, _stored.NewSnapshot(_stored.Slot), new SnapshotWriter.Sweep());
     }

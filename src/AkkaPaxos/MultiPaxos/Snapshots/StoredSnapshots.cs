@@ -27,7 +27,7 @@ internal sealed class StoredSnapshots(IActorContext actor, RoleContext context, 
     /// <summary>A peer's snapshot, of which the first chunks are on disk.</summary>
     public SavedSnapshot? Partial { get; set; }
 
-    /// <summary>That peer, until the replica has caught up.</summary>
+    /// <summary>That peer, until the replica has caught up or the fetcher abandons the transfer.</summary>
     public NodeId Source { get; set; }
 
     /// <summary>Whether the store may hold data of state transfers.</summary>
