@@ -117,10 +117,13 @@ internal sealed class OperationSkip(GroupRuntime group, long slot, IReadOnlyColl
         new($"the skip in slot {slot} is pending, because node {node} {why}; request it again (--group {group.Settings.Group}) once that "
             + $"node runs, or name it as absent (--absent {node}) if it is down and you are sure that it has not executed the operation");
 
-    private string? Executed(SkipAgreement agreement, Skip skip) =>
-        Members.Where(node => ReportOf(agreement, node)?.HasEverExecuted(skip) == true).ToList() is [var executor, ..]
-            ? $"node {executor} has executed the operation, and may have acknowledged it; deploy the release that did so to every node"
-            : null;
+    private string? Executed(SkipAgreement agreement, Skip skip)
+    {
+        if (Members.Where(node => ReportOf(agreement, node)?.HasEverExecuted(skip) == true).ToList() is not [var executor, ..]) return null;
+        // A member that is rebuilding its state knows that it has passed the slot, but not that it skipped the operation.
+        return Members.Any(node => ReportOf(agreement, node)?.Recorded.Contains(skip) == true) ? "it has already been skipped"
+            : $"node {executor} has executed the operation, and may have acknowledged it; deploy the release that did so to every node";
+    }
 
     private SkipReport? ReportOf(SkipAgreement agreement, NodeId node) => node == Self ? agreement.Own : agreement.Of(node);
 

@@ -223,6 +223,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
         Assert.Equal("1", await Submit(1, "1"));
         var failure = await (await Start(3, () => new Tally())).Failed.WaitAsync(Soon);
         Assert.Contains($"in slot {slot}, but this node executed it", failure.Message);
+        await AssertRefused("already been skipped", this[3].SkipOperationAsync(slot));
         Assert.Equal("2", await Submit(1, "1"));
     }
 
