@@ -33,6 +33,14 @@ public sealed class ExportDownloadTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_rate_is_refused_for_a_file()
+    {
+        var outcome = await CommandLine.Run("entity", "export", "--backup", _file, "--rate", "16");
+        Assert.Equal(2, outcome.Code);
+        Assert.Contains("remove --rate", outcome.Error);
+    }
+
+    [Fact]
     public async Task An_export_blocks_another_export_but_not_a_backup()
     {
         await Store(megabytes: 24); // more than the sockets buffer

@@ -30,6 +30,8 @@ internal static class EntityExportCommand
             var (name, path) = (parsed.GetValue(type), parsed.GetValue(backup));
             if (path is not null && options.AreGiven(parsed.CommandResult))
                 throw new CliException("give either --backup or --endpoints", 2);
+            if (path is not null && parsed.GetResult(rate) is { Implicit: false })
+                throw new CliException("--rate limits a download, and --backup reads a file; remove --rate", 2);
             using var endpoints = path is null ? options.Open(parsed) : null;
             using var download = path is null ? PrivateFiles.CreateTemporary() : null;
             using var file = path is null
@@ -66,7 +68,7 @@ internal static class EntityExportCommand
         }
     }
 
-    // A node encodes its state as fast as it is read, which takes a whole core. Short periods keep the bursts short.
+    // A node encodes its state as fast as it is read, which delays its commands. Short periods keep the bursts short.
     private static TokenBucketRateLimiter CreateLimiter(int mibPerSecond)
     {
         const int PeriodsPerSecond = 100;
@@ -75,7 +77,7 @@ internal static class EntityExportCommand
         {
             ReplenishmentPeriod = TimeSpan.FromSeconds(1) / PeriodsPerSecond,
             TokensPerPeriod = bytesPerPeriod,
-            TokenLimit = bytesPerPeriod + (64 << 10),
+            TokenLimit = bytesPerPeriod + Endpoints.DownloadBufferBytes,
             QueueLimit = int.MaxValue,
         });
     }

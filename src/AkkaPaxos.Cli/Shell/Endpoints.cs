@@ -18,6 +18,8 @@ namespace AkkaPaxos.Cli;
 /// </summary>
 internal sealed class Endpoints : IDisposable
 {
+    public const int DownloadBufferBytes = 64 << 10;
+
     // The next gateway is tried when one has said nothing for this long.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     // Each line of a stream begins so; other answers have no such head.
@@ -482,7 +484,7 @@ internal sealed class Endpoints : IDisposable
     /// <param name="path">The request's path.</param>
     /// <param name="to">Gets the bytes, and is emptied where a gateway breaks off and the next is asked.</param>
     /// <param name="cancel">Gives up.</param>
-    /// <param name="limiter">Limits the rate, with one permit per byte. It must grant 64 KiB at once.</param>
+    /// <param name="limiter">Limits the rate, with one permit per byte. It must grant <see cref="DownloadBufferBytes"/> at once.</param>
     /// <returns>The gateway that sent the file.</returns>
     /// <exception cref="CliException">No gateway sent all of it.</exception>
     public async Task<string> Download(string path, Stream to, CancellationToken cancel, RateLimiter? limiter = null)
@@ -491,16 +493,16 @@ internal sealed class Endpoints : IDisposable
         foreach (var endpoint in All)
         {
             // A large file may take long, so the limit is on the time without a byte and not on the whole.
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            patience.CancelAfter(_timeoutOfBulk);
+            using var idleTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            idleTimeout.CancelAfter(_timeoutOfBulk);
             try
             {
                 to.SetLength(0);
                 using var response = await _http.GetAsync($"{Url(endpoint)}{path}", HttpCompletionOption.ResponseHeadersRead,
-                    patience.Token);
+                    idleTimeout.Token);
                 if (!response.IsSuccessStatusCode)
                 {
-                    failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(patience.Token)) ?? Why(response)}");
+                    failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(idleTimeout.Token)) ?? Why(response)}");
                     continue;
                 }
                 if (response.Content.Headers.ContentType?.MediaType == "text/html")
@@ -508,14 +510,14 @@ internal sealed class Endpoints : IDisposable
                     failures.Add($"{endpoint}: {WhyNoGateway(endpoint)}");
                     continue;
                 }
-                await using var from = await response.Content.ReadAsStreamAsync(patience.Token);
-                var part = new byte[64 << 10];
-                for (int read; (read = await from.ReadAsync(part, patience.Token)) > 0;)
+                await using var from = await response.Content.ReadAsStreamAsync(idleTimeout.Token);
+                var part = new byte[DownloadBufferBytes];
+                for (int read; (read = await from.ReadAsync(part, idleTimeout.Token)) > 0;)
                 {
-                    patience.CancelAfter(Timeout.InfiniteTimeSpan);
+                    idleTimeout.CancelAfter(Timeout.InfiniteTimeSpan);
                     await to.WriteAsync(part.AsMemory(0, read), cancel);
                     if (limiter is not null) (await limiter.AcquireAsync(read, cancel)).Dispose();
-                    patience.CancelAfter(_timeoutOfBulk);
+                    idleTimeout.CancelAfter(_timeoutOfBulk);
                 }
                 return endpoint;
             }
