@@ -3,43 +3,55 @@ using AkkaPaxos.Cli.Tests;
 
 namespace AkkaPaxos.Released.Tests;
 
-/// <summary><c>entity export</c> reads the backup that a running release sends. The <c>record-*</c> scripts describe the data.</summary>
+/// <summary><c>entity export</c> reads a running release, and its backup file. The <c>record-*</c> scripts describe the data.</summary>
 [Collection(nameof(PlacedUpgradeTests))] // one such cluster at a time
-[Trait("Circle", "outer")]
 public sealed class ReleasedExportTests
 {
     [Theory]
-    [InlineData("6e401e89")]
-    [InlineData("9942fe50")]
-    public async Task A_state_machine_is_exported_with_its_timers(string release)
+    [InlineData("6e401e89", false)]
+    [InlineData("9942fe50", false)]
+    [OuterData("6e401e89", true)]
+    [OuterData("9942fe50", true)]
+    public async Task A_state_machine_is_exported_with_its_timers(string release, bool isRunning)
     {
         await using var nodes = new ServiceNodes();
-        await Releases.Unpack($"{release}-typed", nodes.Folder);
-        nodes.StartReleased(1, await Releases.Build(release, "service"), "--Service=hall-2");
-        await Eventually.Holds(async () => (await nodes.Get<ServiceOf6e401e89.Report>(1, "/report")).Expired.Length == 2);
-        var report = await nodes.Get<ServiceOf6e401e89.Report>(1, "/report");
+        var source = isRunning ? EndpointOf(nodes) : BackupOf($"{release}-typed");
+        if (isRunning)
+        {
+            await Releases.Unpack($"{release}-typed", nodes.Folder);
+            nodes.StartReleased(1, await Releases.Build(release, "service"), "--Service=hall-2");
+            await Eventually.Holds(async () => (await nodes.Get<ServiceOf6e401e89.Report>(1, "/report")).Expired.Length == 2);
+        }
+        var seats = Enumerable.Range(1, 10).ToDictionary(seat => $"old-{seat}", seat => new ServiceOf6e401e89.Booking(seat, "migrated"));
+        seats["held-for-years"] = new(11, "migrated");
+        for (var seat = 1; seat <= 5; seat++) seats[$"new-{seat}"] = new(12 + seat, null);
 
-        var lines = (await Export(nodes, "--work")).ToLookup(line => (string?)line["collection"]);
+        var lines = (await Export(source, "--work")).ToLookup(line => (string?)line["collection"]);
 
-        Assert.Equal(report.Seats, lines["seats"].ToDictionary(line => (string)line["key"]!,
+        Assert.Equal(seats, lines["seats"].ToDictionary(line => (string)line["key"]!,
             line => new ServiceOf6e401e89.Booking((long)line["value"]!["number"]!, (string?)line["value"]!["note"])));
-        Assert.Equal(report.Expired, lines["expired"].Select(line => (string?)line["value"]));
+        Assert.Equal(["held-in-snapshot", "held-in-log"], lines["expired"].Select(line => (string?)line["value"]));
         Assert.Equal(18, (long)Assert.Single(lines["last-number"])["value"]!);
         Assert.Equal("held-for-years", (string?)Assert.Single(lines[null])["work"]!["timer"]);
     }
 
     [Theory]
-    [InlineData("9942fe50")]
-    public async Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release)
+    [InlineData("9942fe50", false)]
+    [OuterData("9942fe50", true)]
+    public async Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release, bool isRunning)
     {
         await using var nodes = new ServiceNodes();
-        await Releases.Unpack($"{release}-outbox", nodes.Folder);
-        nodes.StartReleased(1, await Releases.Build(release, "outbox"), "--Mail=down");
-        await Eventually.Holds(async () => (await nodes.Get<ServiceOf9942fe50.Backlog>(1, "/backlog")).Messages == 0);
+        var source = isRunning ? EndpointOf(nodes) : BackupOf($"{release}-outbox");
+        if (isRunning)
+        {
+            await Releases.Unpack($"{release}-outbox", nodes.Folder);
+            nodes.StartReleased(1, await Releases.Build(release, "outbox"), "--Mail=down");
+            await Eventually.Holds(async () => (await nodes.Get<ServiceOf9942fe50.Backlog>(1, "/backlog")).Messages == 0);
+        }
 
         foreach (var (type, ids) in ((string, string[])[])[("senders-in-memory", ["0", "2", "4"]), ("senders-on-disk", ["1", "3", "5"])])
         {
-            var lines = (await Export(nodes, type, "--work")).ToLookup(line => (string?)line["work"]?["kind"]);
+            var lines = (await Export(source, type, "--work")).ToLookup(line => (string?)line["work"]?["kind"]);
 
             Assert.Equal(ids, lines[null].Select(line => (string?)line["id"]).Order());
             Assert.All(lines[null], line =>
@@ -48,9 +60,13 @@ public sealed class ReleasedExportTests
         }
     }
 
-    private static async Task<IEnumerable<JsonNode>> Export(ServiceNodes nodes, params string[] arguments)
+    private static string EndpointOf(ServiceNodes nodes) => $"--endpoints={nodes.Url(1)}/paxos";
+
+    private static string BackupOf(string store) => $"--backup={Path.Combine(AppContext.BaseDirectory, "stores", $"{store}.backup")}";
+
+    private static async Task<IEnumerable<JsonNode>> Export(string source, params string[] arguments)
     {
-        var outcome = await CommandLine.Run(["entity", "export", .. arguments, "--endpoints", $"{nodes.Url(1)}/paxos"]);
+        var outcome = await CommandLine.Run(["entity", "export", .. arguments, source]);
         Assert.True(outcome.Code == 0, outcome.Error);
         return outcome.Output.TrimEnd().Split('\n').Select(line => JsonNode.Parse(line, new() { PropertyNameCaseInsensitive = true })!);
     }
