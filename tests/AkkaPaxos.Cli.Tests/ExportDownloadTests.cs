@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using static AkkaPaxos.Cli.Tests.EntityCommandTests;
 
@@ -47,7 +49,9 @@ public sealed class ExportDownloadTests : IAsyncLifetime
         using var http = new HttpClient(new AdminTokenHandler(new SocketsHttpHandler { UseProxy = false }));
 
         using var export = await Stall("/backup?export=true");
-        Assert.Contains("already sending an export; wait", (await Cli("entity", "export")).Error);
+        const string Sending = "sending an export to a holder of the admin token at 127.0.0.1";
+        Assert.Matches($@"the request failed: .* already {Sending} \(started at .*Z\); wait", (await Cli("entity", "export")).Error);
+        await Eventually.Holds(() => _service.Log.Any(line => line.Contains($"is {Sending}")));
         Assert.Equal(0, (await Cli("snapshot", "save", _file)).Code);
         var saved = await CommandLine.Run("entity", "export", "--backup", _file);
         Assert.Equal("exported 24 lines\n", saved.Error);
@@ -56,10 +60,26 @@ public sealed class ExportDownloadTests : IAsyncLifetime
         await File.WriteAllBytesAsync(_file, await export.Content.ReadAsByteArrayAsync());
         Assert.Equal(saved, await CommandLine.Run("entity", "export", "--backup", _file));
         Assert.Equal(saved, await Cli("entity", "export", "--rate", "10000"));
-        Assert.Contains("already sending a backup; wait", (await Cli("snapshot", "save", _file)).Error);
+        Assert.Contains("already sending a backup to ", (await Cli("snapshot", "save", _file)).Error);
 
         async Task<HttpResponseMessage> Stall(string path) =>
             (await http.GetAsync(Endpoint + path, HttpCompletionOption.ResponseHeadersRead)).EnsureSuccessStatusCode();
+    }
+
+    [Fact]
+    public async Task A_connection_that_is_reset_during_the_download_is_reported_with_its_endpoint()
+    {
+        await using var node = WebApplication.CreateSlimBuilder(["urls=http://127.0.0.1:0", "Logging:LogLevel:Default=None"]).Build();
+        node.MapGet("/backup", async (HttpContext context) =>
+        {
+            await context.Response.Body.WriteAsync(new byte[24 << 20]); // more than the sockets buffer
+            context.Abort();
+        });
+        await node.StartAsync();
+
+        var outcome = await CommandLine.Run("entity", "export", "--rate", "10000", "--endpoints", node.Urls.Single());
+        Assert.Equal((1, ""), (outcome.Code, outcome.Output));
+        Assert.Contains($"{new Uri(node.Urls.Single()).Port}: the download was interrupted", outcome.Error);
     }
 
     private async Task Store(int megabytes)

@@ -33,7 +33,7 @@ internal static class EntityExportCommand
             if (path is not null && parsed.GetResult(rate) is { Implicit: false })
                 throw new CliException("--rate limits a download, and --backup reads a file; remove --rate", 2);
             using var endpoints = path is null ? options.Open(parsed) : null;
-            using var download = path is null ? PrivateFiles.CreateTemporary() : null;
+            using var download = path is null ? CreateTemporaryFile() : null;
             using var file = path is null
                 ? await DownloadAsync(endpoints!, name, download!, parsed.GetValue(rate), cancel) : BackupFile.Open(path, cancel);
             using var export = new EntityExport(terminal.Output)
@@ -66,7 +66,27 @@ internal static class EntityExportCommand
             throw new CliException("nothing was exported, because the groups are unavailable; see `akkapaxos status`, or export an earlier "
                 + "backup with --backup");
         }
+        catch (IOException e)
+        {
+            throw TemporaryFileFailed(e);
+        }
     }
+
+    private static FileStream CreateTemporaryFile()
+    {
+        try
+        {
+            return PrivateFiles.CreateTemporary();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw TemporaryFileFailed(e);
+        }
+    }
+
+    private static CliException TemporaryFileFailed(Exception cause) =>
+        new($"cannot download to {Path.GetTempPath()}: {cause.Message.TrimEnd('.')}; "
+            + $"set {(OperatingSystem.IsWindows() ? "TMP" : "TMPDIR")} to a directory with room for a backup");
 
     // A node encodes its state as fast as it is read, which delays its commands. Short periods keep the bursts short.
     private static TokenBucketRateLimiter CreateLimiter(int mibPerSecond)

@@ -487,19 +487,22 @@ internal sealed class Endpoints : IDisposable
     /// <param name="limiter">Limits the rate, with one permit per byte. It must grant <see cref="DownloadBufferBytes"/> at once.</param>
     /// <returns>The gateway that sent the file.</returns>
     /// <exception cref="CliException">No gateway sent all of it.</exception>
+    /// <exception cref="IOException">The destination cannot be written.</exception>
     public async Task<string> Download(string path, Stream to, CancellationToken cancel, RateLimiter? limiter = null)
     {
         List<string> failures = [];
+        var (hasAnswer, isWriting) = (false, false);
         foreach (var endpoint in All)
         {
             // A large file may take long, so the limit is on the time without a byte and not on the whole.
             using var idleTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             idleTimeout.CancelAfter(_timeoutOfBulk);
+            to.SetLength(0);
             try
             {
-                to.SetLength(0);
                 using var response = await _http.GetAsync($"{Url(endpoint)}{path}", HttpCompletionOption.ResponseHeadersRead,
                     idleTimeout.Token);
+                hasAnswer = true;
                 if (!response.IsSuccessStatusCode)
                 {
                     failures.Add($"{endpoint}: {ErrorIn(await response.Content.ReadAsStringAsync(idleTimeout.Token)) ?? Why(response)}");
@@ -515,7 +518,9 @@ internal sealed class Endpoints : IDisposable
                 for (int read; (read = await from.ReadAsync(part, idleTimeout.Token)) > 0;)
                 {
                     idleTimeout.CancelAfter(Timeout.InfiniteTimeSpan);
+                    isWriting = true;
                     await to.WriteAsync(part.AsMemory(0, read), cancel);
+                    isWriting = false;
                     if (limiter is not null) (await limiter.AcquireAsync(read, cancel)).Dispose();
                     idleTimeout.CancelAfter(_timeoutOfBulk);
                 }
@@ -529,12 +534,12 @@ internal sealed class Endpoints : IDisposable
             {
                 failures.Add($"{endpoint}: {Why(e, endpoint)}");
             }
-            catch (HttpIOException e)
+            catch (IOException e) when (!isWriting)
             {
                 failures.Add($"{endpoint}: the download was interrupted: {e.Message}");
             }
         }
-        throw new CliException($"no endpoint answers: {string.Join("; ", failures)}");
+        throw new CliException($"{(hasAnswer ? "the request failed" : "no endpoint answers")}: {string.Join("; ", failures)}");
     }
 
     /// <summary>The status of the node at every endpoint, in <see cref="Group"/>.</summary>

@@ -11,8 +11,9 @@ namespace AkkaPaxos.Gateway.Monitoring;
 /// </summary>
 internal sealed class BackupPage
 {
-    private int _isSendingBackup;
-    private int _isSendingExport;
+    // Descriptions of the running downloads; null if there is none.
+    private string? _backup;
+    private string? _export;
 
     /// <exception cref="RpcException">The backup was refused, or failed before its first byte.</exception>
     public async Task Serve(HttpContext context, AdministeredNode node)
@@ -26,11 +27,12 @@ internal sealed class BackupPage
         if (groups.All(group => group.Settings.Registry.Variant.IsSlotless))
             throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {anyGroup.Settings.Registry.WhySlotless}");
         var isExport = context.Request.Query["export"] == "true";
-        if (Interlocked.Exchange(ref IsSending(isExport), 1) == 1)
-            throw new OverloadedException(
-                $"node {node.Id} is already sending {(isExport ? "an export" : "a backup")}; wait for it, or use another node");
+        var download = PlainText.Escape($"{(isExport ? "an export" : "a backup")} to {await node.DescribeCaller(context)}");
+        if (Interlocked.CompareExchange(ref Running(isExport), $"{download} (started at {DateTime.UtcNow:u})", null) is { } running)
+            throw new OverloadedException($"node {node.Id} is already sending {running}; wait for it, or use another node");
         try
         {
+            anyGroup.Node.Logger.Info("node {0} is sending {1}", node.Id, download);
             context.Response.ContentType = "application/octet-stream";
             var writer = new BackupWriter(context.Response.Body, BackupConsistency.Linearizable, context.RequestAborted)
             {
@@ -40,7 +42,7 @@ internal sealed class BackupPage
         }
         catch (Exception e) when (context.Response.HasStarted)
         {
-            if (!context.RequestAborted.IsCancellationRequested) anyGroup.Node.Logger.Warning("a backup was aborted: {0}", e.Message);
+            if (!context.RequestAborted.IsCancellationRequested) anyGroup.Node.Logger.Warning("{0} was aborted: {1}", download, e.Message);
             context.Abort(); // a response that ends normally would look like a whole backup
         }
         catch (ArgumentException e)
@@ -53,9 +55,9 @@ internal sealed class BackupPage
         }
         finally
         {
-            Volatile.Write(ref IsSending(isExport), 0);
+            Volatile.Write(ref Running(isExport), null);
         }
     }
 
-    private ref int IsSending(bool isExport) => ref isExport ? ref _isSendingExport : ref _isSendingBackup;
+    private ref string? Running(bool isExport) => ref isExport ? ref _export : ref _backup;
 }

@@ -86,7 +86,7 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     {
         var outbox = await Open(context);
         var subject = TypeIn(context) is { } type ? $"type {type}" : $"id {context.Request.Query["id"]}";
-        var caller = $"{await node.NameCaller(context)} at {context.Connection.RemoteIpAddress?.ToString() ?? "a local socket"}";
+        var caller = await node.DescribeCaller(context);
         NodeExtension.Of(node.RequireSystem()).Node.Logger.Warning("{0}",
             PlainText.Escape($"{caller} requested the {action} of {subject}"));
         await answers.Answer(context, await change(outbox, context.RequestAborted), GatewayJson.Default.OutboxChanged);

@@ -42,6 +42,10 @@ internal abstract class AdministeredNode(TimeSpan requestTimeout)
     /// <summary>Who has sent an authorized request, for the log.</summary>
     public abstract Task<string> NameCaller(HttpContext context);
 
+    /// <summary>The caller's name and address.</summary>
+    public async Task<string> DescribeCaller(HttpContext context) =>
+        $"{await NameCaller(context)} at {context.Connection.RemoteIpAddress?.ToString() ?? "a local socket"}";
+
     /// <summary>The node's actor system. A node that only routes has it through its placement.</summary>
     /// <exception cref="RpcException">The gateway has a custom backend.</exception>
     public ActorSystem RequireSystem() => Placement?.Node.System ?? Groups.FirstOrDefault()?.Node.System
