@@ -1,19 +1,28 @@
 # Part of scripts/test: runs parts of the full suite, and records their results.
 #
-# The directory $records/PART-HASH has the output of a part's latest run on those inputs (see part_hash). Its file "result" is written
-# last, so a run that was interrupted has none. The file PART-HASH.lock is locked while the part runs.
+# The directory $records/PART-TREE has the output of a part's latest run on that git tree. Its file "result" is written last, so a run
+# that was interrupted has none. The file PART-TREE.lock is locked while the part runs.
 
 records=$PWD/.run/parts
 copy=$PWD/.build/full-suite
 # These parts run in virtual time, so --all gives them the CPU time that the others leave over while they wait for nodes.
 idle_parts=' seeds variants simulation messages parking '
 
-require_git() {
-  git rev-parse --verify --quiet HEAD >/dev/null 2>&1 || fail "the full suite records its results by git content: run it in a git clone"
+# An unpacked archive may be inside another repository, which git would find.
+is_clone() { [[ -e .git ]] && git rev-parse --verify --quiet HEAD >/dev/null 2>&1; }
+
+require_git() { is_clone || fail "--all and --status need a git clone, and $PWD is not one: use --part NAME"; }
+
+# tree_of COMMIT
+tree_of() { git rev-parse --short=12 "$1^{tree}"; }
+
+# The results of a modified working tree count for no commit.
+working_tree() {
+  if is_clone && [[ -z $(git status --porcelain) ]]; then tree_of HEAD; else echo uncommitted; fi
 }
 
 # record_of TREE PART
-record_of() { echo "$records/$2-$(part_hash "$1" "$2")"; }
+record_of() { echo "$records/$2-$1"; }
 
 is_locked() { [[ -e $1 ]] && ! flock --shared --nonblock "$1" true; }
 
@@ -33,12 +42,12 @@ run_part() {
   # A failure may not happen again, so its evidence outlives a second attempt.
   if grep -qs '^failed ' "$record/result"; then mv "$record" "$record.failed-$(date -r "$record/result" +%Y%m%d-%H%M%S)"; fi
   start_results "$record"
-  run_part_tests "$tree" "$part"
+  run_part_tests "$part"
   print_totals || verdict=failed
   if [[ -n $(ls -A "$record/seeds" 2>/dev/null) ]]; then
     echo "scripts/test: commit the failing seeds in $record/seeds with their fix, in tests/AkkaPaxos.Cli.Tests/seeds"
   fi
-  if [[ $(record_of "$(working_tree)" "$part") == "$record" ]]; then
+  if [[ $tree == uncommitted || $tree == "$(working_tree)" ]]; then
     echo "$verdict $(count_results) $(( SECONDS - began ))" >"$record/result"
   else
     echo "scripts/test: the result of $part is not recorded, because files changed while it ran; --all tests a copy instead" >&2
@@ -48,10 +57,9 @@ run_part() {
 
 # run_parts PART...
 run_parts() {
-  require_git
   local tree names part
   tree=$(working_tree)
-  names=$(part_names "$tree")
+  names=$(part_names <tests/parts)
   for part in "${@:-}"; do
     grep -qxF -e "$part" <<<"$names" || fail "${part:+there is no part $part: }--part takes one or more of: $(paste -sd ' ' <<<"$names")"
   done
@@ -76,20 +84,19 @@ run_in_turn() {
 # run_pending_parts RECORDS: runs in the copy.
 run_pending_parts() {
   records=$1
-  # The version would change with every commit, and everything would be compiled again. The native program would be compiled twice.
-  export MinVerVersionOverride=1.1.0-test
-  local part pending=() timed=() idle=() skips_passed=yes
-  for part in $(part_names HEAD); do
-    if has_passed "$(record_of HEAD "$part")"; then continue; fi
+  local tree part pending=() timed=() idle=() skips_passed=yes
+  tree=$(tree_of HEAD)
+  for part in $(part_names <tests/parts); do
+    if has_passed "$(record_of "$tree" "$part")"; then continue; fi
     pending+=("$part")
     if [[ $idle_parts == *" $part "* ]]; then idle+=("$part"); else timed+=("$part"); fi
   done
   echo "testing $(git log -1 --format='%h (%s)' HEAD): ${pending[*]:-every part has passed already}"
   if [[ ${#pending[@]} -gt 0 ]]; then
     prepare_parts
-    hang_timeout=40m spawn_idle run_in_turn HEAD "${idle[@]}"
+    hang_timeout=40m spawn_idle run_in_turn "$tree" "${idle[@]}"
     disown "$idle_job" # the other parts wait for their own steps only
-    run_in_turn HEAD "${timed[@]}"
+    run_in_turn "$tree" "${timed[@]}"
     await tail --pid="$idle_job" -f /dev/null
     echo "this run took $(minutes $SECONDS) min"
   fi
@@ -99,7 +106,7 @@ run_pending_parts() {
 
 # The copy keeps its ignored files, so that builds and downloads are reused.
 copy_last_commit() {
-  git init --quiet "$copy" && git -C "$copy" fetch --quiet --force --tags --update-shallow "$PWD" HEAD \
+  git init --quiet "$copy" && git -C "$copy" fetch --quiet --force --update-shallow "$PWD" HEAD \
     && git -C "$copy" checkout --quiet --force --detach "$(git rev-parse HEAD)" && git -C "$copy" clean --quiet --force -d
 }
 
@@ -127,13 +134,16 @@ test_last_commit() {
 print_status() {
   require_git
   local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds missing=0 process tested
-  [[ -n $(part_names "$commit" 2>/dev/null) ]] || fail "$commit is not a commit with parts in tests/parts"
+  local names tree
+  names=$(git show "$commit:tests/parts" 2>/dev/null | part_names)
+  [[ -n $names ]] || fail "$commit is not a commit with parts in tests/parts"
+  tree=$(tree_of "$commit")
   git log -1 --format='commit %h (%s)' "$commit"
   # shellcheck disable=SC2059 # $row is the format
   {
     printf "$row" part result passed failed skipped minutes ''
-    for part in $(part_names "$commit"); do
-      record=$(record_of "$commit" "$part")
+    for part in $names; do
+      record=$(record_of "$tree" "$part")
       if is_locked "$record.lock"; then printf "$row" "$part" running
       elif [[ -f $record/result ]]; then
         read -r verdict passed failed skipped seconds <"$record/result"

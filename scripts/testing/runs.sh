@@ -81,9 +81,9 @@ use_program() {
   AKKAPAXOS_PROGRAM=$(scripts/build "$2")
 }
 
-# run_part_tests TREE PART: leaves the outcome in $results.
+# run_part_tests PART: leaves the outcome in $results.
 run_part_tests() {
-  local part=$2 project selection
+  local part=$1 project selection
   local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
   if [[ $part == sql || $part == remoting ]]; then
     AKKAPAXOS_STACK=sql
@@ -102,7 +102,7 @@ run_part_tests() {
       AkkaPaxos.Cluster.Tests) wait; await run_project "$project" --filter "$selection" ;; # its three clusters take the whole machine
       *) spawn_in_turn run_project "$project" --filter "$selection" ;;
     esac
-  done <<<"$(part_runs "$1" "$part")"
+  done <<<"$(part_runs "$part" <tests/parts)"
   wait
 }
 
