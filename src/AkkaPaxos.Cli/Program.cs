@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -165,7 +166,7 @@ internal static class Program
         var root = new Command("akkapaxos", "Runs and manages AkkaPaxos, a replicated key-value store.")
         {
             new HelpOption { Action = new Help(groups) },
-            new VersionOption(),
+            new VersionOption { Action = new PrintVersion() },
         };
         foreach (var command in groups.SelectMany(group => group.Commands)) root.Add(command);
         root.Add(CompletionCommand.Create(terminal));
@@ -206,4 +207,15 @@ internal static class Program
     }
 
     internal static string OneLine(string message) => Node.PlainText.Escape(message.ReplaceLineEndings(" ").Trim());
+
+    private sealed class PrintVersion : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            parseResult.InvocationConfiguration.Output.WriteLine(Gateway.BuildInfo.VersionAndCommit);
+            return 0;
+        }
+    }
 }

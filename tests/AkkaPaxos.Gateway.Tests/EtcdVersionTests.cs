@@ -43,6 +43,13 @@ public sealed class EtcdVersionTests : GatewayTestBase
         Assert.Equal((server, server, storage), ($"{versions["etcdserver"]}", $"{status["version"]}", $"{versions["storage"]}"));
     }
 
+    [Fact]
+    public async Task The_version_page_reports_our_version_and_commit()
+    {
+        var page = JsonNode.Parse(await Http.GetStringAsync("/version"))!;
+        Assert.Equal(BuildInfo.VersionAndCommit, $"{page["akkapaxos"]}+{page["commit"]}");
+    }
+
     [Theory]
     [InlineData("3.6")]
     [InlineData("v3.6.0")]

@@ -45,7 +45,7 @@ internal static class EtcdCommand
     private static int PrintVersion(TextWriter output)
     {
         output.WriteLine($"etcd Version: {new GatewaySettings(NodeConfig.Load(null, []).Config).EtcdVersion}");
-        output.WriteLine($"AkkaPaxos Version: {Node.Paxos.Version}");
+        output.WriteLine($"AkkaPaxos Version: {BuildInfo.VersionAndCommit}");
         return 0;
     }
 

@@ -286,7 +286,7 @@ internal static class NodeCommand
     private static string Banner(PaxosSettings settings)
     {
         var others = settings.Membership.Members.Where(m => m.Id != settings.NodeId).Select(m => $"{m.Id} at {m.Address}").ToList();
-        return $"AkkaPaxos {Paxos.Version}, node {settings.NodeId} of group {settings.Group}, "
+        return $"AkkaPaxos {BuildInfo.VersionAndCommit}, node {settings.NodeId} of group {settings.Group}, "
             + $"{(others.Count == 0 ? "alone" : $"with {string.Join(", ", others)}")}";
     }
 

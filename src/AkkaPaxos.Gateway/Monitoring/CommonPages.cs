@@ -107,10 +107,11 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         : node.Placement is null && node.Groups is [var only] ? only
         : throw Refusal.Invalid($"akkapaxos: node {node.Id} has several groups: name one with --group or ?group=NAME");
 
-    /// <summary>Answers with <paramref name="page"/>, plus the library's version and the node's groups.</summary>
+    /// <summary>Answers with <paramref name="page"/>, plus the library's version and commit, and the node's groups.</summary>
     public Task Version(HttpContext context, JsonObject page)
     {
         page["akkapaxos"] = Paxos.Version;
+        page["commit"] = BuildInfo.Commit;
         // "groups" shows a client that this node honours akkapaxos-group. An earlier release would apply the call to the store's group.
         var groups = node.Groups.Select(g => g.Settings).ToList();
         if (groups.Count > 0 || node.Placement is not null) page["groups"] = Names(groups);

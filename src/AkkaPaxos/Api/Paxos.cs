@@ -87,7 +87,7 @@ public sealed class Paxos : IExtension
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
     public static IReadOnlyList<Paxos> GetAll(ActorSystem system) => NodeExtension.Of(system).Groups;
 
-    /// <summary>The package version of this library: <c>1.1.0</c>, or <c>1.1.0-alpha.0.7</c> between releases.</summary>
+    /// <summary>The package version of this library, such as <c>1.2.0</c>.</summary>
     public static string Version => LibraryVersion.Text;
 
     /// <summary>The group's settings.</summary>
