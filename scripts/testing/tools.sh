@@ -78,13 +78,13 @@ share_precompiled_libraries() {
   done
 }
 
-# prepare SUITE [PROJECT...]: SUITE is fast, full or selected. With projects it builds only those, and their nodes then run a program
-# that is not precompiled.
+# prepare SUITE [PROJECT...]: SUITE is quick, fast, full or selected. With projects it builds only those, and their nodes then run a
+# program that is not precompiled.
 prepare() {
   local suite=$1 began=$SECONDS project
   shift
   if [[ $suite == full ]]; then export AKKAPAXOS_TESTS=all; fi
-  spawn install_tools "$suite"
+  if [[ $suite != quick ]]; then spawn install_tools "$suite"; fi
   for project in "$@"; do await scripts/build "tests/$project/$project.csproj" || build_failed; done
   if [[ $# -eq 0 ]]; then
     await scripts/build || build_failed
@@ -95,6 +95,7 @@ prepare() {
   fi
   wait
   echo "built in $(( SECONDS - began )) s"
+  if [[ $suite == quick ]]; then return; fi
   if [[ $# -eq 0 ]] || grep -rqs --include='*.cs' AKKAPAXOS_POSTGRES "${@/#/tests/}"; then start_postgres; fi
 }
 

@@ -1,0 +1,98 @@
+namespace AkkaPaxos.Cli.Tests;
+
+/// <summary>Runs <c>scripts/test</c> with fakes for the build, the installation of tools, the seeds and <c>dotnet test</c>.</summary>
+[Trait("Starts", "process")]
+public sealed class TestScriptTests : IDisposable
+{
+    // Fails the project that $FAILING names.
+    private const string Dotnet = """
+        #!/usr/bin/env bash
+        echo "quick=$AKKAPAXOS_QUICK $*" >>"$CALLS"
+        project=$(basename "$2" .dll) failed=0
+        if [[ $project == "$FAILING" ]]; then failed=1; fi
+        if [[ $4 == --results-directory ]]; then
+          echo "<Counters total=\"1\" executed=\"1\" passed=\"$((1 - failed))\" failed=\"$failed\" />" >"$5/$project.trx"
+        fi
+        exit $failed
+        """;
+
+    private const string OldBash = "BASH_ENV=old-bash";
+
+    private readonly ScratchCheckout _checkout = new("scripts/test", "scripts/testing/*", ".gitignore");
+
+    public TestScriptTests()
+    {
+        _checkout.Write("sdk/dotnet", Dotnet);
+        _checkout.Write("scripts/build", "#!/bin/sh");
+        _checkout.Write("scripts/akkapaxos", "#!/bin/sh\necho seeds >>\"$CALLS\"");
+        _checkout.Write("tests/AkkaPaxos.One/AkkaPaxos.One.csproj", "<IsTestProject>true");
+        _checkout.Write("tests/parts", "first One *\nsecond Two *");
+        _checkout.Write("old-bash", "BASH_VERSION=3.2.57; BASH_COMPAT=32; enable -n mapfile");
+        File.AppendAllText(_checkout.PathOf("scripts/testing/tools.sh"), """
+            install_tools() { echo install >>"$CALLS"; }
+            start_postgres() { echo postgres >>"$CALLS"; }
+            """);
+    }
+
+    private string[] Calls => File.ReadAllLines(_checkout.PathOf("../calls"));
+
+    public void Dispose() => _checkout.Dispose();
+
+    [FactOnLinux]
+    public async Task The_fast_suite_installs_tools_and_runs_seeds()
+    {
+        await Run("scripts/test");
+        Assert.Equal(["install", "postgres", "seeds", "seeds"], Calls.Where(call => !call.Contains("--filter Circle!=outer ")));
+    }
+
+    [FactOnLinux]
+    public async Task Quick_runs_nothing_but_the_tests_without_processes()
+    {
+        await Run("scripts/test --quick");
+        Assert.All(Calls, call => Assert.Matches("^quick=1 test .* --filter Circle!=outer&Starts!=process ", call));
+    }
+
+    [FactWithGit]
+    public async Task All_resumes_until_the_commit_changes()
+    {
+        await Run("commit && FAILING=AkkaPaxos.Two scripts/test --all", expectedCode: 1);
+        await Run("scripts/test --all");
+        Assert.Contains("AkkaPaxos.Two.dll", Assert.Single(Calls, call => call.Contains(".dll")));
+        Assert.EndsWith("have not passed: 2", await Run("touch changed && commit && scripts/test --status", expectedCode: 1));
+        await Run("scripts/test --status HEAD~");
+    }
+
+    [FactWithGit]
+    public async Task A_part_counts_for_a_commit_only_without_uncommitted_changes()
+    {
+        await Run("commit && scripts/test --part first && touch changed && scripts/test --part second");
+        Assert.Matches("first +passed.*\nsecond +not run", await Run("scripts/test --status", expectedCode: 1));
+    }
+
+    [FactOnLinux]
+    public async Task An_archive_runs_parts_but_not_all()
+    {
+        Assert.EndsWith("1 passed, 0 failed", await Run("scripts/test --part first"));
+        Assert.Contains("need a git clone", await Run("scripts/test --all", expectedCode: 2));
+    }
+
+    [FactOnLinux]
+    public async Task An_old_bash_falls_back_to_dotnet_test()
+    {
+        Assert.Contains("leaves out the 100 seeds", await Run($"{OldBash} scripts/test"));
+        Assert.Equal(["quick= test AkkaPaxos.sln -c Release --no-build --filter Circle!=outer"], Calls);
+        await Run($"{OldBash} FAILING=AkkaPaxos.sln scripts/test --filter Name", expectedCode: 1);
+        Assert.EndsWith("--no-build --filter Name", Assert.Single(Calls));
+        Assert.Contains("--all needs Linux and bash 4.4", await Run($"{OldBash} scripts/test --all", expectedCode: 2));
+    }
+
+    [FactOnLinux]
+    public async Task MacOS_leaves_out_the_tests_with_processes()
+    {
+        Assert.Contains("leaves out the tests that start processes", await Run("OSTYPE=darwin24 scripts/test"));
+        Assert.EndsWith("--filter Circle!=outer&Starts!=process", Assert.Single(Calls));
+    }
+
+    private Task<string> Run(string commands, int expectedCode = 0) =>
+        _checkout.Run($"export CALLS=$PWD/../calls; : >\"$CALLS\"; {commands}", expectedCode);
+}
