@@ -1,34 +1,67 @@
-using System.Diagnostics;
 using System.Text;
 
 namespace AkkaPaxos.Testing;
 
-/// <summary>Runs other programs, without a shell.</summary>
+/// <summary>
+/// Starts the processes of tests and benchmarks. A test of the fast suite that uses more than <see cref="RunUtility"/> and
+/// <see cref="Signal"/> needs <c>[Trait("Starts", "process")]</c>.
+/// </summary>
 public static class Programs
 {
-    /// <summary>Runs a program to its end; returns its exit code, and the lines of both output streams in the order of arrival.</summary>
+    /// <summary>Starts a program, without a shell.</summary>
     /// <param name="folder">The working directory.</param>
     /// <param name="line">The program and its arguments. A program with a relative path is found from <paramref name="folder"/>.</param>
     /// <param name="environment">Variables that the program has in addition to those of this process.</param>
+    public static ChildProcess Start(string folder, string[] line, params (string Name, string Value)[] environment)
+    {
+        ProcessTrait.Require(line);
+        return new ChildProcess(folder, line, environment);
+    }
+
+    /// <summary>Starts a program that has no input, and appends both output streams to the file <paramref name="log"/>.</summary>
+    public static ChildProcess StartLogged(string log, string folder, string[] line, params (string Name, string Value)[] environment)
+    {
+        File.AppendAllText(log, ""); // the caller may read it before the shell has opened it
+        return Start(folder, ["/bin/sh", "-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", Path.GetFullPath(log), .. line], environment);
+    }
+
+    /// <summary>Runs a program to its end; returns its exit code, and the lines of both output streams in the order of arrival.</summary>
+    /// <inheritdoc cref="Start"/>
     public static async Task<(int Code, string Output)> Run(string folder, string[] line, params (string Name, string Value)[] environment)
     {
-        var program = Path.GetFileName(line[0]) == line[0] ? line[0] : Path.GetFullPath(Path.Combine(folder, line[0]));
-        var start = new ProcessStartInfo(program, line[1..])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var (name, value) in environment) start.Environment[name] = value;
-        using var process = Process.Start(start)!;
+        using var child = Start(folder, line, environment);
+        child.Input.Close();
         var output = new StringBuilder();
-        await Task.WhenAll(Collect(process.StandardOutput), Collect(process.StandardError), process.WaitForExitAsync());
-        return (process.ExitCode, output.ToString());
+        await foreach (var printed in child.ReadAllLinesAsync()) output.Append(printed).Append('\n');
+        await child.Process.WaitForExitAsync();
+        return (child.Process.ExitCode, output.ToString());
+    }
 
-        async Task Collect(StreamReader stream)
-        {
-            while (await stream.ReadLineAsync() is { } printed)
-                lock (output) output.Append(printed).Append('\n');
-        }
+    /// <summary>Runs a program to its end; returns its exit code, and each output stream exactly as it was written.</summary>
+    /// <inheritdoc cref="Start"/>
+    public static async Task<(int Code, string Output, string Error)> Capture(
+        string folder, string[] line, params (string Name, string Value)[] environment)
+    {
+        using var child = Start(folder, line, environment);
+        child.Input.Close();
+        child.Timeout = Timeout.InfiniteTimeSpan;
+        return await child.ReadToEndAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Runs a short system command, such as <c>mount</c>, and returns its standard output.</summary>
+    /// <exception cref="InvalidOperationException">It has failed.</exception>
+    public static string RunUtility(params string[] line)
+    {
+        using var child = new ChildProcess(".", line);
+        child.Input.Close();
+        var (code, output, error) = child.ReadToEndAsync().GetAwaiter().GetResult();
+        return code == 0 ? output : throw new InvalidOperationException($"{string.Join(' ', line)}: {error.Trim()}");
+    }
+
+    /// <summary>Sends a signal, such as <c>STOP</c>, to those of the processes that still exist.</summary>
+    public static void Signal(string signal, params IEnumerable<int> processIds)
+    {
+        using var kill = new ChildProcess(".", ["/bin/sh", "-c", $"kill -s {signal} {string.Join(' ', processIds)}"]);
+        kill.Process.WaitForExit();
     }
 }

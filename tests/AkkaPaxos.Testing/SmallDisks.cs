@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Xunit;
 
 namespace AkkaPaxos.Testing;
@@ -12,21 +11,21 @@ public sealed class SmallDisks : IDisposable
     /// <exception cref="InvalidOperationException">It was not possible; the message has the command's words.</exception>
     public void Mount(string folder, string size)
     {
-        Run("mount", "-t", "tmpfs", "-o", $"size={size}", "tmpfs", folder);
+        Programs.RunUtility("mount", "-t", "tmpfs", "-o", $"size={size}", "tmpfs", folder);
         _mounted.Add(folder);
     }
 
     /// <summary>Gives all of them another size; what is in them stays.</summary>
     public void Resize(string size)
     {
-        foreach (var folder in _mounted) Run("mount", "-o", $"remount,size={size}", folder);
+        foreach (var folder in _mounted) Programs.RunUtility("mount", "-o", $"remount,size={size}", folder);
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
         // A node that has just ended may still have a file open.
-        foreach (var folder in _mounted) Run("umount", "-l", folder);
+        foreach (var folder in _mounted) Programs.RunUtility("umount", "-l", folder);
         _mounted.Clear();
     }
 
@@ -49,15 +48,6 @@ public sealed class SmallDisks : IDisposable
         {
             folder.Delete();
         }
-    }
-
-    private static void Run(string command, params string[] arguments)
-    {
-        var start = new ProcessStartInfo(command, arguments) { RedirectStandardError = true };
-        using var process = Process.Start(start)!;
-        var error = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0) throw new InvalidOperationException($"{command} {string.Join(' ', arguments)}: {error.Trim()}");
     }
 }
 

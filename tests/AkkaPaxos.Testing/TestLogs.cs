@@ -83,10 +83,14 @@ public static class TestLogs
     }
 }
 
-/// <summary>Tells <see cref="TestLogs"/> which test is running. Every test project has this attribute.</summary>
+/// <summary>Tells <see cref="TestLogs"/> and <see cref="Programs"/> which test is running. Every test project has it.</summary>
 [AttributeUsage(AttributeTargets.Assembly)]
 public sealed class NameTestLogsAttribute : BeforeAfterTestAttribute
 {
     /// <inheritdoc/>
-    public override void Before(MethodInfo methodUnderTest) => TestLogs.Begin(methodUnderTest);
+    public override void Before(MethodInfo methodUnderTest)
+    {
+        TestLogs.Begin(methodUnderTest);
+        ProcessTrait.Begin(methodUnderTest);
+    }
 }
