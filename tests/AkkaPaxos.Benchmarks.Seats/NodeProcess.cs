@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -39,21 +38,13 @@ internal sealed class NodeProcess
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
 
     private readonly string _name;
-    private readonly Process _process;
-    private volatile string _lastLogLine = "no output";
+    private readonly ChildProcess _child;
 
     private NodeProcess(string name)
     {
         _name = name;
-        var start = new ProcessStartInfo("dotnet", [typeof(NodeProcess).Assembly.Location, Argument])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        _process = Started.Add(Process.Start(start)!);
-        _process.ErrorDataReceived += (_, line) => _lastLogLine = line.Data ?? _lastLogLine;
-        _process.BeginErrorReadLine();
+        _child = Programs.Start(".", ["dotnet", typeof(NodeProcess).Assembly.Location, Argument]);
+        Started.Add(_child.Process);
     }
 
     /// <summary>Starts one process per port, and waits until all serve calls.</summary>
@@ -97,22 +88,25 @@ internal sealed class NodeProcess
 
     public async Task<T> AskAsync<T>(Request request, CancellationToken cancellationToken)
     {
-        var timeout = request is Request.Start ? StartTimeout : AnswerTimeout;
+        _child.Timeout = request is Request.Start ? StartTimeout : AnswerTimeout;
         try
         {
-            await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(request));
-            if (await _process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(timeout, cancellationToken) is { } line)
-                return JsonSerializer.Deserialize<T>(line)!;
+            await _child.Input.WriteLineAsync(JsonSerializer.Serialize(request));
+            return JsonSerializer.Deserialize<T>(await _child.ReadLineAsync().WaitAsync(cancellationToken))!;
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"{_name} did not answer within {timeout.TotalMinutes} minutes; it last logged: {_lastLogLine}");
+            _child.Kill();
+            var (_, _, log) = await _child.ReadToEndAsync();
+            var minutes = _child.Timeout.TotalMinutes;
+            throw new TimeoutException($"{_name} did not answer within {minutes} minutes; it last logged: {LastLine(log)}");
         }
         catch (IOException)
         {
-            // The process has closed its input, and is reported below.
+            var (code, _, log) = await _child.ReadToEndAsync().WaitAsync(cancellationToken);
+            throw new IOException($"{_name} exited with code {code}: {LastLine(log)}");
         }
-        await _process.WaitForExitAsync(cancellationToken);
-        throw new IOException($"{_name} exited with code {_process.ExitCode}: {_lastLogLine}");
+
+        static string LastLine(string log) => log.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault("no output");
     }
 }

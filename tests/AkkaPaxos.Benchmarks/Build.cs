@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>A build of the akkapaxos program other than this checkout's JIT build.</summary>
@@ -48,8 +46,7 @@ internal sealed record Build(string Name, string Program)
         }
         finally
         {
-            using var remove = Process.Start("git", ["worktree", "remove", "--force", worktree]);
-            remove.WaitForExit();
+            await Programs.Run(".", ["git", "worktree", "remove", "--force", worktree]);
             if (Directory.Exists(worktree)) Directory.Delete(worktree, recursive: true);
         }
     }
@@ -58,24 +55,19 @@ internal sealed record Build(string Name, string Program)
     /// <exception cref="InvalidOperationException">It has failed; the message starts with <paramref name="failed"/>.</exception>
     public static async Task<string> Run(string? folder, string program, string[] arguments, string failed, CancellationToken cancel)
     {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = folder ?? ""
-        };
-        using var process = Started.Add(Process.Start(start)!);
+        using var child = Programs.Start(folder ?? ".", [program, .. arguments]);
+        child.Timeout = Timeout.InfiniteTimeSpan;
+        child.Input.Close();
+        Started.Add(child.Process);
         try
         {
-            var errors = process.StandardError.ReadToEndAsync(cancel);
-            var said = await process.StandardOutput.ReadToEndAsync(cancel);
-            await process.WaitForExitAsync(cancel);
-            var wrong = (await errors).Trim() is { Length: > 0 } text ? text : said.Trim();
-            return process.ExitCode == 0 ? said.Trim() : throw new InvalidOperationException($"{failed}: {wrong}".TrimEnd(' ', ':'));
+            var (code, said, errors) = await child.ReadToEndAsync().WaitAsync(cancel);
+            var wrong = errors.Trim() is { Length: > 0 } text ? text : said.Trim();
+            return code == 0 ? said.Trim() : throw new InvalidOperationException($"{failed}: {wrong}".TrimEnd(' ', ':'));
         }
         finally
         {
-            Started.Kill(process);
+            Started.Kill(child.Process);
         }
     }
 }

@@ -14,14 +14,8 @@ internal static class Started
     public static Process Start(string log, string program, IEnumerable<string> arguments,
         IReadOnlyDictionary<string, string>? environment = null)
     {
-        // The shell opens the log and becomes the program: nobody need read its output.
-        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" >>\"$LOG\" 2>&1 </dev/null", "sh", program, .. arguments])
-        {
-            UseShellExecute = false
-        };
-        start.Environment["LOG"] = log;
-        foreach (var (name, value) in environment ?? new Dictionary<string, string>()) start.Environment[name] = value;
-        return Add(Process.Start(start)!);
+        var variables = environment?.Select(variable => (variable.Key, variable.Value)) ?? [];
+        return Add(Programs.StartLogged(log, ".", [program, .. arguments], [.. variables]).Process);
     }
 
     /// <summary>Counts a process among them.</summary>

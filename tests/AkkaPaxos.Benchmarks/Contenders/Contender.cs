@@ -103,11 +103,7 @@ internal abstract class Contender : IAsyncDisposable
     });
 
     /// <summary>Sends a signal, such as <c>STOP</c>, to all nodes.</summary>
-    public void Signal(string name)
-    {
-        using var kill = Process.Start("/bin/sh", ["-c", $"kill -s {name} {string.Join(' ', _processes.Select(p => p.Id))}"]);
-        kill.WaitForExit();
-    }
+    public void Signal(string name) => Programs.Signal(name, _processes.Select(p => p.Id));
 
     /// <summary>Ends a node with SIGKILL.</summary>
     public void Kill(Process process)

@@ -9,6 +9,7 @@ internal sealed class EmbeddedContender : Contender
 {
     private readonly string _name, _durability;
     private readonly Func<string, int, IReadOnlyList<string[]>> _commands;
+    private readonly Dictionary<Process, ChildProcess> _hosts = [];
     private string _folder = "";
 
     /// <param name="name">What it is called.</param>
@@ -82,16 +83,11 @@ internal sealed class EmbeddedContender : Contender
         (_folder, Durability) = (folder, $"{_name}: {_durability}");
         foreach (var (i, arguments) in _commands(folder, nodes).Index())
         {
-            var start = new ProcessStartInfo("/bin/sh",
-                ["-c", "exec \"$@\" 2>>\"$LOG\"", "sh", "dotnet", typeof(EmbeddedContender).Assembly.Location, .. arguments])
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                Environment = { ["LOG"] = Log(i) },
-            };
+            string[] line = ["dotnet", typeof(EmbeddedContender).Assembly.Location, .. arguments];
             // The service template's runtime settings differ from this program's only in these.
-            if (HasTemplateSettings) (start.Environment["DOTNET_TieredPGO"], start.Environment["DOTNET_GCConserveMemory"]) = ("0", "0");
-            Own(Started.Add(Process.Start(start)!));
+            var host = Programs.Start(".", ["/bin/sh", "-c", "exec \"$@\" 2>>\"$0\"", Log(i), .. line],
+                HasTemplateSettings ? [("DOTNET_TieredPGO", "0"), ("DOTNET_GCConserveMemory", "0")] : []);
+            _hosts[Own(host.Process)] = host;
         }
         await FindLeader(cancel);
     }
@@ -134,9 +130,9 @@ internal sealed class EmbeddedContender : Contender
 
     private async Task<T> Ask<T>(Process process, string question, CancellationToken cancel)
     {
-        await process.StandardInput.WriteLineAsync(question.AsMemory(), cancel);
-        await process.StandardInput.FlushAsync(cancel);
-        var answer = await process.StandardOutput.ReadLineAsync(cancel)
+        var host = _hosts[process];
+        await host.Input.WriteLineAsync(question.AsMemory(), cancel);
+        var answer = await host.ReadAllLinesAsync().FirstOrDefaultAsync(cancel)
             ?? throw new InvalidOperationException($"{_name}: a node exited during a request");
         return JsonSerializer.Deserialize<T>(answer)!;
     }

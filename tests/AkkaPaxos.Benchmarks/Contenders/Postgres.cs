@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using Npgsql;
 
 namespace AkkaPaxos.Benchmarks;
@@ -108,16 +107,8 @@ internal sealed class Postgres : IDisposable
 
     private void Run(string program, string? user, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments)
-        {
-            UserName = user,
-            WorkingDirectory = "/",
-            Environment = { ["PGDATA"] = _data },
-            RedirectStandardOutput = true, // a few lines, which fit in the pipe
-            RedirectStandardError = true,
-        })!;
-        var errors = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0) throw new IOException($"{Path.GetFileName(program)} exited with code {process.ExitCode}: {errors}");
+        string[] asUser = user is null ? [] : ["setpriv", $"--reuid={user}", $"--regid={user}", "--init-groups"];
+        var (code, _, errors) = Programs.Capture("/", [.. asUser, program, .. arguments], ("PGDATA", _data)).GetAwaiter().GetResult();
+        if (code != 0) throw new IOException($"{Path.GetFileName(program)} exited with code {code}: {errors}");
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using AkkaPaxos.Cli;
@@ -41,31 +40,15 @@ internal sealed class ProgramContender(string name, string program, IReadOnlyLis
             "--value-size", Whole(work.ValueSize),
             "--keys", Whole(work.Keys),
         ];
-        using var bench = Started.Add(Process.Start(new ProcessStartInfo("dotnet", arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true
-        })!);
-        try
-        {
-            var errors = bench.StandardError.ReadToEndAsync(cancel);
-            var said = await bench.StandardOutput.ReadToEndAsync(cancel);
-            await bench.WaitForExitAsync(cancel);
-            if (bench.ExitCode != 0)
-                throw new InvalidOperationException($"{name}: akkapaxos bench failed: {(await errors).Trim().ReplaceLineEndings(" ")}");
-            using var json = JsonDocument.Parse(said);
-            var root = json.RootElement;
-            double Number(string property) => root.GetProperty(property).GetDouble();
-            if (root.TryGetProperty("durability", out var durability)) Durability = $"{name}: {durability}";
-            return new Figures(
-                work.Op, work.Clients, Number("operationsPerSecond"), Number("p50Ms"), Number("p99Ms"),
-                Number("maxMs"), root.GetProperty("operations").GetInt64(),
-                root.GetProperty("errors").GetInt64(), root.TryGetProperty("firstError", out var first) ? first.GetString() : null, null);
-        }
-        finally
-        {
-            Started.Kill(bench);
-        }
+        var said = await Build.Run(null, "dotnet", arguments, $"{name}: akkapaxos bench failed", cancel);
+        using var json = JsonDocument.Parse(said);
+        var root = json.RootElement;
+        double Number(string property) => root.GetProperty(property).GetDouble();
+        if (root.TryGetProperty("durability", out var durability)) Durability = $"{name}: {durability}";
+        return new Figures(
+            work.Op, work.Clients, Number("operationsPerSecond"), Number("p50Ms"), Number("p99Ms"),
+            Number("maxMs"), root.GetProperty("operations").GetInt64(),
+            root.GetProperty("errors").GetInt64(), root.TryGetProperty("firstError", out var first) ? first.GetString() : null, null);
     }
 
     public override async ValueTask DisposeAsync()
