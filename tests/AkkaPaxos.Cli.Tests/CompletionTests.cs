@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Completes command lines as a shell does at Tab.</summary>
@@ -21,19 +19,14 @@ public sealed class CompletionTests
     {
         var script = (await CommandLine.Run("completion", "bash")).Output;
         // A function stands for the program, and knows this one line.
-        using var bash = Process.Start(new ProcessStartInfo("bash",
-        [
-            "-c", $$"""
-                akkapaxos() { if [[ $3 == 'akkapaxos put --end' ]]; then printf '%s\n' --endpoints --user; fi; }
-                {{script}}
-                COMP_LINE='akkapaxos put --end x' COMP_POINT=19
-                _akkapaxos akkapaxos --end put
-                echo "${COMPREPLY[*]}"
-                """,
-        ])
-        { RedirectStandardOutput = true })!;
-        Assert.Equal("--endpoints\n", await bash.StandardOutput.ReadToEndAsync());
-        await bash.WaitForExitAsync();
+        var completed = Programs.RunUtility("bash", "-c", $$"""
+            akkapaxos() { if [[ $3 == 'akkapaxos put --end' ]]; then printf '%s\n' --endpoints --user; fi; }
+            {{script}}
+            COMP_LINE='akkapaxos put --end x' COMP_POINT=19
+            _akkapaxos akkapaxos --end put
+            echo "${COMPREPLY[*]}"
+            """);
+        Assert.Equal("--endpoints\n", completed);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 
@@ -158,22 +157,9 @@ public sealed class InstallTests : IDisposable
     /// <summary>Starts a command, and passes its line that begins with a text to the test.</summary>
     private async Task WhileRunning(string[] line, string start, Func<string, Task> test)
     {
-        using var process = Process.Start(
-            new ProcessStartInfo(line[0], line[1..]) { WorkingDirectory = _folder, RedirectStandardOutput = true })!;
-        try
-        {
-            using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-            string? printed;
-            do printed = await process.StandardOutput.ReadLineAsync(deadline.Token);
-            while (printed?.StartsWith(start, StringComparison.Ordinal) == false);
-            Assert.True(printed is not null, $"{string.Join(' ', line)} exited");
-            await test(printed);
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: true);
-            await process.WaitForExitAsync();
-        }
+        using var process = Programs.Start(_folder, line);
+        process.Timeout = TimeSpan.FromMinutes(3);
+        await test(await process.ReadUntilAsync(printed => printed.StartsWith(start, StringComparison.Ordinal)));
     }
 
     /// <summary>Makes the packages, and has the user's folder take them.</summary>
@@ -188,39 +174,28 @@ public sealed class InstallTests : IDisposable
     private async Task ServesThoughOneIsKilled(string program, Func<string> path)
     {
         string[] urls = [.. Ports.Free(3).Select(port => $"http://127.0.0.1:{port}")];
-        var members = string.Join(' ', Ports.Free(3).Select((port, i) => $"--AkkaPaxos:Members:{i + 1}=127.0.0.1:{port}"));
-        var services = Enumerable.Range(1, 3).Select(number => Process.Start(new ProcessStartInfo("/bin/sh",
-            ["-c", $"exec dotnet {program} {members} --AkkaPaxos:NodeId={number} --urls={urls[number - 1]} > {number}.log 2>&1"])
-        { WorkingDirectory = _folder })!).ToList();
-        try
-        {
-            using var http = new HttpClient();
-            await Eventually.Holds(async () => await Count(1) > 0);
-            var before = await Count(2);
-            services[0].Kill();
-            await Eventually.Holds(async () => await Count(3) > before);
+        string[] members = [.. Ports.Free(3).Select((port, i) => $"--AkkaPaxos:Members:{i + 1}=127.0.0.1:{port}")];
+        using ChildProcess first = Start(1), second = Start(2), third = Start(3);
+        using var http = new HttpClient();
+        await Eventually.Holds(async () => await Count(1) > 0);
+        var before = await Count(2);
+        first.Kill();
+        await Eventually.Holds(async () => await Count(3) > before);
 
-            async Task<long> Count(int service)
-            {
-                try
-                {
-                    using var answer = await http.PostAsync($"{urls[service - 1]}/{path()}", null);
-                    var json = JsonNode.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
-                    return (long)(json is JsonObject booking ? booking["number"]! : json);
-                }
-                catch (HttpRequestException)
-                {
-                    return 0; // it is starting
-                }
-            }
-        }
-        finally
+        ChildProcess Start(int number) => Programs.StartLogged(Path.Combine(_folder, $"{number}.log"), _folder,
+            ["dotnet", program, .. members, $"--AkkaPaxos:NodeId={number}", $"--urls={urls[number - 1]}"]);
+
+        async Task<long> Count(int service)
         {
-            foreach (var service in services)
+            try
             {
-                service.Kill();
-                service.WaitForExit();
-                service.Dispose();
+                using var answer = await http.PostAsync($"{urls[service - 1]}/{path()}", null);
+                var json = JsonNode.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
+                return (long)(json is JsonObject booking ? booking["number"]! : json);
+            }
+            catch (HttpRequestException)
+            {
+                return 0; // it is starting
             }
         }
     }

@@ -87,6 +87,7 @@ public sealed class LoadTests : IDisposable
     ];
 
     [Fact]
+    [Trait("Starts", "process")]
     public async Task A_scenario_finds_the_assembly_in_its_directory()
     {
         Compile("Mine.dll", Leader);
@@ -206,32 +207,26 @@ public sealed class LoadTests : IDisposable
         string[] options = ["--load", mine, "--role", "greeter=Greeter,Mine", .. settings.SelectMany(s => (string[])["--set", s])];
         string[] line = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "cluster", "--directory", _folder, "--timeout", "3m"];
         var nodes = Enumerable.Range(1, 3).Select(id => Path.Combine(_folder, $"node{id}")).ToList();
-        using (var cluster = Process.Start(new ProcessStartInfo(line[0], [.. line[1..], .. options]) { RedirectStandardOutput = true })!)
-            try
-            {
-                Assert.StartsWith("node 1: ", await cluster.StandardOutput.ReadLineAsync().WaitAsync(Timeout));
-                await WaitForReplies("stored");
-            }
-            finally
-            {
-                cluster.Kill(entireProcessTree: true);
-                await cluster.WaitForExitAsync();
-            }
+        using (var cluster = Programs.Start(_folder, [.. line, .. options]))
+        {
+            cluster.Timeout = Timeout;
+            Assert.StartsWith("node 1: ", await cluster.ReadLineAsync());
+            await WaitForReplies("stored");
+        }
 
         // The cluster's claims on its ports have ended with it, so another test could take them: see LocalPorts.
         var ports = nodes.SelectMany(node => Regex.Matches(File.ReadAllText(Path.Combine(node, "node.conf")), @"\b[23]\d{4}\b"));
         foreach (var port in ports.Select(match => int.Parse(match.Value)).Distinct()) Ports.Claim(port);
-        var restarted = nodes.ConvertAll(node => new LocalNodeProcess(
-            [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "node", "--config", Path.Combine(node, "node.conf"), .. options],
-            Path.Combine(node, "node.log")));
+        var restarted = nodes.ConvertAll(node => Programs.StartLogged(Path.Combine(node, "node.log"), _folder,
+            [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "node", "--config", Path.Combine(node, "node.conf"), .. options]));
         try
         {
             await WaitForReplies("recovered");
+            await Task.WhenAll(restarted.Select(node => node.StopAsync()));
         }
         finally
         {
-            restarted.ForEach(node => node.RequestStop());
-            restarted.ForEach(node => node.WaitForExit());
+            restarted.ForEach(node => node.Dispose());
         }
         var (code, output) = await Run(["journal", "verify", "--data-directory", Path.Combine(nodes[0], "data"), "--load", mine]);
         Assert.True(code == 0, output);

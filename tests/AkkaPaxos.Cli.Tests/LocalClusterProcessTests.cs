@@ -48,20 +48,12 @@ public sealed class LocalClusterProcessTests : IDisposable
     [Fact]
     public async Task Nodes_shut_down_if_the_cluster_command_is_killed()
     {
-        var line = Line("cluster", "1");
-        var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardOutput = true, Environment = { ["PATH"] = "" } };
-        using var command = Process.Start(start)!;
-        Process node;
-        try
-        {
-            Assert.StartsWith("node 1: ", await command.StandardOutput.ReadLineAsync().WaitAsync(Timeout));
-            node = NodeIn(Path.Combine(_folder, "node1"));
-        }
-        finally
-        {
-            command.Kill();
-        }
-        using (node) await node.WaitForExitAsync().WaitAsync(Timeout);
+        using var command = Programs.Start(_folder, Line("cluster", "1"), ("PATH", ""));
+        command.Timeout = Timeout;
+        Assert.StartsWith("node 1: ", await command.ReadLineAsync());
+        using var node = NodeIn(Path.Combine(_folder, "node1"));
+        command.Kill();
+        await node.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Contains("node 1 is shutting down", await File.ReadAllTextAsync(Path.Combine(_folder, "node1", "node.log")));
     }
 
@@ -78,50 +70,34 @@ public sealed class LocalClusterProcessTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_folder, "node2", "data", "log")); // left by a cluster with the other journal
 
         var line = Line("cluster", "--config", files, "--sql");
-        using var command = Process.Start(new ProcessStartInfo(line[0], line[1..]) { RedirectStandardOutput = true })!;
-        try
-        {
-            var output = "";
-            while (!output.Contains("Press Ctrl-C"))
-                output += $"{await command.StandardOutput.ReadLineAsync().WaitAsync(Timeout) ?? throw new IOException(output)}\n";
-            Assert.StartsWith($"node 2: 127.0.0.1:{ports[3]}  akka.tcp://mine@127.0.0.1:{ports[0]}", output);
-            Assert.Contains(SqlStack, output);
-            await AssertPrintedTracesWork(output);
+        using var command = Programs.Start(_folder, line);
+        command.Timeout = Timeout;
+        var output = "";
+        while (!output.Contains("Press Ctrl-C")) output += $"{await command.ReadLineAsync()}\n";
+        Assert.StartsWith($"node 2: 127.0.0.1:{ports[3]}  akka.tcp://mine@127.0.0.1:{ports[0]}", output);
+        Assert.Contains(SqlStack, output);
+        await AssertPrintedTracesWork(output);
 
-            // Without --endpoints, the command asks the peers of the local node too.
-            string[] trace = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "trace", "--election", "--command-timeout", "1m"];
-            var all = string.Join(',', ports[3..].Select(port => $"127.0.0.1:{port}"));
-            await Eventually.Holds(async () => await Programs.Run(_folder, trace, ("AKKAPAXOS__GATEWAY__PORT", $"{ports[3]}"))
-                == await Programs.Run(_folder, [.. trace, "--endpoints", all]));
-            await AssertLivePlaygroundHasAllAcceptors(ports[3], ids);
-            var (code, refusal) = await Programs.Run(_folder, line);
-            Assert.Equal(1, code);
-            Assert.Contains("a cluster is still running", refusal);
-        }
-        finally
-        {
-            command.Kill(entireProcessTree: true);
-            await command.WaitForExitAsync();
-        }
+        // Without --endpoints, the command asks the peers of the local node too.
+        string[] trace = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "trace", "--election", "--command-timeout", "1m"];
+        var all = string.Join(',', ports[3..].Select(port => $"127.0.0.1:{port}"));
+        await Eventually.Holds(async () => await Programs.Run(_folder, trace, ("AKKAPAXOS__GATEWAY__PORT", $"{ports[3]}"))
+            == await Programs.Run(_folder, [.. trace, "--endpoints", all]));
+        await AssertLivePlaygroundHasAllAcceptors(ports[3], ids);
+        var (code, refusal) = await Programs.Run(_folder, line);
+        Assert.Equal(1, code);
+        Assert.Contains("a cluster is still running", refusal);
     }
 
     private static async Task AssertLivePlaygroundHasAllAcceptors(int localPort, int[] ids)
     {
         string[] line = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "play", "--live", "--port", "0"];
-        var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardOutput = true };
-        start.Environment["AKKAPAXOS__GATEWAY__PORT"] = $"{localPort}";
-        using var play = Process.Start(start)!;
-        try
-        {
-            var address = (await play.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Split(' ')[0];
-            using var http = new HttpClient { BaseAddress = new(address) };
-            await Eventually.Holds(async () => $"{JsonNode.Parse(await http.GetStringAsync("course"))!["start"]}" is var run
-                && ids.All(id => Regex.IsMatch(run, $@"\ba{id} .*-> .*Accepted")));
-        }
-        finally
-        {
-            play.Kill();
-        }
+        using var play = Programs.Start(".", line, ("AKKAPAXOS__GATEWAY__PORT", $"{localPort}"));
+        play.Timeout = Timeout;
+        var address = (await play.ReadLineAsync()).Split(' ')[0];
+        using var http = new HttpClient { BaseAddress = new(address) };
+        await Eventually.Holds(async () => $"{JsonNode.Parse(await http.GetStringAsync("course"))!["start"]}" is var run
+            && ids.All(id => Regex.IsMatch(run, $@"\ba{id} .*-> .*Accepted")));
     }
 
     private async Task AssertPrintedTracesWork(string output)

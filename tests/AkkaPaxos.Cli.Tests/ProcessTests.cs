@@ -13,44 +13,20 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>
 /// Runs the program as a process of its own, for what a command line in this process cannot have: raw arguments, standard input, signals.
 /// </summary>
+[Trait("Starts", "process")]
 public sealed class ProcessTests : NodeTestBase
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private sealed record Ended(int Code, string Output, string Error);
-
     /// <summary>Starts a shell that becomes the program.</summary>
     /// <param name="line">The shell's command: <c>exec "$@"</c>, which becomes the program with its arguments.</param>
     /// <param name="arguments">The program's arguments.</param>
-    private static Process Start(string line, params string[] arguments)
-    {
-        var start = new ProcessStartInfo("/bin/sh") { RedirectStandardOutput = true, RedirectStandardError = true };
-        string[] program = ["dotnet", Path.Combine(AppContext.BaseDirectory, "AkkaPaxos.Cli.dll")];
-        foreach (var argument in (string[])["-c", line, "sh", .. program, .. arguments]) start.ArgumentList.Add(argument);
-        return Process.Start(start)!;
-    }
+    private static ChildProcess Start(string line, params string[] arguments) =>
+        Programs.Start(".", ["/bin/sh", "-c", line, "sh", .. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), .. arguments]);
 
-    private static async Task<Ended> End(Process process)
+    private static async Task<(int Code, string Output, string Error)> End(ChildProcess process)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        try
-        {
-            var (output, error) = (process.StandardOutput.ReadToEndAsync(patience.Token),
-                process.StandardError.ReadToEndAsync(patience.Token));
-            await process.WaitForExitAsync(patience.Token);
-            return new Ended(process.ExitCode, await output, await error);
-        }
-        finally
-        {
-            if (!process.HasExited) process.Kill();
-            process.Dispose();
-        }
-    }
-
-    private static void Signal(string signal, Process process)
-    {
-        using var kill = Process.Start("kill", [signal, $"{process.Id}"]);
-        kill.WaitForExit();
+        using (process) return await process.ReadToEndAsync();
     }
 
     [Fact]
@@ -95,17 +71,18 @@ public sealed class ProcessTests : NodeTestBase
     [Fact]
     public async Task A_command_that_waits_for_input_ends_when_it_is_told_to()
     {
-        var process = Start("sleep 60 | (echo reads; exec \"$@\")", "put", "k");
-        Assert.Equal("reads", await process.StandardOutput.ReadLineAsync());
+        using var process = Start("sleep 60 | (echo reads; exec \"$@\")", "put", "k");
+        Assert.Equal("reads", await process.ReadLineAsync());
         // The shell waits for the pipe; its child is the program.
         var child = "";
         for (var waited = Stopwatch.StartNew(); child.Length == 0 && waited.Elapsed < Patience; await Task.Delay(50))
-            child = Children(process.Id).FirstOrDefault(c => File.ReadAllText($"/proc/{c}/cmdline").Contains("AkkaPaxos.Cli.dll")) ?? "";
+            child = Children(process.Process.Id)
+                .FirstOrDefault(c => File.ReadAllText($"/proc/{c}/cmdline").Contains("AkkaPaxos.Cli.dll")) ?? "";
         using var program = Process.GetProcessById(int.Parse(child));
-        Signal("-TERM", program);
+        Programs.Signal("TERM", program.Id);
         using var patience = new CancellationTokenSource(Patience);
         await program.WaitForExitAsync(patience.Token);
-        foreach (var left in Children(process.Id)) Process.GetProcessById(int.Parse(left)).Kill();
+        foreach (var left in Children(process.Process.Id)) Process.GetProcessById(int.Parse(left)).Kill();
         await End(process);
 
         static string[] Children(int of) =>
@@ -120,23 +97,21 @@ public sealed class ProcessTests : NodeTestBase
     /// SIGTERM and by SIGHUP.
     /// </summary>
     [Theory]
-    [InlineData("-INT", "node 1 of group default")]
-    [OuterData("-INT", "node 1 is ready")]
-    [OuterData("-TERM", "node 1 of group default")]
-    [OuterData("-TERM", "node 1 is ready")]
-    [OuterData("-HUP", "node 1 of group default")]
-    [OuterData("-HUP", "node 1 is ready")]
+    [InlineData("INT", "node 1 of group default")]
+    [OuterData("INT", "node 1 is ready")]
+    [OuterData("TERM", "node 1 of group default")]
+    [OuterData("TERM", "node 1 is ready")]
+    [OuterData("HUP", "node 1 of group default")]
+    [OuterData("HUP", "node 1 is ready")]
     public async Task A_node_that_is_told_to_stop_while_it_starts_or_serves_leaves(string signal, string said)
     {
-        var process = Start(HearsSignals, "node", "--config", Config());
-        string? line;
-        do line = await process.StandardOutput.ReadLineAsync();
-        while (line is not null && !line.Contains(said));
-        Signal(signal, process);
+        using var process = Start(HearsSignals, "node", "--config", Config());
+        await process.ReadUntilAsync(line => line.Contains(said));
+        process.Signal(signal);
         await Leaves(process);
     }
 
-    private static async Task Leaves(Process process)
+    private static async Task Leaves(ChildProcess process)
     {
         var ended = await End(process);
         Assert.Equal((0, ""), (ended.Code, ended.Error));
@@ -148,10 +123,8 @@ public sealed class ProcessTests : NodeTestBase
     public async Task A_second_process_gets_neither_the_port_nor_the_folder_of_one_that_runs_nor_another_nodes_folder()
     {
         var config = Config();
-        var process = Start("exec \"$@\"", "node", "--config", config);
-        string? line;
-        do line = await process.StandardOutput.ReadLineAsync();
-        while (line is not null && !line.Contains("node 1 is ready"));
+        using var process = Start("exec \"$@\"", "node", "--config", config);
+        await process.ReadUntilAsync(line => line.Contains("node 1 is ready"));
         var folder = Path.Combine(Path.GetDirectoryName(config)!, "data of another");
         var port = await End(Start("exec \"$@\"", "node", "--config", config, "--set", "akkapaxos.gateway.port=0",
             "--set", $"akkapaxos.data-directory=\"{folder}\""));
@@ -166,19 +139,17 @@ public sealed class ProcessTests : NodeTestBase
         Assert.Equal(2, same.Code);
         Assert.Matches("^akkapaxos: akkapaxos.data-directory .* is in use by process [0-9]+; each node needs its own data "
             + "directory\n$", same.Error);
-        Signal("-KILL", process);
+        process.Signal("KILL");
         await End(process);
         var other = await Run("node", "--config", config, "--set", "akkapaxos.group=other");
         Assert.Equal(2, other.Code);
         Assert.Matches("^akkapaxos: akkapaxos.data-directory .* belongs to node 1 of group default, and this is node 1 of group other: ",
             other.Error);
         // A node that was killed and is started again at once gets its port and folder back.
-        process = Start(HearsSignals, "node", "--config", config);
-        do line = await process.StandardOutput.ReadLineAsync();
-        while (line is not null && !line.Contains("node 1 is ready"));
-        Assert.NotNull(line);
-        Signal("-HUP", process);
-        await Leaves(process);
+        using var restarted = Start(HearsSignals, "node", "--config", config);
+        await restarted.ReadUntilAsync(line => line.Contains("node 1 is ready"));
+        restarted.Signal("HUP");
+        await Leaves(restarted);
     }
 
     [Fact]
@@ -195,11 +166,10 @@ public sealed class ProcessTests : NodeTestBase
         }
         using (new DiskFolder(log, sync: false)) // a program that has the log alone
         {
-            var process = Start(line, "node", "--config", Config(), "--set", "akkapaxos.journal=log");
-            string? said;
-            do said = await process.StandardOutput.ReadLineAsync();
-            while (said is not null && !said.Contains("node 1 is waiting for its storage: ") && !said.Contains("is ready"));
-            Signal("-TERM", process);
+            using var process = Start(line, "node", "--config", Config(), "--set", "akkapaxos.journal=log");
+            var said = await process.ReadUntilAsync(
+                printed => printed.Contains("node 1 is waiting for its storage: ") || printed.Contains("is ready"));
+            process.Signal("TERM");
             await End(process);
             Assert.Contains("is in use", said);
         }
@@ -209,13 +179,11 @@ public sealed class ProcessTests : NodeTestBase
     [Trait("Circle", "outer")]
     public async Task Under_nohup_a_node_outlives_its_terminal()
     {
-        var process = Start("trap '' HUP; exec \"$@\"", "node", "--config", Config());
-        string? line;
-        do line = await process.StandardOutput.ReadLineAsync();
-        while (line is not null && !line.Contains("node 1 is ready"));
-        Signal("-HUP", process);
+        using var process = Start("trap '' HUP; exec \"$@\"", "node", "--config", Config());
+        await process.ReadUntilAsync(line => line.Contains("node 1 is ready"));
+        process.Signal("HUP");
         Assert.Equal(0, (await Run("put", "k", "v", "--endpoints", Endpoint)).Code);
-        Signal("-TERM", process);
+        process.Signal("TERM");
         await Leaves(process);
     }
 
@@ -236,15 +204,13 @@ public sealed class ProcessTests : NodeTestBase
         var url = $"http://127.0.0.1:{Ports.Free()}/";
         receiver.Prefixes.Add(url);
         receiver.Start();
-        var process = Start($"export OTEL_EXPORTER_OTLP_ENDPOINT={url} OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf; {HearsSignals}",
+        using var process = Start($"export OTEL_EXPORTER_OTLP_ENDPOINT={url} OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf; {HearsSignals}",
             "node", "--config", Config());
-        string? line;
-        do line = await process.StandardOutput.ReadLineAsync();
-        while (line is not null && !line.Contains("node 1 is ready"));
+        await process.ReadUntilAsync(line => line.Contains("node 1 is ready"));
         Assert.Equal(0, (await Run("put", "k", "v", "--endpoints", Endpoint)).Code);
         var left = Task.Run(async () =>
         {
-            Signal("-TERM", process); // what has not been sent is sent at the end
+            process.Signal("TERM"); // what has not been sent is sent at the end
             await Leaves(process);
         });
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using AkkaPaxos.Gateway.Tests;
@@ -74,21 +73,11 @@ public sealed class ProxyTests : NodeTestBase
     {
         using var proxy = new MockServer();
         using var collector = new MockServer();
-        var start = new ProcessStartInfo(Cli[0], [Cli[1], "node", "--config", Config("akkapaxos.log.level = OFF")])
-        {
-            Environment = { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url, ["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol },
-        };
-        foreach (var (name, value) in proxy.AsProxy) start.Environment[name] = value;
-        using var node = Process.Start(start)!;
-        try
+        using (Programs.Start(Folder, [.. Cli, "node", "--config", Config("akkapaxos.log.level = OFF")],
+            [("OTEL_EXPORTER_OTLP_ENDPOINT", collector.Url), ("OTEL_EXPORTER_OTLP_PROTOCOL", protocol), .. proxy.AsProxy]))
         {
             await Eventually.Holds(async () => (await Run("put", "a", "1", "--endpoints", Endpoint)).Code == 0);
             await Eventually.Holds(() => !collector.Requests.IsEmpty || !proxy.Requests.IsEmpty);
-        }
-        finally
-        {
-            node.Kill();
-            await node.WaitForExitAsync();
         }
         Assert.Empty(proxy.Requests);
         Assert.Contains(request, collector.Requests);

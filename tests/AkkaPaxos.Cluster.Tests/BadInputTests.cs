@@ -114,44 +114,36 @@ public sealed class BadInputTests : RealProcesses
     }
 
     [Trait("Circle", "outer")]
-    [FactWhereMountIsPermitted]
+    [FactWhereMountingIsPermitted]
     [Trait("Repeat", "sql")]
     public async Task An_acceptor_whose_disk_is_full_acknowledges_nothing_and_says_why()
     {
         var disk = Directory.CreateDirectory(Path.Combine(Folder, "disk")).FullName;
-        Assert.Equal(0, Shell($"mount -t tmpfs -o size=1m none {disk}"));
-        try
+        using var disks = new SmallDisks();
+        disks.Mount(disk, "1m");
+        var config = Config(disk) + "\nakkapaxos.gateway.request-timeout = 2s";
+        await File.WriteAllTextAsync(Path.Combine(Folder, "full.conf"), config);
+        var log = Path.Combine(Folder, "full.log");
+        using var node = Programs.StartLogged(log, Folder, ["dotnet", Dll, "node", "--config", "full.conf"]);
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{Port(config, "port = ")}") };
+        var acknowledged = new List<string>();
+        var value = new string('x', 10_000);
+        var deadline = Stopwatch.StartNew();
+        for (var refused = false; !refused;)
         {
-            var config = Config(disk) + "\nakkapaxos.gateway.request-timeout = 2s";
-            await File.WriteAllTextAsync(Path.Combine(Folder, "full.conf"), config);
-            var log = Path.Combine(Folder, "full.log");
-            using var node = Process.Start("/bin/sh", ["-c", $"exec dotnet {Dll} node --config {Folder}/full.conf >{log} 2>&1"])!;
-            using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{Port(config, "port = ")}") };
-            var acknowledged = new List<string>();
-            var value = new string('x', 10_000);
-            var deadline = Stopwatch.StartNew();
-            for (var refused = false; !refused;)
-            {
-                Assert.True(deadline.Elapsed < Patience, "a disk of 1 MiB took writes for a minute");
-                var key = $"k{acknowledged.Count}";
-                if (await Kv.TryPut(http, key, value)) acknowledged.Add(key);
-                else refused = acknowledged.Count > 0;
-            }
-            Assert.Contains("journal", await File.ReadAllTextAsync(log));
-            Assert.False(node.HasExited);
+            Assert.True(deadline.Elapsed < Patience, "a disk of 1 MiB took writes for a minute");
+            var key = $"k{acknowledged.Count}";
+            if (await Kv.TryPut(http, key, value)) acknowledged.Add(key);
+            else refused = acknowledged.Count > 0;
+        }
+        Assert.Contains("journal", await File.ReadAllTextAsync(log));
+        Assert.False(node.Process.HasExited);
 
-            // With room again it goes on, and has what it acknowledged.
-            Assert.Equal(0, Shell($"mount -o remount,size=64m {disk}"));
-            while (!await Kv.TryPut(http, "later", "1"))
-                Assert.True(deadline.Elapsed < 2 * Patience, "no write is taken though there is room again");
-            Assert.Empty(await Kv.Missing(http, acknowledged.Select(k => KeyValuePair.Create(k, value))));
-            node.Kill();
-            await node.WaitForExitAsync();
-        }
-        finally
-        {
-            Shell($"umount {disk}");
-        }
+        // With room again it goes on, and has what it acknowledged.
+        disks.Resize("64m");
+        while (!await Kv.TryPut(http, "later", "1"))
+            Assert.True(deadline.Elapsed < 2 * Patience, "no write is taken though there is room again");
+        Assert.Empty(await Kv.Missing(http, acknowledged.Select(k => KeyValuePair.Create(k, value))));
     }
 
     private static string Dll => Path.Combine(AppContext.BaseDirectory, "AkkaPaxos.Cli.dll");
@@ -178,41 +170,8 @@ public sealed class BadInputTests : RealProcesses
 
     private static async Task<(int Code, string[] Error)> Run(params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [Dll, .. arguments])
-        {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true
-        })!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var error = process.StandardError.ReadToEndAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        try
-        {
-            await process.WaitForExitAsync(patience.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill();
-            Assert.Fail($"the node runs on: {await output} {await error}");
-        }
-        return (process.ExitCode, (await error).Split('\n', StringSplitOptions.RemoveEmptyEntries));
-    }
-
-    private static int Shell(string command)
-    {
-        using var process = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", command]) { RedirectStandardError = true })!;
-        process.WaitForExit();
-        return process.ExitCode;
-    }
-
-    private sealed class FactWhereMountIsPermittedAttribute : FactAttribute
-    {
-        public FactWhereMountIsPermittedAttribute()
-        {
-            var folder = Directory.CreateTempSubdirectory("akkapaxos-mount-").FullName;
-            if (Shell($"mount -t tmpfs -o size=1m none {folder} && umount {folder}") != 0)
-                Skip = "a full disk is made by mounting a tmpfs, which is not permitted here";
-            Directory.Delete(folder);
-        }
+        using var process = Programs.Start(".", ["dotnet", Dll, .. arguments]);
+        var (code, _, error) = await process.ReadToEndAsync();
+        return (code, error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 }

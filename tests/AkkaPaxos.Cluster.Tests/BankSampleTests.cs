@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Runs <c>samples/Bank/run</c>, whose six processes take the whole machine.</summary>
@@ -10,16 +8,9 @@ public sealed class BankSampleTests
     [Fact]
     public async Task Every_deposit_is_there_once_after_growth_a_kill_and_a_drain()
     {
-        using var run = Process.Start(new ProcessStartInfo(Path.Combine(Repository.Folder, "samples", "Bank", "run"))
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var (reading, errors) = (run.StandardOutput.ReadToEndAsync(), run.StandardError.ReadToEndAsync());
-        await run.WaitForExitAsync();
-        var output = await reading;
+        var (code, output, errors) = await Programs.Capture(Repository.Folder, ["samples/Bank/run"]);
 
-        Assert.True(run.ExitCode == 0, $"{output}{await errors}");
+        Assert.True(code == 0, $"{output}{errors}");
         Assert.Matches(@" [1-9]\d{2,} deposits were acknowledged", output);
         Assert.Contains(" 0 lost, 0 duplicated, 0 wrong balances.", output);
         Assert.Matches(@"shares of the deposits: ([45]\d %, ){5}[45]\d %\.", output);

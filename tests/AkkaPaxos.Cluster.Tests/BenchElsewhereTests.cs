@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using AkkaPaxos.Cli;
 using Xunit.Abstractions;
 
@@ -16,13 +15,8 @@ public sealed class BenchElsewhereTests(ITestOutputHelper output) : PartitionedR
         string[] arguments =
             [typeof(LocalCluster).Assembly.Location, "bench", "--endpoints", cluster.Endpoints, "--clients",
                 "4", "--seconds", "1", "--warm-up", "0"];
-        using var bench = Process.Start(new ProcessStartInfo("dotnet", arguments)
-        {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true
-        })!;
-        var (said, error) = (bench.StandardOutput.ReadToEndAsync(), bench.StandardError.ReadToEndAsync());
-        await bench.WaitForExitAsync().WaitAsync(Patience);
-        Assert.True(bench.ExitCode == 0, $"{await said}{await error}");
+        using var bench = Programs.Start(Folder, ["dotnet", .. arguments]);
+        var (code, printed, error) = await bench.ReadToEndAsync();
+        Assert.True(code == 0, $"{printed}{error}");
     }
 }

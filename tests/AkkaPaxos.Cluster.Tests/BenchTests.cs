@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Globalization;
 using AkkaPaxos.Benchmarks;
 
@@ -181,28 +180,12 @@ public class BenchTests : RealProcesses
     public async Task Told_to_stop_it_ends_the_nodes_that_it_has_started()
     {
         string[] arguments = [typeof(Options).Assembly.Location, "--only", "akkapaxos", "--smoke", "--directory", Folder];
-        using var bench = Process.Start(new ProcessStartInfo("dotnet", arguments)
-        {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true
-        })!;
-        try
-        {
-            var said = "";
-            while (!said.Contains("cold", StringComparison.Ordinal))
-                said = await bench.StandardError.ReadLineAsync().WaitAsync(Patience)
-                    ?? throw new InvalidOperationException($"it ended: {said}");
-            var nodes = Nodes();
-            Assert.Equal(3, nodes.Count);
-            Process.Start("kill", ["-TERM", $"{bench.Id}"]).WaitForExit();
-            await bench.WaitForExitAsync().WaitAsync(Patience);
-            Assert.Equal(143, bench.ExitCode);
-            Assert.Empty(Nodes());
-        }
-        finally
-        {
-            if (!bench.HasExited) bench.Kill(entireProcessTree: true);
-        }
+        using var bench = Programs.Start(".", ["dotnet", .. arguments]);
+        var cold = bench.ReadAllLinesAsync().AnyAsync(line => line.Contains("cold", StringComparison.Ordinal));
+        Assert.True(await cold.AsTask().WaitAsync(2 * Patience), "it ended before its first measurement");
+        Assert.Equal(3, Nodes().Count);
+        Assert.Equal(143, await bench.StopAsync());
+        Assert.Empty(Nodes());
     }
 
     private sealed class FactWithH2LoadAttribute : FactAttribute

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Cli;
 
@@ -10,7 +9,7 @@ internal sealed class ChartPods : IDisposable
     private const int Count = 4;
 
     private readonly NetworkNamespaces _network = new(Count);
-    private readonly Dictionary<int, Process> _processes = [];
+    private readonly Dictionary<int, ChildProcess> _processes = [];
     private readonly ILookup<string, JsonNode> _objects;
     private readonly JsonArray _containers;
     private readonly string _folder;
@@ -47,16 +46,15 @@ internal sealed class ChartPods : IDisposable
     public void Start(int pod, params string[] entryPoint)
     {
         Directory.CreateDirectory($"{_folder}/pod-{pod}/akkapaxos");
-        var line = Inside(pod, _containers[0]!,
-            ["sh", "-c", $"exec \"$@\" >> {_folder}/pod-{pod}.log 2>&1", "sh", .. entryPoint, .. ArgumentsOf(_containers[0]!)]);
-        _processes[pod] = Process.Start(line[0], line[1..]);
+        _processes[pod] = Programs.StartLogged($"{_folder}/pod-{pod}.log", ".",
+            Inside(pod, _containers[0]!, [.. entryPoint, .. ArgumentsOf(_containers[0]!)]));
     }
 
     public async Task Stop(int pod)
     {
         using var process = _processes[pod];
-        await Programs.Run(_folder, ["kill", "-TERM", $"{process.Id}"]);
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+        process.Timeout = TimeSpan.FromSeconds(30);
+        await process.StopAsync();
     }
 
     /// <summary>Runs a Job's <c>kubectl exec POD -c CONTAINER -- COMMAND</c>.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Cli;
@@ -56,28 +55,14 @@ public sealed partial class DashboardTests : RealProcesses
     /// <summary>The text of a node's page once its script has looked a few times, a line for each row.</summary>
     private async Task<string> Page(LocalNode node)
     {
-        var start = new ProcessStartInfo(Browsers.Chromium,
-            ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", $"--user-data-dir={Folder}/browser",
-                "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-                "--virtual-time-budget=5000", "--dump-dom", $"{node.Http.BaseAddress}"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using var browser = Process.Start(start)!;
-        using var patience = new CancellationTokenSource(Patience);
-        try
-        {
-            var errors = browser.StandardError.ReadToEndAsync(patience.Token);
-            var page = await browser.StandardOutput.ReadToEndAsync(patience.Token);
-            await errors;
-            page = Rows().Replace(page, "\n");
-            return Spaces().Replace(Tags().Replace(page, " "), " ").Replace("\n ", "\n").Replace(" \n", "\n");
-        }
-        finally
-        {
-            if (!browser.HasExited) browser.Kill(entireProcessTree: true);
-        }
+        using var browser = Programs.Start(Folder,
+        [
+            Browsers.Chromium, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+            $"--user-data-dir={Folder}/browser", "--no-first-run", "--disable-background-networking", "--disable-component-update",
+            "--disable-sync", "--virtual-time-budget=5000", "--dump-dom", $"{node.Http.BaseAddress}",
+        ]);
+        var page = Rows().Replace((await browser.ReadToEndAsync()).Output, "\n");
+        return Spaces().Replace(Tags().Replace(page, " "), " ").Replace("\n ", "\n").Replace(" \n", "\n");
     }
 
     [GeneratedRegex(@"\s*(<tr>|</div>|</p>|</h1>)\s*")]

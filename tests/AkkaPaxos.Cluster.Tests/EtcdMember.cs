@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
 
@@ -8,7 +7,7 @@ namespace AkkaPaxos.Cluster.Tests;
 internal sealed class EtcdMember : IDisposable
 {
     private readonly string _log;
-    private Process? _process;
+    private ChildProcess? _process;
 
     public EtcdMember(string name, string folder, string host)
     {
@@ -43,10 +42,9 @@ internal sealed class EtcdMember : IDisposable
     {
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         manager.Bind(new UnixDomainSocketEndPoint(Variables["NOTIFY_SOCKET"] = $"{Data}.notify"));
-        var start = new ProcessStartInfo("sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", _log, .. server]);
-        foreach (var (name, value) in Variables) start.Environment[name] = value;
-        _process = Process.Start(start)!;
-        var (notice, failed) = (new byte[4096], _process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(90)));
+        _process = Programs.StartLogged(_log, ".", server, [.. Variables.Select(variable => (variable.Key, variable.Value))]);
+        _process.Timeout = TimeSpan.FromSeconds(90);
+        var (notice, failed) = (new byte[4096], _process.WaitForExitAsync());
         while (true)
         {
             var received = manager.ReceiveAsync(notice);
@@ -56,12 +54,7 @@ internal sealed class EtcdMember : IDisposable
         }
     }
 
-    public void Kill()
-    {
-        using var process = Interlocked.Exchange(ref _process, null);
-        process?.Kill();
-        process?.WaitForExit();
-    }
+    public void Kill() => _process?.Dispose();
 
     public void Wipe()
     {

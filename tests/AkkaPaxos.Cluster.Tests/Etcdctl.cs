@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A fact that needs <c>etcdctl</c>: Debian's package <c>etcd-client</c>, which .ci/run installs.</summary>
@@ -23,28 +21,19 @@ internal sealed class Etcdctl(string endpoints, params string[] options)
             .Select(folder => Path.Combine(folder, "etcdctl")).FirstOrDefault(File.Exists);
 
     /// <summary>Starts a command.</summary>
-    public Process Start(params string[] arguments)
-    {
-        var start = new ProcessStartInfo(Program!, ["--endpoints", endpoints, .. options, .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment = { ["ETCDCTL_API"] = "3" },
-        };
-        return Process.Start(start)!;
-    }
+    public ChildProcess Start(params string[] arguments) =>
+        Programs.Start(".", [Program!, "--endpoints", endpoints, .. options, .. arguments], ("ETCDCTL_API", "3"));
 
     /// <summary>Runs a command to its end.</summary>
     /// <returns>What it prints; null where it fails.</returns>
     public async Task<(string? Output, string Error)> Try(string input, params string[] arguments)
     {
         using var process = Start(arguments);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.StandardInput.WriteAsync(input);
-        process.StandardInput.Close();
-        await process.WaitForExitAsync();
-        return (process.ExitCode == 0 ? await output : null, await error);
+        process.Timeout = Timeout.InfiniteTimeSpan; // etcdctl has its own
+        await process.Input.WriteAsync(input);
+        process.Input.Close();
+        var (code, output, error) = await process.ReadToEndAsync();
+        return (code == 0 ? output : null, error);
     }
 
     /// <summary>Runs a command that succeeds.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Cli;
@@ -31,8 +30,7 @@ public sealed class EtcdctlTests : RealProcesses
             await etcdctl.RunWith("value(\"foo\") = \"bar\"\n\nput foo baz\nget foo\n\n\n\n", "txn"));
         Assert.Equal("foo\nbar\n", await etcdctl.Run("get", "foo", "--rev", "2"));
 
-        using var watch = etcdctl.Start("watch", "--prefix", "w", "--rev", "3");
-        try
+        using (var watch = etcdctl.Start("watch", "--prefix", "w", "--rev", "3"))
         {
             for (var i = 0; i < 10; i++) await etcdctl.Run("put", $"w{i}", $"{i}");
             LocalCluster.Kill(leader);
@@ -40,20 +38,13 @@ public sealed class EtcdctlTests : RealProcesses
                 await Until($"w{i} cannot be written", async () => (await etcdctl.Try("", "put", $"w{i}", $"{i}")).Output == "OK\n");
             // One that was told that its write failed has written again: the same key follows itself.
             var (seen, last) = (0, "");
-            using var patience = new CancellationTokenSource(Patience);
             while (seen < 20)
             {
-                var change = $"{await watch.StandardOutput.ReadLineAsync(patience.Token)} "
-                    + $"{await watch.StandardOutput.ReadLineAsync(patience.Token)} "
-                    + $"{await watch.StandardOutput.ReadLineAsync(patience.Token)}";
+                var change = $"{await watch.ReadLineAsync()} {await watch.ReadLineAsync()} {await watch.ReadLineAsync()}";
                 if (change == last) continue;
                 Assert.Equal($"PUT w{seen} {seen}", last = change);
                 seen++;
             }
-        }
-        finally
-        {
-            watch.Kill();
         }
         cluster.Start(leader);
         await IsHealthy(leader);
@@ -108,7 +99,7 @@ public sealed class EtcdctlTests : RealProcesses
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length == count);
 
         using var first = etcdctl.Start("lock", "lock");
-        Assert.StartsWith("lock/", await first.StandardOutput.ReadLineAsync().WaitAsync(Patience));
+        Assert.StartsWith("lock/", await first.ReadLineAsync());
         using var second = etcdctl.Start("lock", "lock");
         await Wait(2);
         // The third asks a node for it, which waits for him.
@@ -118,19 +109,19 @@ public sealed class EtcdctlTests : RealProcesses
         await Wait(3);
 
         using var leads = etcdctl.Start("elect", "election", "one");
-        Assert.StartsWith("election/", await leads.StandardOutput.ReadLineAsync().WaitAsync(Patience));
-        Assert.Equal("one", await leads.StandardOutput.ReadLineAsync().WaitAsync(Patience));
+        Assert.StartsWith("election/", await leads.ReadLineAsync());
+        Assert.Equal("one", await leads.ReadLineAsync());
         using var follows = etcdctl.Start("elect", "election", "two");
         await Until("nobody else wants to lead",
             async () => (await etcdctl.Run("get", "election/", "--prefix", "--print-value-only")).Split('\n').Contains("two"));
 
         LocalCluster.Kill(leader);
-        var succeeds = follows.StandardOutput.ReadLineAsync();
-        Process.Start("kill", ["-TERM", $"{leads.Id}"]).WaitForExit();
+        var succeeds = follows.ReadLineAsync();
+        leads.Signal("TERM");
         Assert.StartsWith("election/", await succeeds.WaitAsync(Patience));
         follows.Kill();
-        var next = second.StandardOutput.ReadLineAsync();
-        Process.Start("kill", ["-TERM", $"{first.Id}"]).WaitForExit();
+        var next = second.ReadLineAsync();
+        first.Signal("TERM");
         Assert.StartsWith("lock/", await next.WaitAsync(Patience));
         Assert.False(third.IsCompleted);
         second.Kill(); // nobody gives the lock back: it ends with its lease

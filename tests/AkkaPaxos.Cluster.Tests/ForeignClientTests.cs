@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using AkkaPaxos.Cli;
@@ -43,16 +42,10 @@ public sealed class FactWithClientv3Attribute : FactAttribute
     public static async Task<string> Build()
     {
         var program = Repository.PathOf(".build/go/clientv3");
-        var start = new ProcessStartInfo("/usr/bin/go",
-            ["build", "-o", program, Repository.PathOf("tests/AkkaPaxos.Cluster.Tests/Clients/clientv3.go")])
-        {
-            RedirectStandardError = true,
-            Environment = { ["GO111MODULE"] = "off", ["GOPATH"] = Sources },
-        };
-        using var build = Process.Start(start)!;
-        var errors = await build.StandardError.ReadToEndAsync();
-        await build.WaitForExitAsync();
-        Assert.True(build.ExitCode == 0, errors);
+        var (code, output) = await Programs.Run(".",
+            ["/usr/bin/go", "build", "-o", program, Repository.PathOf("tests/AkkaPaxos.Cluster.Tests/Clients/clientv3.go")],
+            ("GO111MODULE", "off"), ("GOPATH", Sources));
+        Assert.True(code == 0, output);
         return program;
     }
 }
@@ -171,31 +164,11 @@ public sealed class ForeignClientTests : RealProcesses
     private static async Task RunProgram(string program, IEnumerable<string> arguments, (string Name, string Value) variable,
         Func<Task> killLeader)
     {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment = { [variable.Name] = variable.Value }
-        };
-        using var client = Process.Start(start)!;
-        var errors = client.StandardError.ReadToEndAsync();
-        try
-        {
-            await Says("half");
-            await killLeader();
-            await client.StandardInput.WriteLineAsync();
-            await client.StandardInput.FlushAsync();
-            await Says("done");
-        }
-        finally
-        {
-            client.Kill();
-        }
-
-        async Task Says(string word)
-        {
-            if (await client.StandardOutput.ReadLineAsync().WaitAsync(2 * Patience) != word) Assert.Fail(await errors.WaitAsync(Patience));
-        }
+        using var client = Programs.Start(".", [program, .. arguments], variable);
+        client.Timeout = 2 * Patience;
+        Assert.Equal("half", await client.ReadLineAsync());
+        await killLeader();
+        await client.Input.WriteLineAsync();
+        Assert.Equal("done", await client.ReadLineAsync());
     }
 }

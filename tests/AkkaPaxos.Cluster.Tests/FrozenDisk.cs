@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics;
 
 namespace AkkaPaxos.Cluster.Tests;
 
@@ -14,7 +13,7 @@ internal sealed class FrozenDisk : IDisposable
 
     private readonly string _image;
     private readonly string _folder;
-    private Process? _thaw;
+    private ChildProcess? _thaw;
 
     /// <summary>Mounts one at a folder, which must be there.</summary>
     /// <exception cref="InvalidOperationException">It was not possible; the message has the command's words.</exception>
@@ -22,23 +21,23 @@ internal sealed class FrozenDisk : IDisposable
     {
         (_folder, _image) = (folder, image);
         using (var file = File.Create(image)) file.SetLength(64 << 20);
-        Run("mkfs.ext4", "-q", "-F", image);
-        Run("mount", "-o", "loop", image, folder);
+        Programs.RunUtility("mkfs.ext4", "-q", "-F", image);
+        Programs.RunUtility("mount", "-o", "loop", image, folder);
     }
 
     /// <summary>From now on it hangs.</summary>
     public void Freeze()
     {
-        _thaw = Process.Start("/bin/sh", ["-c", $"sleep {AtMost.TotalSeconds:0}; exec fsfreeze -u \"$0\" 2>/dev/null", _folder]);
-        Run("fsfreeze", "-f", _folder);
+        _thaw = Programs.Start(".", ["/bin/sh", "-c", $"sleep {AtMost.TotalSeconds:0}; exec fsfreeze -u \"$0\" 2>/dev/null", _folder]);
+        Programs.RunUtility("fsfreeze", "-f", _folder);
     }
 
     /// <summary>It goes on.</summary>
     public void Thaw()
     {
         if (_thaw is null) return;
-        if (!_thaw.HasExited) Run("fsfreeze", "-u", _folder); // on a slow machine the watchdog has thawed it already
-        _thaw.Kill(entireProcessTree: true);
+        // On a slow machine the watchdog has thawed it already.
+        if (!_thaw.Process.HasExited) Programs.RunUtility("fsfreeze", "-u", _folder);
         _thaw.Dispose();
         _thaw = null;
     }
@@ -47,7 +46,7 @@ internal sealed class FrozenDisk : IDisposable
     public void Dispose()
     {
         Thaw();
-        Run("umount", "-l", _folder); // a node that has just ended may still have a file open
+        Programs.RunUtility("umount", "-l", _folder); // a node that has just ended may still have a file open
         File.Delete(_image);
     }
 
@@ -71,14 +70,6 @@ internal sealed class FrozenDisk : IDisposable
         {
             folder.Delete(recursive: true);
         }
-    }
-
-    private static void Run(string command, params string[] arguments)
-    {
-        using var process = Process.Start(new ProcessStartInfo(command, arguments) { RedirectStandardError = true })!;
-        var error = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0) throw new InvalidOperationException($"{command} {string.Join(' ', arguments)}: {error.Trim()}");
     }
 }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using AkkaPaxos.Cli;
@@ -11,18 +10,10 @@ public abstract class KubernetesProcesses : RealProcesses
     protected async Task WithServer(LocalCluster cluster, Func<HttpClient, Task> use, params string[] options)
     {
         using var server = Start(cluster, out var address, options);
-        try
-        {
-            using var http = Client(address);
-            foreach (var path in (string[])["/readyz", "/api/v1/namespaces/default"])
-                await Until(() => $"{path} does not answer:\n{File.ReadAllText(LogFile)}", () => Answers(http, path));
-            await use(http);
-        }
-        finally
-        {
-            server.Kill();
-            server.WaitForExit();
-        }
+        using var http = Client(address);
+        foreach (var path in (string[])["/readyz", "/api/v1/namespaces/default"])
+            await Until(() => $"{path} does not answer:\n{File.ReadAllText(LogFile)}", () => Answers(http, path));
+        await use(http);
     }
 
     private static async Task<bool> Answers(HttpClient http, string path)
@@ -51,7 +42,7 @@ public abstract class KubernetesProcesses : RealProcesses
         };
     }
 
-    protected Process Start(LocalCluster cluster, out string address, params string[] options)
+    protected ChildProcess Start(LocalCluster cluster, out string address, params string[] options)
     {
         using (var key = RSA.Create(2048))
         {
@@ -61,15 +52,15 @@ public abstract class KubernetesProcesses : RealProcesses
         File.WriteAllText(Path.Combine(Folder, "tokens"), "secret,admin,1,\"system:masters\"\n");
         var port = Ports.Free();
         address = $"https://127.0.0.1:{port}";
-        return Process.Start(new ProcessStartInfo("/bin/sh",
+        return Programs.StartLogged(LogFile, Folder,
         [
-            "-c", $"exec \"$0\" \"$@\" > {LogFile} 2>&1", FactWithKubernetesAttribute.Program,
+            FactWithKubernetesAttribute.Program,
             $"--etcd-servers={string.Join(',', cluster.Nodes.Select(n => $"http://{n.Endpoint}"))}",
             "--authorization-mode=AlwaysAllow", $"--token-auth-file={Folder}/tokens",
             "--bind-address=127.0.0.1", $"--secure-port={port}", "--advertise-address=192.0.2.1",
             $"--cert-dir={Folder}/certificates", "--service-cluster-ip-range=10.0.0.0/24",
             $"--service-account-key-file={Folder}/key.pub", $"--service-account-signing-key-file={Folder}/key",
             "--service-account-issuer=https://kubernetes.default.svc", .. options,
-        ]))!;
+        ]);
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
@@ -42,51 +41,43 @@ public sealed class KubernetesTests : KubernetesProcesses
         var leader = await cluster.WaitForLeader(Patience);
         foreach (var node in cluster.Nodes) await IsHealthy(node);
         using var server = Start(cluster, out var address);
-        try
+        using var http = Client(address);
+        await Until(() => $"it is not ready:\n{File.ReadAllText(LogFile)}", async () => await Get("/readyz") == "ok");
+        await Until("it has no namespace", async () => await Get("/api/v1/namespaces/default") is not null);
+
+        var seen = new ConcurrentQueue<string>();
+        using var stopped = new CancellationTokenSource();
+        var watching = Watch(http, seen, stopped.Token);
+        for (var i = 1; i <= Count; i++)
         {
-            using var http = Client(address);
-            await Until(() => $"it is not ready:\n{File.ReadAllText(LogFile)}", async () => await Get("/readyz") == "ok");
-            await Until("it has no namespace", async () => await Get("/api/v1/namespaces/default") is not null);
-
-            var seen = new ConcurrentQueue<string>();
-            using var stopped = new CancellationTokenSource();
-            var watching = Watch(http, seen, stopped.Token);
-            for (var i = 1; i <= Count; i++)
+            if (i == Count / 2) LocalCluster.Kill(leader);
+            var map = new { metadata = new { name = $"map-{i:00}" }, data = new { value = $"{i}" } };
+            await Until($"{map.metadata.name} is not created", async () =>
             {
-                if (i == Count / 2) LocalCluster.Kill(leader);
-                var map = new { metadata = new { name = $"map-{i:00}" }, data = new { value = $"{i}" } };
-                await Until($"{map.metadata.name} is not created", async () =>
-                {
-                    using var created = await http.PostAsJsonAsync(Maps, map);
-                    // an answer may be lost: then it is there
-                    return created.StatusCode is HttpStatusCode.Created or HttpStatusCode.Conflict;
-                });
-                if (i % 5 == 0) Assert.Equal(Names(i), await List(http, limit: 0)); // from its cache, which asks how far the watch is
-            }
-
-            Assert.Equal(Names(Count), await List(http, limit: 7));
-            await Until(() => $"the watch has seen {seen.Count}", () => Task.FromResult(seen.Count == Count));
-            Assert.Equal(Names(Count), seen);
-            await stopped.CancelAsync();
-            await watching;
-
-            async Task<string?> Get(string path)
-            {
-                try
-                {
-                    using var answer = await http.GetAsync(path);
-                    return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
-                }
-                catch (HttpRequestException)
-                {
-                    return null; // it is starting
-                }
-            }
+                using var created = await http.PostAsJsonAsync(Maps, map);
+                // an answer may be lost: then it is there
+                return created.StatusCode is HttpStatusCode.Created or HttpStatusCode.Conflict;
+            });
+            if (i % 5 == 0) Assert.Equal(Names(i), await List(http, limit: 0)); // from its cache, which asks how far the watch is
         }
-        finally
+
+        Assert.Equal(Names(Count), await List(http, limit: 7));
+        await Until(() => $"the watch has seen {seen.Count}", () => Task.FromResult(seen.Count == Count));
+        Assert.Equal(Names(Count), seen);
+        await stopped.CancelAsync();
+        await watching;
+
+        async Task<string?> Get(string path)
         {
-            server.Kill();
-            server.WaitForExit();
+            try
+            {
+                using var answer = await http.GetAsync(path);
+                return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
+            }
+            catch (HttpRequestException)
+            {
+                return null; // it is starting
+            }
         }
     }
 
@@ -170,14 +161,9 @@ public sealed class KubernetesTests : KubernetesProcesses
             kubernetesVersion: v1.34.3
             etcd: { external: { endpoints: ["http://{{node.Endpoint}}"] } }
             """);
-        using var kubeadm = Process.Start(new ProcessStartInfo(Repository.PathOf(".build/kubernetes/bin/kubeadm"),
-            ["init", "phase", "preflight", "--dry-run", "--config", config])
-        {
-            Environment = { ["KUBEADM_INIT_DRYRUN_DIR"] = Folder },
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var output = string.Concat(await Task.WhenAll(kubeadm.StandardOutput.ReadToEndAsync(), kubeadm.StandardError.ReadToEndAsync()));
+        var (_, output) = await Programs.Run(Folder,
+            [Repository.PathOf(".build/kubernetes/bin/kubeadm"), "init", "phase", "preflight", "--dry-run", "--config", config],
+            ("KUBEADM_INIT_DRYRUN_DIR", Folder));
         Assert.Contains("pre-flight checks", output);
         return output;
     }

@@ -21,21 +21,15 @@ public sealed class LeasesAndUsersTests : RealProcesses
         var (renewed, left, lasting) = (await Grant(Ttl), await Grant(Ttl), await Grant(1000));
         foreach (var (key, lease) in new[] { ("renewed", renewed), ("left", left), ("lasting", lasting) })
             await etcdctl.Run("put", key, "1", "--lease", lease);
-        using var renewing = etcdctl.Start("lease", "keep-alive", renewed);
-        try
+        using (var renewing = etcdctl.Start("lease", "keep-alive", renewed))
         {
-            Assert.Equal($"lease {renewed} keepalived with TTL({Ttl})", await renewing.StandardOutput.ReadLineAsync());
+            Assert.Equal($"lease {renewed} keepalived with TTL({Ttl})", await renewing.ReadLineAsync());
             LocalCluster.Kill(leader);
             await Until("the lease that nobody renews does not end", async () => (await etcdctl.Try("", "get", "left")).Output == "");
             // a TTL and more
             for (var i = 0; i < 4; i++)
-                Assert.Equal($"lease {renewed} keepalived with TTL({Ttl})",
-                    await renewing.StandardOutput.ReadLineAsync().WaitAsync(Patience));
+                Assert.Equal($"lease {renewed} keepalived with TTL({Ttl})", await renewing.ReadLineAsync());
             Assert.Equal("renewed\n1\n", await etcdctl.Run("get", "renewed"));
-        }
-        finally
-        {
-            renewing.Kill();
         }
         cluster.Start(leader);
         await IsHealthy(leader);

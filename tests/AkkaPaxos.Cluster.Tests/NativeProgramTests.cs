@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -238,22 +237,18 @@ public sealed class NativeProgramTests : RealProcesses
     // Without an exit code, the command is stopped as soon as its output matches.
     private async Task<string> Run(string pattern, string arguments, int? code)
     {
-        var start = new ProcessStartInfo("sh", ["-fc", $"exec timeout 120 \"$0\" {arguments} 2>&1", _program])
-        {
-            WorkingDirectory = Folder,
-            RedirectStandardOutput = true,
-        };
-        foreach (var (name, value) in _environment) start.Environment[name] = value;
-        using var process = Process.Start(start)!;
+        using var process = Programs.Start(Folder, ["sh", "-fc", $"exec timeout 120 \"$0\" {arguments} 2>&1", _program],
+            [.. _environment.Select(variable => (variable.Key, variable.Value))]);
+        process.Input.Close();
         var (output, expected) = ("", new Regex(pattern));
-        while (await process.StandardOutput.ReadLineAsync() is { } line)
+        await foreach (var line in process.ReadAllLinesAsync())
         {
             output += $"{line}\n";
-            if (code is null && expected.IsMatch(line)) await Programs.Run(Folder, ["kill", $"{process.Id}"]);
+            if (code is null && expected.IsMatch(line)) process.Signal("TERM");
         }
-        await process.WaitForExitAsync();
-        if (!expected.IsMatch(output) || process.ExitCode != (code ?? process.ExitCode))
-            _failures.Add($"{arguments}: expected {pattern}, and got exit code {process.ExitCode}: {output}");
+        var exitCode = await process.WaitForExitAsync();
+        if (!expected.IsMatch(output) || exitCode != (code ?? exitCode))
+            _failures.Add($"{arguments}: expected {pattern}, and got exit code {exitCode}: {output}");
         return output;
     }
 

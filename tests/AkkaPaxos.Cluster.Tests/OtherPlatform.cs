@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A test that needs programs or files which <c>scripts/test</c> installs for the full suite.</summary>
@@ -18,7 +16,7 @@ internal sealed class OtherPlatform(string runtime, string folder, params string
     /// <summary>Emulated code is up to twenty times slower.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
 
-    private readonly List<Process> _started = [];
+    private readonly List<ChildProcess> _started = [];
 
     /// <summary>Where commands run; null for the temporary directory.</summary>
     public string? WorkingDirectory { get; set; }
@@ -40,26 +38,20 @@ internal sealed class OtherPlatform(string runtime, string folder, params string
     public async Task<string> Run(params string[] command)
     {
         var name = $"command-{_started.Count}";
-        var process = Start(name, command);
-        await process.WaitForExitAsync().WaitAsync(Timeout);
+        var code = await Start(name, command).WaitForExitAsync();
         var output = await File.ReadAllTextAsync(Path.Combine(folder, $"{name}.log"));
-        Assert.True(process.ExitCode == 0, output);
+        Assert.True(code == 0, output);
         return output;
     }
 
     /// <summary>Starts a command, with its output in NAME.log.</summary>
-    public Process Start(string name, params string[] command)
+    public ChildProcess Start(string name, params string[] command)
     {
-        string[] arguments = ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", Path.Combine(folder, $"{name}.log"), .. Line(command)];
-        _started.Add(Process.Start(new ProcessStartInfo("/bin/sh", arguments) { WorkingDirectory = WorkingDirectory ?? folder })!);
-        return _started[^1];
+        var process = Programs.StartLogged(Path.Combine(folder, $"{name}.log"), WorkingDirectory ?? folder, Line(command));
+        process.Timeout = Timeout;
+        _started.Add(process);
+        return process;
     }
 
-    public static void Kill(Process process)
-    {
-        process.Kill(entireProcessTree: true);
-        process.WaitForExit();
-    }
-
-    public void Dispose() => _started.ForEach(Kill);
+    public void Dispose() => _started.ForEach(process => process.Dispose());
 }

@@ -38,21 +38,21 @@ public sealed class OtherPlatformTests : RealProcesses
     {
         string[] urls = [.. Ports.Free(3).Select(port => $"http://127.0.0.1:{port}")];
         string[] members = [.. Ports.Free(3).Select((port, i) => $"--AkkaPaxos:Members:{i + 1}=127.0.0.1:{port}")];
-        Process[] nodes = [Start(0), Start(1), Start(2)];
+        ChildProcess[] nodes = [Start(0), Start(1), Start(2)];
         foreach (var url in urls) await Answers($"{url}/paxos/readyz");
         await Reserve(0, "12A");
 
-        OtherPlatform.Kill(nodes[0]);
+        nodes[0].Dispose();
         await Answers($"{urls[1]}/seats");
         await Reserve(1, "12B");
         // The program has to find the admin token by its Windows path.
         await windows.Run(program, "snapshot", "save", "seats.backup", "--endpoints", $"{urls[2]}/paxos", "--command-timeout", "60s");
 
-        foreach (var node in nodes) OtherPlatform.Kill(node);
+        foreach (var node in nodes) node.Dispose();
         nodes = [Start(0), Start(1), Start(2)];
         foreach (var url in urls) Assert.Matches("12A.*12B|12B.*12A", await Answers($"{url}/seats"));
 
-        Process Start(int node) => windows.Start($"seats-{node + 1}",
+        ChildProcess Start(int node) => windows.Start($"seats-{node + 1}",
             [service, $"--AkkaPaxos:NodeId={node + 1}", $"--urls={urls[node]}", "--AkkaPaxos:CallTimeout=60s", .. members]);
 
         async Task Reserve(int node, string seat) =>
@@ -79,7 +79,7 @@ public sealed class OtherPlatformTests : RealProcesses
         string[] keys = [.. Enumerable.Range(0, 120).Select(i => Convert.ToBase64String([(byte)i, 1]))];
         foreach (var key in keys) (await Http.PostAsJsonAsync($"{url}/v3/kv/put", new { key, value = key })).EnsureSuccessStatusCode();
 
-        OtherPlatform.Kill(node);
+        node.Dispose();
         arm.Start("node", program, "node", "--config", "node.conf");
         await Answers($"{url}/readyz");
 

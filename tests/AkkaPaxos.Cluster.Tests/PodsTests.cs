@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Security.Cryptography;
@@ -19,7 +18,7 @@ namespace AkkaPaxos.Cluster.Tests;
 public sealed partial class PodsTests : RealProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly ConcurrentDictionary<int, (string Address, Process Process)> _pods = [];
+    private readonly ConcurrentDictionary<int, (string Address, ChildProcess Process)> _pods = [];
     private readonly ConcurrentQueue<string> _failedWrites = [];
     private readonly Dictionary<string, string> _moreVariables = [];
 
@@ -48,9 +47,7 @@ public sealed partial class PodsTests : RealProcesses
         for (var pod = 3; pod >= 1; pod--)
         {
             using var old = _pods[pod].Process;
-            await Programs.Run(Folder, ["kill", "-TERM", $"{old.Id}"]);
-            await old.WaitForExitAsync().WaitAsync(Patience);
-            Assert.Equal(0, old.ExitCode);
+            Assert.Equal(0, await old.StopAsync());
             var before = acknowledged.Count;
             await Until($"nothing is written without pod {pod}", () => Task.FromResult(acknowledged.Count > before + 10));
             Start(pod, network.Hosts[pod == 3 ? 3 : pod - 1]);
@@ -147,15 +144,18 @@ public sealed partial class PodsTests : RealProcesses
         [
             .. host.CommandPrefix, "unshare", "--mount", "sh", "-c",
             $"mount --bind {Folder}/hosts /etc/hosts && mount --bind {Folder}/nsswitch.conf /etc/nsswitch.conf "
-                + $"&& mount --bind {Folder}/{pod} /var/lib && exec \"$@\" >> {Folder}/{pod}.log 2>&1",
+                + $"&& mount --bind {Folder}/{pod} /var/lib && exec \"$@\"",
             "sh", .. LocalNodeProcess.CommandOf(Environment.GetEnvironmentVariable("AKKAPAXOS_PROGRAM") ?? AppContext.BaseDirectory),
             .. JsonSerializer.Deserialize<string[]>(image.Split("\nCMD ")[1])!,
         ];
-        var start = new ProcessStartInfo(line[0], line[1..]) { Environment = { ["AKKAPAXOS__NODE_ID"] = $"{pod}" } };
-        foreach (var variable in ImageVariable().Matches(image).Concat(PodVariable().Matches(manifest)))
-            start.Environment[variable.Groups[1].Value] = variable.Groups[2].Value.ReplaceLineEndings(" ").Trim('"');
-        foreach (var (name, value) in _moreVariables) start.Environment[name] = value;
-        _pods[pod] = (host.Address, Process.Start(start)!);
+        (string, string)[] environment =
+        [
+            ("AKKAPAXOS__NODE_ID", $"{pod}"),
+            .. ImageVariable().Matches(image).Concat(PodVariable().Matches(manifest))
+                .Select(variable => (variable.Groups[1].Value, variable.Groups[2].Value.ReplaceLineEndings(" ").Trim('"'))),
+            .. _moreVariables.Select(variable => (variable.Key, variable.Value)),
+        ];
+        _pods[pod] = (host.Address, Programs.StartLogged($"{Folder}/{pod}.log", ".", line, environment));
     }
 
     [GeneratedRegex(@"(?m)^ENV (\w+)=(.*)$")]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Cli;
@@ -41,7 +40,6 @@ public sealed partial class QuietLogTests : RealProcesses
             {
                 await load.WaitForMore(100, Patience);
                 client.Kill();
-                await client.WaitForExitAsync();
             }
             await RemotingGarbage.SendAll(leader, Patience);
             cluster.Start(killed);
@@ -102,16 +100,11 @@ public sealed partial class QuietLogTests : RealProcesses
     private async Task<string> VersionOf(LocalCluster cluster) =>
         (await Programs.Run(Folder, [.. LocalNodeProcess.CommandOf(cluster.ProgramFolder), "--version"])).Output.Trim();
 
-    private static Process Client(LocalCluster cluster, LocalNode node)
-    {
-        var program = LocalNodeProcess.CommandOf(cluster.ProgramFolder);
-        return Process.Start(new ProcessStartInfo(program[0],
-            [.. program[1..], "bench", "--contact-points", node.Address, "--clients", "2", "--seconds", "600"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-    }
+    private ChildProcess Client(LocalCluster cluster, LocalNode node) => Programs.Start(Folder,
+    [
+        .. LocalNodeProcess.CommandOf(cluster.ProgramFolder),
+        "bench", "--contact-points", node.Address, "--clients", "2", "--seconds", "600",
+    ]);
 
     private static bool IsAboutPeer(string line) => AnswersOrNot().IsMatch(line);
 

@@ -10,6 +10,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// JIT build on direct links and the log journal. A test that the difference can affect has <c>[Trait("Repeat", PART)]</c>: the parts
 /// <c>sql</c> and <c>remoting</c> repeat it on the SQL journal and Akka remoting, and <c>native</c> on the native program.
 /// </summary>
+[Trait("Starts", "process")]
 public abstract class RealProcesses : IDisposable
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -121,8 +122,7 @@ public abstract class RealProcesses : IDisposable
     protected static void Signal(LocalNode node, string signal) => Signal([node], signal);
 
     /// <summary>Sends the processes of several nodes a signal, all at once.</summary>
-    protected static void Signal(IEnumerable<LocalNode> nodes, string signal) =>
-        Process.Start("kill", [$"-{signal}", .. nodes.Select(n => $"{n.Process!.Id}")]).WaitForExit();
+    protected static void Signal(IEnumerable<LocalNode> nodes, string signal) => Programs.Signal(signal, nodes.Select(n => n.Process!.Id));
 
     private static async Task<bool> Says(LocalNode one, LocalNode other, string what)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using AkkaPaxos.Cli;
 
@@ -11,7 +10,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     private const int HttpPort = 8080;
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
-    private LocalNodeProcess? _child;
+    private ChildProcess? _child;
 
     public LocalNode Local { get; private set; } = At(number, host, Directory.CreateDirectory(folder).FullName);
 
@@ -36,8 +35,8 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
         return Repository.PathOf(parent, name, "bin", "Release", "net10.0", $"{name}.dll");
     }
 
-    public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) => _child = new LocalNodeProcess(
-        [.. CommandLine([], seeds), $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s"], Local.LogFile);
+    public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) => _child = Programs.StartLogged(Local.LogFile, ".",
+        [.. CommandLine([], seeds), $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s"]);
 
     public async Task RestoreAsync(string backup, IEnumerable<SampleNode> seeds)
     {
@@ -49,8 +48,9 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     public async Task StopAsync(string signal, TimeSpan timeout)
     {
         Assert.True(UnexpectedExitCode is null, $"Node {this} exited by itself with code {UnexpectedExitCode}.");
-        using var kill = Process.Start("kill", [$"-{signal}", $"{_child!.Process.Id}"]);
-        Assert.True(await Task.Run(() => _child.Process.WaitForExit(timeout)), $"Node {this} did not exit after SIG{signal}.");
+        _child!.Timeout = timeout;
+        _child.Signal(signal);
+        await _child.WaitForExitAsync();
         EndProcess();
     }
 
@@ -102,9 +102,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
 
     private void EndProcess()
     {
-        using var process = _child?.Process;
-        process?.Kill();
-        _child?.WaitForExit();
+        _child?.Dispose();
         _child = null;
     }
 }

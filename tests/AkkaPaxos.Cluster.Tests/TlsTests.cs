@@ -307,44 +307,35 @@ public sealed partial class TlsTests : RealProcesses
         async Task Seen(string value)
         {
             Assert.Equal("OK\n", await etcdctl.Run("put", "a", value));
-            string? line;
-            do line = await watch.StandardOutput.ReadLineAsync().WaitAsync(Patience);
-            while (line != value);
+            await watch.ReadUntilAsync(line => line == value);
         }
-        try
-        {
-            await Seen("before");
-            var old = (await Knock(first.HttpPort, user, Question))!.Thumbprint;
+        await Seen("before");
+        var old = (await Knock(first.HttpPort, user, Question))!.Thumbprint;
 
-            var (certificate, key) = (Path.Combine(folder, "node1.crt"), Path.Combine(folder, "node1.key"));
-            var good = File.ReadAllText(certificate);
-            File.WriteAllText(certificate, good[..(good.Length / 2)]);
-            await Until("a bad certificate is not mentioned",
-                () => Task.FromResult(File.ReadAllText(first.LogFile)
-                    .Contains("the previous certificate remains in use: akkapaxos.gateway.tls.certificate", StringComparison.Ordinal)));
-            Assert.Equal(old, (await Knock(first.HttpPort, user, Question))!.Thumbprint);
+        var (certificate, key) = (Path.Combine(folder, "node1.crt"), Path.Combine(folder, "node1.key"));
+        var good = File.ReadAllText(certificate);
+        File.WriteAllText(certificate, good[..(good.Length / 2)]);
+        await Until("a bad certificate is not mentioned",
+            () => Task.FromResult(File.ReadAllText(first.LogFile)
+                .Contains("the previous certificate remains in use: akkapaxos.gateway.tls.certificate", StringComparison.Ordinal)));
+        Assert.Equal(old, (await Knock(first.HttpPort, user, Question))!.Thumbprint);
 
-            Issue(folder, authority => authority.IssueNode("node1", ["127.0.0.1"], Tomorrow));
-            foreach (var (port, question) in ((int, string)[])[(first.HttpPort, Question), (first.AkkaPort, "")])
-                await Until("the new certificate is not in use",
-                    async () => (await Knock(port, FilesOf(folder, "node2"), question))!.Thumbprint != old);
-            await Seen("after");
-            await Until("not both doors say so",
-                () => Task.FromResult(File.ReadLines(first.LogFile)
-                    .Count(line => line.Contains("the new certificate is in use", StringComparison.Ordinal)) == 2));
+        Issue(folder, authority => authority.IssueNode("node1", ["127.0.0.1"], Tomorrow));
+        foreach (var (port, question) in ((int, string)[])[(first.HttpPort, Question), (first.AkkaPort, "")])
+            await Until("the new certificate is not in use",
+                async () => (await Knock(port, FilesOf(folder, "node2"), question))!.Thumbprint != old);
+        await Seen("after");
+        await Until("not both doors say so",
+            () => Task.FromResult(File.ReadLines(first.LogFile)
+                .Count(line => line.Contains("the new certificate is in use", StringComparison.Ordinal)) == 2));
 
-            // And with the next one a node is started again.
-            Issue(folder, authority => authority.IssueNode("node1", ["127.0.0.1"], Tomorrow));
-            LocalCluster.Stop(first, Patience);
-            var all = EtcdctlOf(cluster, cluster.Endpoints, "root");
-            await Until("nothing is written while a node is away", async () => (await all.Try("", "put", "b", "1")).Output == "OK\n");
-            cluster.Start(first);
-            await IsHealthy(first);
-            Assert.Equal("b\n1\n", await etcdctl.Run("get", "b"));
-        }
-        finally
-        {
-            watch.Kill();
-        }
+        // And with the next one a node is started again.
+        Issue(folder, authority => authority.IssueNode("node1", ["127.0.0.1"], Tomorrow));
+        LocalCluster.Stop(first, Patience);
+        var all = EtcdctlOf(cluster, cluster.Endpoints, "root");
+        await Until("nothing is written while a node is away", async () => (await all.Try("", "put", "b", "1")).Output == "OK\n");
+        cluster.Start(first);
+        await IsHealthy(first);
+        Assert.Equal("b\n1\n", await etcdctl.Run("get", "b"));
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Node;
@@ -98,16 +97,15 @@ public sealed class ExperimentTests
     }
 
     [Fact, Trait("Circle", "outer")]
-    public void A_scenario_can_be_rewritten_by_the_akkapaxos_program()
+    public async Task A_scenario_can_be_rewritten_by_the_akkapaxos_program()
     {
         var copy = Path.Combine(Directory.CreateTempSubdirectory("akkapaxos-rewrite-").FullName, "counting.scenario");
         File.Copy(Path.Combine(Checkout.Home, "hocon", "experiments", "counting.scenario"), copy);
         var written = File.ReadAllText(copy);
         File.WriteAllText(copy, written.Replace("Request(V)", "Request(W)"));
         var script = Path.Combine(Checkout.Home, "scripts", "akkapaxos");
-        using var program = Process.Start("bash", [script, "scenario", "run", "--rewrite", copy]);
-        program.WaitForExit();
-        Assert.Equal((0, written), (program.ExitCode, File.ReadAllText(copy)));
+        var (code, _) = await Programs.Run(".", ["bash", script, "scenario", "run", "--rewrite", copy]);
+        Assert.Equal((0, written), (code, File.ReadAllText(copy)));
         Directory.Delete(Path.GetDirectoryName(copy)!, recursive: true);
     }
 

@@ -1,11 +1,10 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>
 /// <c>scripts/experiment --new NAME</c>. A copy differs by its name alone from an experiment that counts, which is
 /// tested as every experiment is.
 /// </summary>
+[Trait("Starts", "process")]
 public sealed class NewExperimentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("akkapaxos-new-").FullName;
@@ -33,25 +32,18 @@ public sealed class NewExperimentTests : IDisposable
         File.Copy(Path.Combine(Checkout.Home, file), Path.Combine(_home, file));
     }
 
-    private (int Code, string Output, string Error) Run(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("bash", [Path.Combine(_home, "scripts", "experiment"), .. arguments]);
-        (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
-        using var script = Process.Start(start)!;
-        var (output, error) = (script.StandardOutput.ReadToEndAsync(), script.StandardError.ReadToEndAsync());
-        script.WaitForExit();
-        return (script.ExitCode, output.Result, error.Result);
-    }
+    private Task<(int Code, string Output, string Error)> Run(params string[] arguments) =>
+        Programs.Capture(".", ["bash", Path.Combine(_home, "scripts", "experiment"), .. arguments]);
 
     [Theory]
     [InlineData("replica", "", "every hundredth decision")]
     [InlineData("leader", "Leader", "every hundredth slot that it gets chosen")]
     [InlineData("acceptor", "Acceptor", "every hundredth value that it is asked to accept")]
-    public void It_has_all_that_an_experiment_has(string role, string ofRole, string prints)
+    public async Task It_has_all_that_an_experiment_has(string role, string ofRole, string prints)
     {
         var type = $"{char.ToUpperInvariant(role[0])}{role[1..]}";
         // What an experiment is to be called may have parts of the names that it is made from.
-        var (code, output, error) = Run(role == "replica" ? ["--new", "my-counting"] : ["--role", role, "--new=my-counting"]);
+        var (code, output, error) = await Run(role == "replica" ? ["--new", "my-counting"] : ["--role", role, "--new=my-counting"]);
         Assert.Equal((0, ""), (code, error));
         string[] files =
         [
@@ -79,10 +71,10 @@ public sealed class NewExperimentTests : IDisposable
     [InlineData("--new leader", "Leader is already an identifier")]
     [InlineData("--new list", "List is already an identifier")]
     [InlineData("--new tests", "Tests is already an identifier")]
-    public void What_cannot_be_is_refused_in_a_line(string arguments, string why)
+    public async Task What_cannot_be_is_refused_in_a_line(string arguments, string why)
     {
         var before = Directory.EnumerateFiles(_home, "*", SearchOption.AllDirectories).Count();
-        var (code, output, error) = Run(arguments.Split(' '));
+        var (code, output, error) = await Run(arguments.Split(' '));
         Assert.Equal((2, ""), (code, output));
         Assert.Contains(why, error);
         Assert.Single(error.Trim().Split('\n'));

@@ -9,6 +9,7 @@ namespace AkkaPaxos.Gateway.Tests;
 /// <summary>
 /// etcd and the gateway get the same random requests, and must answer alike. docs/etcd.md lists the differences on purpose.
 /// </summary>
+[Trait("Starts", "process")]
 public sealed partial class AgainstEtcdTests : IAsyncLifetime
 {
     // These seeds have found differences before.

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using AkkaPaxos.Node;
@@ -58,10 +57,11 @@ public sealed partial class GrafanaTests(ObservedCluster cluster, PlacedEntityNo
             global: { scrape_interval: 1s }
             scrape_configs: [{ job_name: paxos, static_configs: [{ targets: [{{nodes}}] }] }]
             """);
-        using var server = Process.Start(new ProcessStartInfo(FactWithPrometheusAttribute.Program,
-            [$"--config.file={folder}/prometheus.yml", $"--storage.tsdb.path={folder}/data", $"--web.listen-address=127.0.0.1:{port}"])
-        { RedirectStandardError = true })!;
-        var log = server.StandardError.ReadToEndAsync();
+        using var server = Programs.Start(folder,
+        [
+            FactWithPrometheusAttribute.Program, $"--config.file={folder}/prometheus.yml", $"--storage.tsdb.path={folder}/data",
+            $"--web.listen-address=127.0.0.1:{port}",
+        ]);
         try
         {
             using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
@@ -92,7 +92,6 @@ public sealed partial class GrafanaTests(ObservedCluster cluster, PlacedEntityNo
         finally
         {
             server.Kill();
-            await log;
             Directory.Delete(folder, recursive: true);
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 
@@ -21,29 +20,18 @@ public sealed class TheoryWithEtcdAttribute : TheoryAttribute
 internal sealed class RealEtcd : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-").FullName;
-    private readonly Process _process;
+    private readonly ChildProcess _process;
 
     private RealEtcd(string program, Func<string, string[]>? flags)
     {
         var (clients, peers) = ($"http://127.0.0.1:{Ports.Free()}", $"http://127.0.0.1:{Ports.Free()}");
         Address = clients;
-        var start = new ProcessStartInfo(program)
-        {
-            ArgumentList =
-            {
-                "--data-dir", _folder, "--listen-client-urls", clients, "--advertise-client-urls", clients,
-                "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster",
-                    $"default={peers}", "--log-level", "fatal", "--logger", "zap",
-            },
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var flag in flags?.Invoke(clients) ?? []) start.ArgumentList.Add(flag);
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, _) => { };
-        _process.ErrorDataReceived += (_, _) => { };
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        _process = Testing.Programs.Start(".",
+        [
+            program, "--data-dir", _folder, "--listen-client-urls", clients, "--advertise-client-urls", clients,
+            "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", $"default={peers}",
+            "--log-level", "fatal", "--logger", "zap", .. flags?.Invoke(clients) ?? [],
+        ]);
     }
 
     /// <summary>The installed programs.</summary>
@@ -76,14 +64,12 @@ internal sealed class RealEtcd : IDisposable
             {
                 // etcd is still starting.
             }
-            Assert.True(DateTime.UtcNow < end && !etcd._process.HasExited, "etcd does not serve");
+            Assert.True(DateTime.UtcNow < end && !etcd._process.Process.HasExited, "etcd does not serve");
         }
     }
 
     public void Dispose()
     {
-        _process.Kill();
-        _process.WaitForExit();
         _process.Dispose();
         Directory.Delete(_folder, recursive: true);
     }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Hosting.Tests;
 
 /// <summary>Services that were given an id, members and a state machine, and nothing else, have a disk.</summary>
@@ -9,7 +7,7 @@ public sealed class DurableTests : IDisposable
     private static readonly TimeSpan InTime = TimeSpan.FromMinutes(2);
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private readonly string[] _addresses = [.. Ports.Free(3).Select(port => $"akka.tcp://my-app@127.0.0.1:{port}")];
-    private readonly List<Process> _services = [];
+    private readonly List<ChildProcess> _services = [];
 
     public void Dispose()
     {
@@ -20,32 +18,23 @@ public sealed class DurableTests : IDisposable
     private void StartAll()
     {
         for (var number = 1; number <= 3; number++)
-            _services.Add(Process.Start(new ProcessStartInfo("dotnet", [typeof(Service).Assembly.Location, $"{number}", .. _addresses])
-            {
-                WorkingDirectory = _folder,
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-            })!);
+            _services.Add(Programs.Start(_folder, ["dotnet", typeof(Service).Assembly.Location, $"{number}", .. _addresses]));
     }
 
     private void KillAll()
     {
-        foreach (var service in _services)
-        {
-            service.Kill();
-            service.WaitForExit();
-            service.Dispose();
-        }
+        foreach (var service in _services) service.Dispose();
         _services.Clear();
     }
 
     /// <summary>Adds a number by one of the services.</summary>
     private async Task<long> Add(int number, int service)
     {
-        await _services[service].StandardInput.WriteLineAsync($"{number}");
-        while (await _services[service].StandardOutput.ReadLineAsync().WaitAsync(InTime) is { } line)
-            if (line.StartsWith(Service.Sum, StringComparison.Ordinal)) return long.Parse(line.AsSpan(Service.Sum.Length));
-        throw new InvalidOperationException("the service has ended");
+        var process = _services[service];
+        process.Timeout = InTime;
+        await process.Input.WriteLineAsync($"{number}");
+        var sum = await process.ReadUntilAsync(line => line.StartsWith(Service.Sum, StringComparison.Ordinal));
+        return long.Parse(sum.AsSpan(Service.Sum.Length));
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net.Http.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
@@ -14,7 +13,7 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
 
     private readonly int[] _httpPorts = Ports.Free(5);
     private readonly ConcurrentDictionary<int, WebApplication> _current = [];
-    private readonly Dictionary<int, Process> _released = [];
+    private readonly Dictionary<int, ChildProcess> _released = [];
 
     /// <summary>The parent of the data directories, <c>node-1</c> and so on.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
@@ -33,10 +32,8 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
         Arguments(node, settings), logging => logging.ClearProviders().AddProvider(new TestLogProvider($"node-{node}")))).StartAsync());
 
     /// <summary>Starts the service that <see cref="Releases.Build"/> has built.</summary>
-    public void StartReleased(int node, string service, params string[] settings) => _released[node] = Process.Start(
-        new ProcessStartInfo("sh", ["-c", $"exec dotnet \"$@\" >>released-{node}.log 2>&1", "sh", $"{service}/service.dll",
-            .. Arguments(node, settings)])
-        { WorkingDirectory = Folder })!;
+    public void StartReleased(int node, string service, params string[] settings) => _released[node] = Programs.StartLogged(
+        Path.Combine(Folder, $"released-{node}.log"), Folder, ["dotnet", $"{service}/service.dll", .. Arguments(node, settings)]);
 
     /// <summary>Stops a node gracefully.</summary>
     public async Task Stop(int node)
@@ -47,9 +44,7 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
             await app.DisposeAsync();
             return;
         }
-        await Programs.Run(Folder, ["kill", "-TERM", $"{_released[node].Id}"]);
-        await _released[node].WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(1));
-        Assert.Equal(0, _released[node].ExitCode);
+        Assert.Equal(0, await _released[node].StopAsync());
     }
 
     public string Url(int node) => $"http://127.0.0.1:{_httpPorts[node - 1]}";
@@ -88,12 +83,7 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_current.Keys.Select(Stop));
-        foreach (var process in _released.Values)
-        {
-            process.Kill();
-            await process.WaitForExitAsync();
-            process.Dispose();
-        }
+        foreach (var process in _released.Values) process.Dispose();
         TestLogs.KeepAndDelete(Folder);
     }
 

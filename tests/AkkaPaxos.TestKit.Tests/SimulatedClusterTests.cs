@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.TestKit.Runner;
@@ -219,15 +218,10 @@ public sealed class SimulatedClusterTests
 
         async Task<List<string>> Run()
         {
-            var start = new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, $"{firstSeed}", $"{Count}", $"{journal}"])
-            {
-                RedirectStandardOutput = true
-            };
-            using var process = Process.Start(start)!;
-            var lines = (await process.StandardOutput.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            await process.WaitForExitAsync();
-            Assert.Equal(0, process.ExitCode);
-            return [.. lines];
+            var (code, printed, error) =
+                await Programs.Capture(".", ["dotnet", typeof(Program).Assembly.Location, $"{firstSeed}", $"{Count}", $"{journal}"]);
+            Assert.True(code == 0, error);
+            return [.. printed.Split('\n', StringSplitOptions.RemoveEmptyEntries)];
         }
     }
 }

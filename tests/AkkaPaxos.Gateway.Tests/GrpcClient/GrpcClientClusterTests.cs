@@ -56,6 +56,7 @@ public sealed class GrpcClientClusterTests(ObservedCluster cluster) : IDisposabl
     }
 
     [FactWithEtcdctl]
+    [Trait("Starts", "process")]
     public async Task Locks_exclude_those_of_etcdctl()
     {
         var held = await _client.AcquireLockAsync("ctl");

@@ -8,6 +8,7 @@ namespace AkkaPaxos.Hosting.Tests;
 /// Three <see cref="LedgerService"/> processes go through storage faults, bugs in user code and deploys under continuous writes. After
 /// each fault, every node must have every acknowledged write (U1), and none may have been told to give up its disk (U2).
 /// </summary>
+[Trait("Starts", "process")]
 public sealed class AcknowledgedWriteTests : IAsyncLifetime
 {
     private const string EntityGroup = "accounts-1", OtherEntityGroup = "accounts-2";

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
 using System.Threading.Channels;
 
@@ -26,16 +25,10 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
     {
         _log.Enqueue($"--- starting {release}");
         var settings = JsonSerializer.Serialize(new ServiceSettings(id, ports, DataDirectory, release));
-        var process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Service).Assembly.Location, LedgerService.Command, settings])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        var process = Programs.Start(folder, ["dotnet", typeof(Service).Assembly.Location, LedgerService.Command, settings]);
         var requests = Channel.CreateUnbounded<ServiceRequest>();
-        _ = SendAsync(requests.Reader, process.StandardInput);
-        _run = new Run(process, requests.Writer, Task.WhenAll(ReceiveAsync(process.StandardOutput), ReceiveAsync(process.StandardError)));
+        _ = SendAsync(requests.Reader, process.Input);
+        _run = new Run(process, requests.Writer, ReceiveAsync(process));
     }
 
     /// <summary>Sends SIGKILL, if the node is running.</summary>
@@ -50,7 +43,7 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
     public async Task StopAsync()
     {
         var run = _run!;
-        await Programs.Run(folder, ["sh", "-c", $"kill -TERM {run.Process.Id}"]);
+        run.Process.Signal("TERM");
         Assert.Equal(0, await WaitForExitAsync(run));
     }
 
@@ -87,12 +80,13 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
 
     private async Task<int> WaitForExitAsync(Run run)
     {
-        await Task.WhenAll(run.Process.WaitForExitAsync(), run.Ended).WaitAsync(TimeSpan.FromMinutes(1));
+        using var process = run.Process;
+        var code = await process.WaitForExitAsync();
+        await run.Ended.WaitAsync(process.Timeout);
         _run = null;
         run.Requests.Complete();
-        using var process = run.Process;
-        _log.Enqueue($"--- exit code {process.ExitCode}");
-        return process.ExitCode;
+        _log.Enqueue($"--- exit code {code}");
+        return code;
     }
 
     private static async Task SendAsync(ChannelReader<ServiceRequest> requests, StreamWriter input)
@@ -108,9 +102,9 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
         }
     }
 
-    private async Task ReceiveAsync(StreamReader output)
+    private async Task ReceiveAsync(ChildProcess process)
     {
-        while (await output.ReadLineAsync() is { } line)
+        await foreach (var line in process.ReadAllLinesAsync())
         {
             // SIGKILL can cut off the last line.
             if (!line.StartsWith(LedgerService.ReplyPrefix, StringComparison.Ordinal)) _log.Enqueue(line);
@@ -122,5 +116,5 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
         }
     }
 
-    private sealed record Run(Process Process, ChannelWriter<ServiceRequest> Requests, Task Ended);
+    private sealed record Run(ChildProcess Process, ChannelWriter<ServiceRequest> Requests, Task Ended);
 }

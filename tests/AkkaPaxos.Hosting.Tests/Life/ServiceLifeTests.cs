@@ -19,7 +19,6 @@ public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
     public void Dispose()
     {
         _everyMachine.ForEach(machine => machine.Kill());
-        foreach (var machine in _everyMachine) TestLogs.Append(TestLogs.FileOf($"node-{machine.Id}"), string.Join('\n', machine.Log));
         Directory.Delete(_folder, recursive: true);
     }
 
