@@ -1,10 +1,9 @@
-using System.Diagnostics;
-
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>
 /// Runs <c>scripts/build</c> in a small tree of its own, with a program in place of <c>dotnet</c> that records its calls.
 /// </summary>
+[Trait("Starts", "process")]
 public sealed class BuildScriptTests : IDisposable
 {
     private const string Sdk = """
@@ -19,23 +18,16 @@ public sealed class BuildScriptTests : IDisposable
         cp src/Program.cs "$out/AkkaPaxos.Cli.dll"
         """;
 
-    private readonly string _tree = Directory.CreateTempSubdirectory("build-script").FullName;
+    private readonly ScratchCheckout _checkout = new("scripts/build", "Directory.Build.props", "hocon/sql.conf");
 
     public BuildScriptTests()
     {
-        foreach (var folder in (string[])["scripts", "src", "hocon", "sdk"]) Directory.CreateDirectory(Path.Combine(_tree, folder));
-        File.Copy(Path.Combine(Repository.Folder, "scripts", "build"), Path.Combine(_tree, "scripts", "build"));
-        Write("src/Program.cs", "first");
-        Write("Directory.Build.props", "<Project/>");
-        Write("sdk/version", "10.0.100");
-        Write("sdk/dotnet", Sdk);
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(Path.Combine(_tree, "sdk", "dotnet"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        _checkout.Write("src/Program.cs", "first");
+        _checkout.Write("sdk/version", "10.0.100");
+        _checkout.Write("sdk/dotnet", Sdk);
     }
 
-    private IEnumerable<string> Published =>
-        File.Exists(Path.Combine(_tree, "sdk", "calls"))
-            ? File.ReadAllLines(Path.Combine(_tree, "sdk", "calls")).Where(c => c.StartsWith("publish ")) : [];
+    private IEnumerable<string> Published => File.ReadAllLines(_checkout.PathOf("sdk/calls")).Where(c => c.StartsWith("publish "));
 
     [Fact]
     public async Task Calls_at_the_same_time_build_once()
@@ -54,20 +46,27 @@ public sealed class BuildScriptTests : IDisposable
     public async Task What_was_built_before_is_not_built_again()
     {
         var first = await Build("--program");
-        Write("src/Program.cs", "second");
+        _checkout.Write("src/Program.cs", "second");
         var second = await Build("--program");
         Assert.NotEqual(first.Output, second.Output);
-        Write("src/Program.cs", "first");
+        _checkout.Write("src/Program.cs", "first");
         // A switch of branches changes the time of a file, and so does a copy.
-        File.SetLastWriteTimeUtc(Path.Combine(_tree, "src", "Program.cs"), DateTime.UtcNow.AddDays(1));
+        File.SetLastWriteTimeUtc(_checkout.PathOf("src/Program.cs"), DateTime.UtcNow.AddDays(1));
         Assert.Equal((first.Code, first.Output, ""), await Build("--program"));
+        Assert.Equal(2, Published.Count());
+    }
+
+    [FactWithGit]
+    public async Task A_new_commit_rebuilds_the_program_that_reports_it()
+    {
+        await _checkout.Run("commit && scripts/build --program && touch README.md && commit && scripts/build --program");
         Assert.Equal(2, Published.Count());
     }
 
     [Fact]
     public async Task Without_the_compiler_package_one_line_says_so()
     {
-        Write("sdk/no-compiler", "");
+        _checkout.Write("sdk/no-compiler", "");
         var (code, output, error) = await Build("--program");
         Assert.Equal(0, code);
         Assert.True(File.Exists(Path.Combine(output.Trim(), "AkkaPaxos.Cli.dll")));
@@ -81,28 +80,15 @@ public sealed class BuildScriptTests : IDisposable
     [InlineData("some.csproj")]
     public async Task An_sdk_that_is_too_old_is_named(string argument)
     {
-        Write("sdk/version", "9.0.300");
+        _checkout.Write("sdk/version", "9.0.300");
         var (code, output, error) = await Build(argument);
         Assert.Equal((2, ""), (code, output));
         Assert.Equal("scripts/build: .NET SDK 9.0.300 is too old: install .NET 10 or later (https://dot.net/download) and retry\n",
             error);
     }
 
-    public void Dispose() => Directory.Delete(_tree, recursive: true);
+    public void Dispose() => _checkout.Dispose();
 
-    private void Write(string path, string text) => File.WriteAllText(Path.Combine(_tree, path), text.ReplaceLineEndings("\n"));
-
-    private async Task<(int Code, string Output, string Error)> Build(string argument)
-    {
-        var start = new ProcessStartInfo("bash", [Path.Combine(_tree, "scripts", "build"), argument])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        start.Environment["PATH"] = $"{Path.Combine(_tree, "sdk")}:{Environment.GetEnvironmentVariable("PATH")}";
-        using var process = Process.Start(start)!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        return (process.ExitCode, await output, await error);
-    }
+    private Task<(int Code, string Output, string Error)> Build(string argument) => Programs.Capture(_checkout.PathOf(""),
+        ["bash", "scripts/build", argument], ("PATH", $"{_checkout.PathOf("sdk")}:{Environment.GetEnvironmentVariable("PATH")}"));
 }

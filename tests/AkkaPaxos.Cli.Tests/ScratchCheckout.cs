@@ -24,7 +24,7 @@ internal sealed class ScratchCheckout : IDisposable
     /// <summary>Writes a file, which is executable if it starts with <c>#!</c>. Programs in <c>sdk</c> replace the real ones.</summary>
     public void Write(string path, string text)
     {
-        File.WriteAllText(CreateParent(path), $"{text}\n");
+        File.WriteAllText(CreateParent(path), text);
         if (text.StartsWith("#!", StringComparison.Ordinal) && !OperatingSystem.IsWindows())
             File.SetUnixFileMode(PathOf(path), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }

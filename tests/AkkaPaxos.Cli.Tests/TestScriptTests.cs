@@ -23,7 +23,7 @@ public sealed class TestScriptTests : IDisposable
     public TestScriptTests()
     {
         _checkout.Write("sdk/dotnet", Dotnet);
-        _checkout.Write("scripts/build", "#!/bin/sh");
+        _checkout.Write("scripts/build", "#!/bin/sh\n");
         _checkout.Write("scripts/akkapaxos", "#!/bin/sh\necho seeds >>\"$CALLS\"");
         _checkout.Write("tests/AkkaPaxos.One/AkkaPaxos.One.csproj", "<IsTestProject>true");
         _checkout.Write("tests/parts", "first One *\nsecond Two *");
