@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # package versions are derived from the git history
+          fetch-depth: 0 # scripts/lint compares with the last release
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x

@@ -21,8 +21,6 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # package versions are derived from the git history
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
