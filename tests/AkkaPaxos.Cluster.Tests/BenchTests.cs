@@ -180,9 +180,9 @@ public class BenchTests : RealProcesses
     public async Task Told_to_stop_it_ends_the_nodes_that_it_has_started()
     {
         string[] arguments = [typeof(Options).Assembly.Location, "--only", "akkapaxos", "--smoke", "--directory", Folder];
-        using var bench = Programs.Start(".", ["dotnet", .. arguments]);
-        var cold = bench.ReadAllLinesAsync().AnyAsync(line => line.Contains("cold", StringComparison.Ordinal));
-        Assert.True(await cold.AsTask().WaitAsync(2 * Patience), "it ended before its first measurement");
+        using var bench = Programs.Start(".", ["sh", "-c", "exec \"$@\" 2>&1", "sh", "dotnet", .. arguments]);
+        bench.Timeout = 2 * Patience;
+        await bench.ReadUntilAsync(line => line.Contains("cold", StringComparison.Ordinal));
         Assert.Equal(3, Nodes().Count);
         Assert.Equal(143, await bench.StopAsync());
         Assert.Empty(Nodes());

@@ -87,6 +87,7 @@ internal sealed class EmbeddedContender : Contender
             // The service template's runtime settings differ from this program's only in these.
             var host = Programs.Start(".", ["/bin/sh", "-c", "exec \"$@\" 2>>\"$0\"", Log(i), .. line],
                 HasTemplateSettings ? [("DOTNET_TieredPGO", "0"), ("DOTNET_GCConserveMemory", "0")] : []);
+            host.Timeout = Timeout.InfiniteTimeSpan;
             _hosts[Own(host.Process)] = host;
         }
         await FindLeader(cancel);
@@ -132,8 +133,13 @@ internal sealed class EmbeddedContender : Contender
     {
         var host = _hosts[process];
         await host.Input.WriteLineAsync(question.AsMemory(), cancel);
-        var answer = await host.ReadAllLinesAsync().FirstOrDefaultAsync(cancel)
-            ?? throw new InvalidOperationException($"{_name}: a node exited during a request");
-        return JsonSerializer.Deserialize<T>(answer)!;
+        try
+        {
+            return JsonSerializer.Deserialize<T>(await host.ReadLineAsync().WaitAsync(cancel))!;
+        }
+        catch (IOException e)
+        {
+            throw new InvalidOperationException($"{_name}: a node exited during a request", e);
+        }
     }
 }
