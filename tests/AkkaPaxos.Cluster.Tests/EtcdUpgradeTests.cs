@@ -4,14 +4,16 @@ using AkkaPaxos.Gateway;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-/// <summary>A rolling upgrade of <c>akkapaxos etcd</c> from the release whose log has no names.</summary>
+/// <summary>A rolling upgrade of <c>akkapaxos etcd</c>. The log of release 9942fe50 has no names.</summary>
 [Trait("Circle", "outer")]
 public sealed class EtcdUpgradeTests : RealProcesses
 {
-    [FactWithEtcdctl]
-    public async Task Members_keep_their_IDs_and_publish_their_names_after_the_last_upgrade()
+    [TheoryWithHistoryAndEtcdctl]
+    [InlineData("9942fe50", false)]
+    [InlineData("0efa1ac4", true)]
+    public async Task Members_keep_their_IDs_and_publish_their_names_after_the_last_upgrade(string release, bool hasNames)
     {
-        string[] earlier = [.. LocalNodeProcess.CommandOf(await Releases.Build("9942fe50", "program")), "etcd"];
+        string[] earlier = [.. LocalNodeProcess.CommandOf(await Releases.Build(release, "program")), "etcd"];
         string[] current = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "etcd"];
         var host = OwnAddress().Address;
         using EtcdMember a = new("a", Folder, host), b = new("b", Folder, host), c = new("c", Folder, host);
@@ -20,7 +22,7 @@ public sealed class EtcdUpgradeTests : RealProcesses
         foreach (var member in all) member.Variables["ETCD_INITIAL_CLUSTER"] = string.Join(',', all.Select(m => $"{m.Name}={m.PeerUrl}"));
         await Task.WhenAll(all.Select(member => member.Start(earlier)));
 
-        a.Wipe(); // no peer can tell it its ID
+        a.Wipe(); // no peer of 9942fe50 can tell it its ID
         a.Variables["ETCD_INITIAL_CLUSTER_STATE"] = "existing";
         foreach (var member in all)
         {
@@ -29,12 +31,17 @@ public sealed class EtcdUpgradeTests : RealProcesses
             await member.Etcdctl.Run("put", "upgraded", member.Name);
             var list = await member.Etcdctl.Run("member", "list");
             foreach (var (index, listed) in all.Index()) Assert.Contains($"{index + 1}, started, {listed.Name}, {listed.PeerUrl}, ", list);
-            var changes = member == c ? 5 : 2; // the new disk and its promotion, and then three names
+            var changes = hasNames || member == c ? 5 : 2; // the new disk and its promotion, and three names
             await Until($"the members do not agree on configuration {changes}", async () =>
             {
                 var reports = await Task.WhenAll(all.Select(m => http.GetFromJsonAsync<NodeReport>($"{m.ClientUrl}/status")));
                 return reports.All(report => report!.Configuration == changes && report.Checksum == reports[0]!.Checksum);
             });
         }
+    }
+
+    private sealed class TheoryWithHistoryAndEtcdctlAttribute : TheoryWithHistoryAttribute
+    {
+        public TheoryWithHistoryAndEtcdctlAttribute() => Skip ??= new FactWithEtcdctlAttribute().Skip;
     }
 }

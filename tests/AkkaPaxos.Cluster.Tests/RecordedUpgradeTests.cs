@@ -16,6 +16,7 @@ public sealed class RecordedUpgradeTests : RealProcesses
     [OuterData("350cb5b")]
     [InlineData("6e401e89")]
     [OuterData("9942fe50")]
+    [OuterData("0efa1ac4")]
     public async Task Recorded_nodes_are_upgraded_in_turn_and_keep_every_write(string release)
     {
         using var ports = await Releases.Reserve("cluster");

@@ -8,12 +8,13 @@ namespace AkkaPaxos.Cluster.Tests;
 [Trait("Circle", "outer")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(output)
 {
-    [Theory]
+    [TheoryWithHistory]
     [InlineData("a534204", "sql")]
     [InlineData("a534204", "log")]
     [InlineData("350cb5b", "log")]
     [InlineData("6e401e89", "log")]
     [InlineData("9942fe50", "log")]
+    [InlineData("0efa1ac4", "log")]
     public async Task No_client_gets_an_error_while_nodes_of_a_release_are_upgraded(string release, string journal)
     {
         using var cluster = Cluster(3, [.. journal == "sql" ? LocalCluster.Sql : LocalCluster.Fast]);

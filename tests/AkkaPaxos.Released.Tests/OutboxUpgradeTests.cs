@@ -7,8 +7,9 @@ namespace AkkaPaxos.Released.Tests;
 [Trait("Circle", "outer")]
 public sealed class OutboxUpgradeTests
 {
-    [Theory]
+    [TheoryWithHistory]
     [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
     public async Task Messages_effects_and_timers_in_flight_are_executed_exactly_once(string release)
     {
         var (service, ports) = (await Releases.Build(release, "outbox"), Ports.Free(3));

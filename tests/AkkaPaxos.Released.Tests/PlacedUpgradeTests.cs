@@ -7,9 +7,10 @@ public sealed class PlacedUpgradeTests
 {
     private const int Accounts = 16, GroupsPerNode = 6;
 
-    [Theory]
+    [TheoryWithHistory]
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
     public async Task Every_deposit_is_there_once_after_a_move_between_releases_and_a_rolling_upgrade(string release)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(4));

@@ -53,6 +53,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("350cb5b")]
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);

@@ -8,20 +8,45 @@ namespace AkkaPaxos.Released.Tests;
 public sealed class ReleasedExportTests
 {
     [Theory]
-    [InlineData("6e401e89", false)]
-    [InlineData("9942fe50", false)]
-    [OuterData("6e401e89", true)]
-    [OuterData("9942fe50", true)]
-    public async Task A_state_machine_is_exported_with_its_timers(string release, bool isRunning)
+    [InlineData("6e401e89")]
+    [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
+    public Task A_state_machine_is_exported_with_its_timers(string release) =>
+        AssertStateMachineIsExported(BackupOf($"{release}-typed"));
+
+    [TheoryWithHistory, Trait("Circle", "outer")]
+    [InlineData("6e401e89")]
+    [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
+    public async Task A_running_state_machine_is_exported_with_its_timers(string release)
     {
         await using var nodes = new ServiceNodes();
-        var source = isRunning ? EndpointOf(nodes) : BackupOf($"{release}-typed");
-        if (isRunning)
-        {
-            await Releases.Unpack($"{release}-typed", nodes.Folder);
-            nodes.StartReleased(1, await Releases.Build(release, "service"), "--Service=hall-2");
-            await Eventually.Holds(async () => (await nodes.Get<ServiceOf6e401e89.Report>(1, "/report")).Expired.Length == 2);
-        }
+        await Releases.Unpack($"{release}-typed", nodes.Folder);
+        nodes.StartReleased(1, await Releases.Build(release, "service"), "--Service=hall-2");
+        await Eventually.Holds(async () => (await nodes.Get<ServiceOf6e401e89.Report>(1, "/report")).Expired.Length == 2);
+        await AssertStateMachineIsExported(EndpointOf(nodes));
+    }
+
+    [Theory]
+    [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
+    public Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release) =>
+        AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
+
+    [TheoryWithHistory, Trait("Circle", "outer")]
+    [InlineData("9942fe50")]
+    [InlineData("0efa1ac4")]
+    public async Task Running_entities_are_exported_with_their_effects(string release)
+    {
+        await using var nodes = new ServiceNodes();
+        await Releases.Unpack($"{release}-outbox", nodes.Folder);
+        nodes.StartReleased(1, await Releases.Build(release, "outbox"), "--Mail=down");
+        await Eventually.Holds(async () => (await nodes.Get<ServiceOf9942fe50.Backlog>(1, "/backlog")).Messages == 0);
+        await AssertEntitiesAreExported(EndpointOf(nodes));
+    }
+
+    private static async Task AssertStateMachineIsExported(string source)
+    {
         var seats = Enumerable.Range(1, 10).ToDictionary(seat => $"old-{seat}", seat => new ServiceOf6e401e89.Booking(seat, "migrated"));
         seats["held-for-years"] = new(11, "migrated");
         for (var seat = 1; seat <= 5; seat++) seats[$"new-{seat}"] = new(12 + seat, null);
@@ -35,20 +60,8 @@ public sealed class ReleasedExportTests
         Assert.Equal("held-for-years", (string?)Assert.Single(lines[null])["work"]!["timer"]);
     }
 
-    [Theory]
-    [InlineData("9942fe50", false)]
-    [OuterData("9942fe50", true)]
-    public async Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release, bool isRunning)
+    private static async Task AssertEntitiesAreExported(string source)
     {
-        await using var nodes = new ServiceNodes();
-        var source = isRunning ? EndpointOf(nodes) : BackupOf($"{release}-outbox");
-        if (isRunning)
-        {
-            await Releases.Unpack($"{release}-outbox", nodes.Folder);
-            nodes.StartReleased(1, await Releases.Build(release, "outbox"), "--Mail=down");
-            await Eventually.Holds(async () => (await nodes.Get<ServiceOf9942fe50.Backlog>(1, "/backlog")).Messages == 0);
-        }
-
         foreach (var (type, ids) in ((string, string[])[])[("senders-in-memory", ["0", "2", "4"]), ("senders-on-disk", ["1", "3", "5"])])
         {
             var lines = (await Export(source, type, "--work")).ToLookup(line => (string?)line["work"]?["kind"]);

@@ -38,3 +38,11 @@ public static class Releases
         return reservation!;
     }
 }
+
+/// <summary>A theory that calls <see cref="Releases.Build"/>, which needs the git history.</summary>
+public class TheoryWithHistoryAttribute : TheoryAttribute
+{
+    /// <summary>Skips the theory in a source archive.</summary>
+    public TheoryWithHistoryAttribute() =>
+        Skip = Path.Exists(Repository.PathOf(".git")) ? null : "it builds an earlier release, which needs a git clone";
+}

@@ -207,9 +207,14 @@ public static class ServiceOf9942fe50
         {
             var groups = await outbox.GetStatusAsync();
             if (groups.FirstOrDefault(group => group.Problem is not null) is { } silent) throw new TimeoutException(silent.Problem);
-            return new Backlog(groups.SelectMany(group => group.Backlogs).Sum(backlog => backlog.Messages),
-                groups.Sum(group => group.PendingEffects), groups.Sum(group => group.FailingEffects),
-                groups.Sum(group => group.FailedMessages + group.FailedAnswers));
+            return Sum(groups);
+        });
+        // Since 0efa1ac4, /backlog also reads the receivers, so it hangs while they are paused.
+        app.MapGet("/backlog/senders", async (ActorSystem system) =>
+        {
+            var senders = Paxos.GetAll(system).Where(group => group.Settings.Group.StartsWith("senders", StringComparison.Ordinal));
+            var statuses = await Task.WhenAll(senders.Select(group => group.Status()));
+            return Sum([.. statuses.Select(status => status.Outbox).OfType<OutboxStatus>()]);
         });
         app.MapPost("/retry", async (PaxosOutbox outbox) =>
         {
@@ -227,6 +232,10 @@ public static class ServiceOf9942fe50
         app.MapPost("/resume/{side}", (Pauses pauses, string side) => pauses.End(side));
         app.MapGet("/paused", (Pauses pauses) => pauses.Blocked);
     }
+
+    private static Backlog Sum(IReadOnlyList<OutboxStatus> groups) => new(
+        groups.SelectMany(group => group.Backlogs).Sum(backlog => backlog.Messages), groups.Sum(group => group.PendingEffects),
+        groups.Sum(group => group.FailingEffects), groups.Sum(group => group.FailedMessages + group.FailedAnswers));
 
     private static Task<T> AskSender<T>(WebApplication app, int id, IQuery<T> query) =>
         id % 2 == 0 ? Entity<MemorySender>(app, id).QueryAsync(query) : Entity<DiskSender>(app, id).QueryAsync(query);
