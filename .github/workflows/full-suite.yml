@@ -9,6 +9,17 @@ permissions:
   contents: read
 
 jobs:
+  # No script builds the Debug configuration, which IDEs use.
+  debug:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+      - run: dotnet test
+
   parts:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
