@@ -87,6 +87,10 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
         TestLogs.KeepAndDelete(Folder);
     }
 
+    // Since 0efa1ac4, a new node joins only a cluster of its own application, so hosts in this process take the released service's name.
     private string[] Arguments(int node, string[] settings) =>
-        [$"--urls={Url(node)}", $"--AkkaPaxos:DataDirectory={Path.Combine(Folder, $"node-{node}")}", .. settings];
+    [
+        "--applicationName=service", $"--urls={Url(node)}", $"--AkkaPaxos:DataDirectory={Path.Combine(Folder, $"node-{node}")}",
+        .. settings,
+    ];
 }
