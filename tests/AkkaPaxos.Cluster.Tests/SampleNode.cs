@@ -100,9 +100,5 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
         $"--AkkaPaxos:DataDirectory={Data}", "--AkkaPaxos:JournalLog:SegmentBytes=4MiB", .. Settings,
     ];
 
-    private void EndProcess()
-    {
-        _child?.Dispose();
-        _child = null;
-    }
+    private void EndProcess() => Interlocked.Exchange(ref _child, null)?.Dispose();
 }

@@ -80,11 +80,11 @@ internal sealed class LedgerNode(int id, int[] ports, string folder)
 
     private async Task<int> WaitForExitAsync(Run run)
     {
-        using var process = run.Process;
-        var code = await process.WaitForExitAsync();
-        await run.Ended.WaitAsync(process.Timeout);
+        var code = await run.Process.WaitForExitAsync();
+        await run.Ended.WaitAsync(run.Process.Timeout);
         _run = null;
         run.Requests.Complete();
+        run.Process.Dispose();
         _log.Enqueue($"--- exit code {code}");
         return code;
     }
