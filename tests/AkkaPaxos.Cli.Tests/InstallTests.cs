@@ -30,7 +30,7 @@ public sealed class InstallTests : IDisposable
     {
         Assert.Contains("Passed:     4", await RunAll(FrontPageCommands("Test with scenarios")));
         Assert.Contains("Milestone(2, 1)", await RunAll(FrontPageCommands("Extend it with a role"))); // installs a second time
-        var version = (await Run(".dotnet/tools/akkapaxos", "--version")).Trim();
+        var version = (await Run(".dotnet/tools/akkapaxos", "--version")).Split('+')[0];
         Assert.Contains($"Version=\"{version}\"", await File.ReadAllTextAsync(Path.Combine(_folder, "MyTests/MyTests.csproj")));
 
         await RunAll([[Repository.PathOf("scripts/install"), "--remove"]]);
@@ -45,7 +45,7 @@ public sealed class InstallTests : IDisposable
     {
         var packages = await Packages();
         await Run("dotnet", "tool", "install", "--tool-path", "tools", "AkkaPaxos.Cli", "--prerelease");
-        Assert.Equal($"AkkaPaxos.Cli.{(await Run("tools/akkapaxos", "--version")).Trim()}.nupkg",
+        Assert.Equal($"AkkaPaxos.Cli.{(await Run("tools/akkapaxos", "--version")).Split('+')[0]}.nupkg",
             Path.GetFileName(Assert.Single(Directory.GetFiles(packages, "AkkaPaxos.Cli.*.nupkg"))));
         Assert.Contains("\"rollForward\": \"Major\"", await File.ReadAllTextAsync(Assert.Single(
             Directory.GetFiles(Path.Combine(_folder, "tools"), "AkkaPaxos.Cli.runtimeconfig.json", SearchOption.AllDirectories))));

@@ -96,7 +96,6 @@ public sealed partial class QuietLogTests : RealProcesses
         List<string> Lines() => File.Exists(node.LogFile) ? [.. File.ReadLines(node.LogFile)] : [];
     }
 
-    // scripts/build does not build a program again of which only the version is another.
     private async Task<string> VersionOf(LocalCluster cluster) =>
         (await Programs.Run(Folder, [.. LocalNodeProcess.CommandOf(cluster.ProgramFolder), "--version"])).Output.Trim();
 

@@ -157,7 +157,8 @@ internal sealed class LinkConnection(Stream stream, long limit) : IDisposable, I
             if (count == 0) throw new LinkProtocolException("the peer disconnected during the handshake");
             _received.Advance(count);
             isBehindPreface = isBehindPreface || _received.TryTakePreface();
-            if (!isBehindPreface || !_received.TryTakeFrame(LinkFrame.MaxIntroduction, out var body)) continue;
+            if (!isBehindPreface) continue; // joined with the next condition, a Debug build fails with CS4007
+            if (!_received.TryTakeFrame(LinkFrame.MaxIntroduction, out var body)) continue;
             try
             {
                 return parser.ParseFrom(body);
