@@ -78,6 +78,20 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches(" S1 violated: akkapaxos simulate .*--journal log", failed.Error);
     }
 
+    [Theory]
+    [InlineData("", true, false)]
+    [InlineData("--nodes 3", false, true)]
+    [InlineData("--nodes 3 --runs 1", true, false)]
+    [InlineData("--nodes 3 --wiring production", true, false)]
+    [InlineData("--wiring legacy", false, false)]
+    [InlineData("--old-release", false, false)]
+    public async Task Only_recorded_runs_default_to_legacy_wiring(string options, bool isProduction, bool hasNote)
+    {
+        var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Trim().Split(' '));
+
+        Assert.Equal((0, isProduction, hasNote), (outcome.Code, outcome.Output.Contains("quiescent 1"), outcome.Error.Contains("legacy")));
+    }
+
     [Fact]
     public async Task Without_a_seed_it_takes_new_ones()
     {
@@ -160,6 +174,8 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("--profile", "storm", "unknown profile \"storm\"; expected one of swarm, calm, liveness, all, moderate")]
     [InlineData("--journal", "tape", "unknown journal \"tape\"; expected one of sql, log")]
     [InlineData("--time", "soon", "\"soon\" is not a valid duration, such as 15s, 500ms, 2m or 1h")]
+    [InlineData("--wiring", "real", "unknown wiring \"real\"; expected one of legacy, production")]
+    [InlineData("--old-release", "--wiring=production", "cannot be combined with --wiring production")]
     [InlineData("--nodes", "0", "--nodes: 0 is less than 1")]
     [InlineData("--runs", "0", "--runs: 0 is less than 1")]
     [InlineData("--without", "flood", "unknown fault \"flood\"")]

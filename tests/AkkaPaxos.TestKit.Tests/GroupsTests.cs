@@ -14,6 +14,7 @@ public sealed class GroupsTests
     {
         var campaign = Campaign.Run(Enumerable.Range(1, Circles.AreAll ? 60 : 6).Select(seed => new SimulationCase(seed)
         {
+            Wiring = SimulationWiring.Production,
             Profile = seed % 3 == 0 ? SimulationProfile.All : SimulationProfile.Swarm,
             Groups = 3,
             Journal = JournalModel.Log,

@@ -14,7 +14,7 @@ public class LightLoadTests
     {
         Groups = 2,
         GroupSize = 3,
-        RolledBackDisks = TimeSpan.FromDays(1000), // for the real handshake
+        Wiring = SimulationWiring.Production,
         StateMachine = () => new AppendMachine(),
     });
 

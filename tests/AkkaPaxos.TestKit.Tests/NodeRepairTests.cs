@@ -18,7 +18,7 @@ public sealed class NodeRepairTests : IDisposable
     {
         _cluster = SimulatedCluster.Start(1, 3, new SimulationSettings
         {
-            HasHandshakes = true,
+            Wiring = SimulationWiring.Production,
             HasFiles = true,
             Journal = journal,
             Groups = groups,

@@ -15,7 +15,7 @@ public class QuiescenceTests
     {
         Groups = 2,
         GroupSize = 3,
-        RolledBackDisks = TimeSpan.FromDays(1000),
+        Wiring = SimulationWiring.Production,
         StateMachine = () => new AppendMachine(),
     });
 

@@ -51,13 +51,22 @@ internal static class SimulateCommand
             HelpName = "EVENT/FAULT",
         };
 
+        public Option<SimulationWiring?> Wiring { get; } = new("--wiring")
+        {
+            Description = "How nodes and clients are built. production: as real ones; legacy: with the stand-ins of earlier releases. "
+                + "Default: production, except for --old-release and for their replay commands, which have --seed, --profile, --nodes "
+                + "and --time, but no --runs.",
+            HelpName = "production|legacy",
+            CustomParser = a => Parsers.OneOf<SimulationWiring>(a, "wiring"),
+        };
+
         public Option<TimeSpan?> OperationsFrom { get; } =
             CliOption.Duration("--operations-from", "The virtual time at which clients begin their operations.");
 
         public IEnumerable<Option> All =>
         [
             Runs, Seed, Profile, Journal, Nodes, Groups, Files, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, Clients, Operations,
-            OperationsFrom, From, Until, OldRelease, Search, Inject, .. Study.All, .. Variant.All,
+            OperationsFrom, From, Until, OldRelease, Wiring, Search, Inject, .. Study.All, .. Variant.All,
         ];
     }
 
@@ -85,8 +94,8 @@ internal static class SimulateCommand
             new("--profile")
             {
                 Description =
-                    "Which faults to inject. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with the "
-                    + "bootstrap handshake and disk rollbacks in every seed; moderate: occasional ones; light: few, with a light load "
+                    "Which faults to inject. swarm: a random subset, then none; liveness: all, then none; all: as liveness, with "
+                    + "disk rollbacks in every seed; moderate: occasional ones; light: few, with a light load "
                     + "at every node; calm: none. Default: swarm.",
                 HelpName = "swarm|liveness|all|moderate|light|calm",
                 CustomParser = a => Parsers.OneOf<SimulationProfile>(a, "profile"),
@@ -170,11 +179,12 @@ internal static class SimulateCommand
                 runs ?? (seed is null ? RunsUnlessTold : 1), threads, cancel);
         if (parsed.GetValue(options.Mutants))
         {
-            if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads])
+            if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads, options.Wiring])
                 .FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false })
                 is { } other)
                 throw new CliException($"{other.Name} cannot be combined with --mutants, which always uses the swarm profile", 2);
-            return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, seed ?? 1, runs ?? MutantRunsUnlessTold, threads, cancel);
+            return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, WiringOf(options, parsed), seed ?? 1,
+                runs ?? MutantRunsUnlessTold, threads, cancel);
         }
         var report = new SimulationReport(terminal);
         var variant = options.Variant.Read(parsed);
@@ -201,6 +211,9 @@ internal static class SimulateCommand
                 + "check the event's name, and that --time and --without allow each fault");
         foreach (var name in campaign.Failed is null ? unmatched : [])
             terminal.Error.WriteLine($"warning: only={name} matched no role and no message between nodes; check its spelling");
+        var isRecorded = first is { Wiring: SimulationWiring.Legacy, OldRelease: false } && parsed.GetValue(options.Wiring) is null;
+        if (isRecorded && campaign.Failed is null)
+            terminal.Error.WriteLine("note: these options replay a recorded run with legacy wiring; for a new one add --wiring production");
         // A shrunk run may need no operation, and its replay is a regression test.
         if (campaign.IsInconclusive && first.Operations != 0)
             throw new CliException("no client operation completed, so this is not a pass; run more seeds, or check that your roles "
@@ -264,6 +277,7 @@ internal static class SimulateCommand
             Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
             HasFiles = parsed.GetValue(options.Files),
             OldRelease = parsed.GetValue(options.OldRelease),
+            Wiring = WiringOf(options, parsed),
             Without = without,
             Operations = AtLeast(options.Operations, parsed.GetValue(options.Operations), 0),
             OperationsFrom = parsed.GetValue(options.OperationsFrom) ?? default,
@@ -272,6 +286,19 @@ internal static class SimulateCommand
             MessageFaultsUntil = parsed.GetValue(options.Until),
             Mutant = mutant,
         };
+    }
+
+    // Every replay command has these four options. One with production wiring also has --wiring, so an older one keeps its run.
+    private static SimulationWiring WiringOf(Options options, ParseResult parsed)
+    {
+        var (chosen, isOldRelease) = (parsed.GetValue(options.Wiring), parsed.GetValue(options.OldRelease));
+        if (isOldRelease && chosen == SimulationWiring.Production)
+            throw new CliException("--old-release replaces the handshake, so it cannot be combined with --wiring production", 2);
+        Option[] ofReplay = [options.Seed, options.Profile, options.Nodes, options.Time];
+        var isRecorded = ofReplay.All(IsGiven) && !IsGiven(options.Runs);
+        return chosen ?? (isRecorded || isOldRelease ? SimulationWiring.Legacy : SimulationWiring.Production);
+
+        bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
     }
 
     private static FaultInjection Injection(string text)
@@ -286,13 +313,14 @@ internal static class SimulateCommand
         }
     }
 
-    private static int Mutants(Terminal terminal, JournalModel journal, int seed, int runs, int threads, CancellationToken cancel)
+    private static int Mutants(
+        Terminal terminal, JournalModel journal, SimulationWiring wiring, int seed, int runs, int threads, CancellationToken cancel)
     {
         var table = new MutantTable(terminal.Text, Mutant.All);
         var missed = new List<string>();
         foreach (var mutant in Mutant.All)
         {
-            var score = MutantScore.Of(mutant, seed, runs, threads, journal, cancel);
+            var score = MutantScore.Of(mutant, seed, runs, threads, journal, wiring, cancel);
             table.Add(score);
             if (score.Caught == 0) missed.Add(mutant.Name);
         }

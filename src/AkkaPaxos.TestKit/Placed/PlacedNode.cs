@@ -39,9 +39,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         select Template.CopyFor(name, self, new([self], window: cluster.Protocol.Window), cluster.Protocol, null,
             cluster.Mutant?.Group?.Invoke(name, set) ?? new PlacedGroup(name, set));
 
-    /// <summary>Starts the actors that do not belong to a group.</summary>
     public void Start()
     {
+        StartBareGroups();
         var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
         var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)])
         {
@@ -70,12 +70,11 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         StartMonitor(Life.Number);
     }
 
-    /// <summary>Returns a number that nothing else draws.</summary>
-    public ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
+    public override ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    public override Func<ulong> DiskNumbers(string group) => Draw;
+    protected override SimulatedGroupHost HostOf(GroupRuntime group) => new LegacyGroupHost(this, group, Adapt);
 
-    public override RoleContext Adapt(string role, RoleContext context) => context with
+    private RoleContext Adapt(string role, RoleContext context) => context with
     {
         Seed = (int)Draw(),
         Versions = (context.Group == ClusterMap.PlacementGroup ? null : Cluster.EntityVersions) ?? Cluster.Settings.Versions,
@@ -106,7 +105,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public PaxosSession SessionOf(string group)
     {
         // Real transports tell a session from its predecessor by the actor's uid, which simulated links ignore.
-        if (this[group].Session is null) this[group].OpenSession($"session-{group}-{Life.Number}", () => (long)Draw());
+        if (this[group].Session is null) this[group].OpenSession($"session-{group}-{Life.Number}");
         return this[group].Session;
     }
 

@@ -49,7 +49,7 @@ public sealed record SimulationCase(int Seed)
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
         "blocked-replica", "changed-release", "clean-stop", "clock-drift", "clock-jump", "corrupt-record", "crash", "damaged-files",
-        "delay", "drop", "duplicate", "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition", "poison",
+        "delay", "drop", "duplicate", "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition", "pause", "poison",
         "reconfiguration", "reconnect", "reorder", "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code",
         "torn-write",
     ];
@@ -64,6 +64,12 @@ public sealed record SimulationCase(int Seed)
 
     /// <summary>The profile from which the settings are drawn.</summary>
     public SimulationProfile Profile { get; init; }
+
+    /// <summary>
+    /// How nodes and clients are built. The default keeps the runs of earlier releases; <c>akkapaxos simulate</c> uses
+    /// <see cref="SimulationWiring.Production"/>.
+    /// </summary>
+    public SimulationWiring Wiring { get; init; }
 
     /// <summary>The journal to simulate. A mutant of the log journal always uses the log.</summary>
     public JournalModel Journal { get; init; }
@@ -158,7 +164,8 @@ public sealed record SimulationCase(int Seed)
             _ => SimulationSettings.Calm,
         };
         var mutant = Mutant is null ? null : Mutants.Mutant.Named(Mutant);
-        if (Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate or SimulationProfile.Light))
+        var hasManyFaults = Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate or SimulationProfile.Light);
+        if (hasManyFaults)
             drawn = drawn.WithApplicationFaults(Seed, all: Profile != SimulationProfile.Swarm) with
             {
                 Stalls = Profile == SimulationProfile.All || new SeededChance(Seed, "stalls").Next(2) == 0 ? TimeSpan.FromSeconds(5) : null,
@@ -166,11 +173,13 @@ public sealed record SimulationCase(int Seed)
         drawn = drawn with { HasMasters = new SeededChance(Seed, "masters").Next(2) == 0 };
         if (Profile == SimulationProfile.Swarm && Topology is null && !Without.Contains(SwarmFocus.Name))
             drawn = SwarmFocus.Apply(drawn, Seed);
+        if (hasManyFaults && Wiring == SimulationWiring.Production) drawn = IdlePeriods.Apply(drawn, this);
         drawn = WithoutUnsupported(drawn);
         if (Topology is not null) drawn = drawn.WithTopology(Topology);
         return drawn with
         {
             Protocol = ProtocolOverrides.Apply(drawn.Protocol, this),
+            Wiring = Wiring,
             Jitter = Jitter,
             Drop = Drop ?? drawn.Drop,
             Workload = Workload,
@@ -274,6 +283,7 @@ public sealed record SimulationCase(int Seed)
             [
                 SeedOption, Number(Seed), "--profile", $"{Profile}".ToLowerInvariant(), "--nodes", Number(Nodes), "--time", Duration(Time),
             ];
+            if (Wiring == SimulationWiring.Production) words.AddRange(["--wiring", "production"]);
             if (Quorums is not null) words.AddRange(["--quorums", $"{Quorums}".Replace(" ", "")]);
             if (Journal != default) words.AddRange(["--journal", $"{Journal}".ToLowerInvariant()]);
             if (HasFiles) words.Add("--files");

@@ -41,14 +41,14 @@ internal static class SwarmFocus
 
     private static SimulationSettings Lease(SimulationSettings drawn) => FastFailover(drawn).WithReadLease(FromSeconds(2.5));
 
-    private static SimulationSettings Masters(SimulationSettings drawn) =>
+    public static SimulationSettings Masters(SimulationSettings drawn) =>
         FastFailover(drawn).WithReadLease(FromSeconds(0.3)) with { HasMasters = true };
 
     // Acceptors restart while a lease binds them.
     private static SimulationSettings LeaseAndCrashes(SimulationSettings drawn) =>
         Failover(drawn).WithReadLease(FromSeconds(6)) with { RoleCrashes = FromSeconds(0.2), PartitionTime = FromSeconds(8) };
 
-    private static SimulationSettings LeaseAndDrift(SimulationSettings drawn) =>
+    public static SimulationSettings LeaseAndDrift(SimulationSettings drawn) =>
         (FastFailover(drawn) with { ClockDrift = 0.49 }).WithReadLease(FromSeconds(1.1));
 
     private static SimulationSettings Members(SimulationSettings drawn) => drawn with
@@ -70,7 +70,7 @@ internal static class SwarmFocus
     private static SimulationSettings OlderDisks(SimulationSettings drawn) => drawn with { RolledBackDisks = FromSeconds(0.5) };
 
     // A node repairs itself only while its peers are serving, which frequent faults would prevent.
-    private static SimulationSettings Repairs(SimulationSettings drawn) => drawn.WithoutFaults() with
+    public static SimulationSettings Repairs(SimulationSettings drawn) => drawn.WithoutFaults() with
     {
         HasHandshakes = true,
         HasFiles = true,
@@ -84,6 +84,6 @@ internal static class SwarmFocus
         Protocol = drawn.Protocol! with { SnapshotSlots = 20 },
     };
 
-    private static SimulationSettings Files(SimulationSettings drawn) =>
+    public static SimulationSettings Files(SimulationSettings drawn) =>
         drawn with { HasFiles = true, StorageErrors = FromSeconds(0.5), Questions = 0.5, Crashes = FromSeconds(1) };
 }

@@ -158,7 +158,11 @@ internal sealed class MultiPaxosProtocol : Protocol
 
     /// <summary>What a role alone is given.</summary>
     public RoleContext ContextOf(NodeStart start, int node, string role, string group, Membership members) =>
-        new(new NodeId(node), group, members, start.Peers(), _settings, NewApplication, 1) { Disk = DiskOf(node, 0) };
+        new(new NodeId(node), group, members, start.Peers(), _settings, NewApplication, 1)
+        {
+            Disk = DiskOf(node, 0),
+            SharesValuesEarly = MultiPaxosNode.SharesValuesEarly(start, Variant.Classes.Values),
+        };
 
     // A client's first command asks for a session, and is not executed; those after its answer belong to the session.
     public override void Propose(SteppingNetwork network, Participant client, Participant to, string value, long epoch) =>

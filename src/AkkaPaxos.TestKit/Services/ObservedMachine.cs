@@ -7,7 +7,7 @@ namespace AkkaPaxos.TestKit;
 
 /// <summary>A typed state machine that reports each command and upgrade that it executes, including the rejected ones.</summary>
 internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
-    : IHasContract, IRejectsOperations, IWithUpkeep, ITestedSnapshots
+    : IHasContract, IRejectsOperations, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots
 {
     private long _slot;
     private int _index;

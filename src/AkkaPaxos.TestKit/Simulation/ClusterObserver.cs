@@ -531,6 +531,7 @@ internal sealed class ClusterObserver(
 
     private readonly Dictionary<ulong, long> _named = []; // by entry
     private readonly HashSet<ulong> _refused = [];
+    private readonly Dictionary<ulong, string> _notExecuted = [];
 
     /// <summary>The highest epoch that any client or master was told of.</summary>
     public long Epoch { get; private set; }
@@ -549,6 +550,13 @@ internal sealed class ClusterObserver(
             () => $"{client} was told that entry {entry:x} was not executed, because epoch {epoch} has ended (now {present})");
     }
 
+    /// <summary>A session has reported that an entry was not executed, and never will be.</summary>
+    public void NotExecuted(ulong entry, string reason)
+    {
+        _notExecuted.Add(entry, reason);
+        Check("R5", Executions.FirstExecution(entry) is null, () => $"entry {entry:x} was executed, but its caller got: {reason}");
+    }
+
     /// <summary>A client was told an epoch with the answer to a read.</summary>
     public void ReadIn(string client, long epoch, long floor)
     {
@@ -565,8 +573,10 @@ internal sealed class ClusterObserver(
     }
 
     /// <summary>A replica is the first to execute an entry.</summary>
-    public void CheckEpoch(string node, ulong entry, AppliedAt at)
+    public void CheckFirstExecution(string node, ulong entry, AppliedAt at)
     {
+        if (_notExecuted.TryGetValue(entry, out var reason))
+            Check("R5", false, () => $"{node} executed entry {entry:x} after its caller got: {reason}");
         if (_named.TryGetValue(entry, out var epoch))
             Check("E2", epoch == at.Epoch && !_refused.Contains(entry),
                 () => $"{node} executed entry {entry:x}, which is fenced to epoch {epoch}, in epoch {at.Epoch}");

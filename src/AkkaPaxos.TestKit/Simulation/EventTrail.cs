@@ -11,7 +11,8 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// </summary>
 /// <param name="keep">The number of events to keep; 0 for none.</param>
 /// <param name="slot">The slot whose first events are kept; null for the latest events of the run.</param>
-internal sealed class EventTrail(int keep, long? slot)
+/// <param name="wiring">Recorded runs with legacy wiring keep the hellos in their drawings.</param>
+internal sealed class EventTrail(int keep, long? slot, SimulationWiring wiring)
 {
     private readonly HashSet<(string From, string To, string What, bool IsLost)> _said = []; // the messages about the slot
     private readonly Queue<SimulationEvent> _events = new();
@@ -68,9 +69,12 @@ internal sealed class EventTrail(int keep, long? slot)
             _led[node] = message;
         }
         var toRole = SimulatedNode.RoleOf(to.ToStringWithoutAddress());
-        if (fromRole != toRole && !fromRole.StartsWith('/') && !toRole.StartsWith('/'))
-            Add(new ToldWithinNode(now, node, fromRole, toRole, message));
+        if (fromRole != toRole && IsDrawn(fromRole) && IsDrawn(toRole)) Add(new ToldWithinNode(now, node, fromRole, toRole, message));
+
+        static bool IsDrawn(string role) => !role.StartsWith('/') || IsNodeSession(role);
     }
+
+    private static bool IsNodeSession(string role) => role.StartsWith("/user/paxos-session-", StringComparison.Ordinal);
 
     /// <summary>A diagram of the kept events.</summary>
     public Diagram Diagram()
@@ -80,9 +84,10 @@ internal sealed class EventTrail(int keep, long? slot)
         return drawing.Build();
     }
 
-    private static bool IsChatter(object message) =>
+    private bool IsChatter(object message) =>
         message is Heartbeat or Progress or Executed or Confirm or Confirmed or ReadIndex or ReadIndexResult or Poll or PollResult
-            or CatchUp { Waits: true };
+            or CatchUp { Waits: true }
+        || (wiring == SimulationWiring.Production && message is Node.Hello or Node.NodeHeartbeat);
 
     private static void Draw(DiagramBuilder drawing, SimulationEvent what)
     {
@@ -113,12 +118,12 @@ internal sealed class EventTrail(int keep, long? slot)
         drawing.Add(new Arrow(from, to, label) { FromChild = ChildIn(fromRole), ToChild = ChildIn(message.ToRole) }, isLost, at);
     }
 
-    private static string? ChildIn(string role) => role.Split('/', 2) is [_, var child] ? child : null;
+    private static string? ChildIn(string role) => role.Split('/', 2) is [_, var child] && !IsNodeSession(role) ? child : null;
 
-    // Nodes are named n1, n2, ..., and the roles of the clients' node c1, c2, ...
+    // Nodes are named n1, n2, ..., and the roles of the clients' node c1, c2, ... The sessions of nodes share the unnumbered client's line.
     private static Lifeline Line(string node, string role, string message) =>
-        int.TryParse(node.AsSpan(1), out var number) ? RoleLifelines.Of(role.Split('/')[0], number, message)
-        : new Lifeline(LifelineGroup.Client, int.TryParse(role.AsSpan(1), out var client) ? client : 0);
+        int.TryParse(node.AsSpan(1), out var number) && !IsNodeSession(role) ? RoleLifelines.Of(role.Split('/')[0], number, message)
+        : new Lifeline(LifelineGroup.Client, int.TryParse(role.Split('/')[0].TrimStart('c'), out var client) ? client : 0);
 
     private static Lifeline[] LinesOf(string node) =>
         [.. new[] { ("leader", ""), ("acceptor", ""), ("replica", "Request"),

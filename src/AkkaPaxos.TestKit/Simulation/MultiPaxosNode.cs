@@ -93,11 +93,16 @@ public static class MultiPaxosNode
                 Master = master,
                 Ticks = ticks,
                 Health = health,
+                SharesValuesEarly = SharesValuesEarly(node, roles.Select(other => other.Class)),
                 StateFolder = $"/simulated/{node.Name}/state",
             };
             yield return (new SimulatedRole(name, Props.Create(role, context)), context);
         }
     }
+
+    /// <summary>As on a real node, except with a sync delay: recorded scenarios show <see cref="Learned"/> after the sync.</summary>
+    internal static bool SharesValuesEarly(NodeStart node, IEnumerable<Type> roles) =>
+        node.SyncDelay == TimeSpan.Zero && roles.All(role => role.Assembly == typeof(Acceptor).Assembly);
 
     internal static IReadOnlyList<(string Name, Type Class)> Classes(IReadOnlyDictionary<string, Type>? own)
     {

@@ -4,6 +4,9 @@ using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
+/// <summary>A state machine whose replicas another observer compares.</summary>
+internal interface IObservedMachine;
+
 /// <summary>
 /// Checks a test's own state machine without trusting its <see cref="IStateMachine.Checksum"/>. All replicas must give the same answer to
 /// each operation, and have the same snapshot bytes before it (R3). A snapshot must not change with later operations, and must restore to
@@ -29,7 +32,7 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
     public IStateMachine Wrap(string node, Func<IStateMachine> create)
     {
         var machine = create();
-        return machine is IDurableStateMachine or ObservedMachine ? machine : new Compared(this, node, machine, create);
+        return machine is IDurableStateMachine or IObservedMachine ? machine : new Compared(this, node, machine, create);
     }
 
     // Each of the first 32 operations, and then 16 for each doubling of their number, so that a large state stays cheap.

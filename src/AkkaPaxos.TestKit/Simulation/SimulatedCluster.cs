@@ -28,7 +28,7 @@ public sealed class SimulatedCluster
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="settings">The faults and other settings; no faults by default.</param>
     /// <exception cref="ArgumentOutOfRangeException">The node count is below 1.</exception>
-    /// <exception cref="ArgumentException">The workload is invalid.</exception>
+    /// <exception cref="ArgumentException">The workload is invalid, or the wiring does not support a setting.</exception>
     public static SimulatedCluster Start(int seed, int nodes = 3, SimulationSettings? settings = null) =>
         Start(seed, nodes, settings ?? SimulationSettings.Calm, false);
 
@@ -42,6 +42,8 @@ public sealed class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfLessThan(settings.Groups, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.GroupSize ?? nodes, nodes);
         if (settings.Clients > 0) settings.Workload?.Validate(settings.Clients, settings.Topology?.Regions.Count ?? 1);
+        if (settings is { OldRelease: true, Wiring: SimulationWiring.Production })
+            throw new ArgumentException("OldRelease replaces the handshake, so it needs SimulationWiring.Legacy", nameof(settings));
         var world = new MemberCluster(seed, nodes, settings, keepsSystems);
         world.Start();
         return new SimulatedCluster(world);
@@ -148,6 +150,11 @@ public sealed class SimulatedCluster
         Converge();
         var recovery = Now - from;
         if (Violations.Count == 0) CompleteOperations(minOperations);
+        if (minOperations > 0 && _world.Settings.Wiring == SimulationWiring.Production)
+        {
+            _world.RunIdleTail();
+            Converge();
+        }
         if (Violations.Count > 0) return;
         _world.Observer.Count(_world.Groups.All(g => g.Observer.CanDecide) ? "liveness" : "no disks left");
         Recovery = recovery;
@@ -194,7 +201,8 @@ public sealed class SimulatedCluster
 
     /// <summary>
     /// Runs with faults for the given virtual time, then ends as <see cref="Quiet"/> does. If the built-in clients have completed fewer
-    /// than 20 operations, they continue without faults until they have.
+    /// than 20 operations, they continue without faults until they have. With production wiring, the cluster then goes idle, and must
+    /// serve a few more calls.
     /// </summary>
     public SimulatedCluster Run(TimeSpan chaos)
     {

@@ -54,6 +54,7 @@ internal abstract class SimulatedWorld
           }
         }
         akkapaxos.dispatcher = akka.actor.default-dispatcher
+        akkapaxos.replica-dispatcher = akka.actor.default-dispatcher
         """);
 
     public static readonly Config Defaults = PaxosSettings.DefaultConfig();

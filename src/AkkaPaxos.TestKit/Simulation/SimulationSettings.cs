@@ -17,6 +17,18 @@ public enum JournalModel
     Log,
 }
 
+/// <summary>How a simulation builds its nodes and clients.</summary>
+public enum SimulationWiring
+{
+    /// <summary>
+    /// With the stand-ins that docs/lab/simulation.md lists, so that the seeds and tests of earlier releases keep their runs.
+    /// </summary>
+    Legacy,
+
+    /// <summary>As real ones: with the handshake, the peer monitor, idle mode and client sessions. Use it for new tests.</summary>
+    Production,
+}
+
 /// <summary>Slots that their owner skips.</summary>
 /// <param name="Ballot">The ballot under which the owner skips them.</param>
 /// <param name="Slots">The slots.</param>
@@ -29,6 +41,21 @@ public sealed record SimulationSettings
 {
     /// <summary>The settings without faults: messages take a few milliseconds and stay in order.</summary>
     public static readonly SimulationSettings Calm = new();
+
+    /// <summary>How nodes and clients are built. The default is <see cref="SimulationWiring.Legacy"/>.</summary>
+    public SimulationWiring Wiring { get; init; }
+
+    /// <summary>Starts what a host runs on a node with production wiring, at each start of that node; null for nothing.</summary>
+    internal Action<SimulatedProcess>? NodeStarted { get; init; }
+
+    /// <summary>The virtual time at which the faults of nodes, disks and links begin.</summary>
+    internal TimeSpan FaultsFrom { get; init; }
+
+    /// <summary>The mean time between pauses of a whole process; null for none.</summary>
+    internal TimeSpan? Pauses { get; init; }
+
+    /// <summary>When the built-in clients begin no operations, so that groups go idle; null if they never pause.</summary>
+    internal Func<TimeSpan, bool>? AreClientsPaused { get; init; }
 
     /// <summary>The protocol's settings; null for the defaults.</summary>
     public ProtocolSettings? Protocol { get; init; }
@@ -52,7 +79,8 @@ public sealed record SimulationSettings
 
     /// <summary>
     /// Whether the cluster behaves as if a node still ran a release without epochs and log time: <see cref="AppliedAt.Epoch"/> stays 0 and
-    /// <see cref="AppliedAt.Time"/> stays at 1970. It has no effect with <see cref="HasMasters"/> or <see cref="RolledBackDisks"/>.
+    /// <see cref="AppliedAt.Time"/> stays at 1970. It has no effect with <see cref="HasMasters"/> or <see cref="RolledBackDisks"/>,
+    /// and requires <see cref="SimulationWiring.Legacy"/>.
     /// </summary>
     public bool OldRelease { get; init; }
 
@@ -108,7 +136,7 @@ public sealed record SimulationSettings
     /// <summary>Breaks the lifecycle of every group, for a mutant; null for none.</summary>
     internal Mutants.LifecycleFlaw? LifecycleFlaw { get; init; }
 
-    /// <summary>Whether nodes start with the handshake even without <see cref="RolledBackDisks"/>.</summary>
+    /// <summary>Whether legacy nodes start with the handshake even without <see cref="RolledBackDisks"/>.</summary>
     internal bool HasHandshakes { get; init; }
 
     /// <summary>The longest time for one step of writing a snapshot.</summary>
@@ -283,8 +311,8 @@ public sealed record SimulationSettings
     /// The mean time between restarts with the disk of an earlier crash; null for none. This happens only if the cluster can tolerate it
     /// and every other member knows of a later start. If <see cref="Crashes"/> is null, nodes also crash at this rate.
     /// <para>
-    /// With this fault, nodes start like real ones: they bootstrap together, and a majority must acknowledge the disk at each start.
-    /// Without it, roles run as soon as their node starts.
+    /// With this fault, even nodes with legacy wiring bootstrap together, and a majority must acknowledge the disk at each start.
+    /// Without it, their roles run as soon as the node starts.
     /// </para>
     /// </summary>
     public TimeSpan? RolledBackDisks { get; init; }
@@ -329,6 +357,7 @@ public sealed record SimulationSettings
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
             Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null, CleanStops: null, DamagedFiles: null, Poison: null,
             RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null, Injections: [], SlowTurns: 0,
+            Pauses: null,
         };
 
     /// <summary>
@@ -512,6 +541,7 @@ public sealed record SimulationSettings
         LostDisks = null,
         LostPeers = null,
         Stalls = null,
+        Pauses = null,
         CleanStops = null,
         DamagedFiles = null,
         Poison = null,

@@ -25,6 +25,7 @@ internal sealed class WideAreaNetwork(Topology topology, double jitter, string c
     private (string Name, int Region) EndOf(string node, string role)
     {
         if (node != clientNode) return (node, topology.NodeRegion(int.Parse(node.AsSpan(1), CultureInfo.InvariantCulture)));
+        role = role.Split('/')[0]; // a session is its client's child
         var isClient = int.TryParse(role.AsSpan(role.LastIndexOf('c') + 1), CultureInfo.InvariantCulture, out var client);
         var region = topology.ClientRegion(isClient ? client : 1);
         return ($"{node} in {topology.Regions[region]}", region);

@@ -51,7 +51,7 @@ internal class GroupFactory(GroupRuntime group)
     }
 
     protected virtual Props Disk(RoleContext context, GroupState state) => Props.Create(typeof(NodeDisk), context, state.Gate.Memory?.Own,
-        state.Stores.Durability.Level != DurabilityLevel.InMemory, (Func<ulong>)NodeDisk.Draw);
+        state.Stores.Durability.Level != DurabilityLevel.InMemory, group.Node.DiskNumbers(Settings.Group));
 
     protected virtual Props Handshake(RoleContext context) => Handshake(context, new(Settings, group.Release, context.Versions!));
 

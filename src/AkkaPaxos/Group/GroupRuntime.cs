@@ -97,8 +97,9 @@ internal sealed class GroupRuntime
     public ILoggingAdapter Logger => Node.Logger;
 
     /// <summary>Opens <see cref="Session"/>. Call it once, before other threads use the group.</summary>
-    public void OpenSession(string name, Func<long>? draw = null)
+    public void OpenSession(string name)
     {
+        Func<long> draw = () => (long)Node.Draw();
         var settings = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         if (Settings.Placed is { } placed)
         {

@@ -39,7 +39,7 @@ internal abstract class NodeRuntime : IMonitoredGroups
     public MemoryBudget Memory { get; }
 
     /// <summary>The parent of all groups.</summary>
-    public IActorRef Supervisor { get; protected set; } = ActorRefs.Nobody;
+    public IActorRef Supervisor { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>The node's <see cref="Node.ClusterJoin"/>, once it runs.</summary>
     public IActorRef ClusterJoin { get; set; } = ActorRefs.Nobody;
@@ -104,6 +104,27 @@ internal abstract class NodeRuntime : IMonitoredGroups
 
     /// <summary>The props of a group's <see cref="GroupSupervisor"/>.</summary>
     public abstract Props SupervisorOf(GroupRuntime group);
+
+    /// <summary>Returns a number other than 0 that no other node, and no other start of this one, draws.</summary>
+    public virtual ulong Draw() => NodeDisk.Draw();
+
+    /// <summary>The source of a disk's id and of the numbers of its starts.</summary>
+    public virtual Func<ulong> DiskNumbers(string group) => Draw;
+
+    /// <summary>Creates the groups and their sessions. The roles run after <see cref="StartGroups"/>.</summary>
+    protected void OpenGroups(Func<PaxosSettings, PeerDirectory> peersOf, Func<PaxosSettings, Release> releaseOf)
+    {
+        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, peersOf(group), releaseOf(group)))];
+        foreach (var group in AllGroups) group.OpenSession($"paxos-session-{group.Settings.Group}");
+    }
+
+    protected void StartGroups()
+    {
+        StartSupervisor();
+        StartMonitor((int)(Draw() & int.MaxValue));
+    }
+
+    protected void StartSupervisor() => Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
 
     protected void StartMonitor(int incarnation) => _monitor = System.ActorOf(Props.Create(typeof(PeerMonitor),
         new NodeHeartbeat(Settings.NodeId, incarnation), this, Settings.Groups.MaxBy(group => group.Protocol.LeaderTimeout)!.Protocol)

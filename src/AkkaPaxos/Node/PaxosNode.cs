@@ -45,8 +45,7 @@ internal sealed class PaxosNode : NodeRuntime
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
-        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, new(system, group, Direct), releaseOf(group)))];
-        foreach (var group in AllGroups) group.OpenSession($"paxos-session-{group.Settings.Group}");
+        OpenGroups(group => new PeerDirectory(system, group, Direct), releaseOf);
         Direct?.PeerLost += ReportLost;
     }
 
@@ -72,10 +71,9 @@ internal sealed class PaxosNode : NodeRuntime
     /// <param name="defaultName">The cluster's name unless one is set; null outside a host.</param>
     public void Start(Placement.ClusterName? defaultName)
     {
-        Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
+        StartGroups();
         Storage.Superseded?.ContinueWith(_ => Stop(new("another process has started as this node on the application's journal; run one "
             + "process per node id")), TaskScheduler.Default);
-        StartMonitor(Random.Shared.Next());
         if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
     }
 

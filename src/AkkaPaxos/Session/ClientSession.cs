@@ -27,6 +27,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     /// <summary>The group may have forgotten the session, so later commands should use a new one instead of failing.</summary>
     internal sealed class Renew : INodeMessage;
 
+    internal const string ResultDiscarded = "the cluster has discarded this command's result: it may or may not have been executed";
+
     // The session counts its timeout in ticks; this many make up RetryAfter.
     private const int TicksToRetry = 4;
     private const int BytesPerTimeout = 1 << 20; // each MiB in flight adds one timeout to the wait for a reply
@@ -292,8 +294,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                 call.Answer(reply.Result);
                 break;
             case ReplyStatus.Stale:
-                call.Fail(
-                    new OutcomeUnknownException("the cluster has discarded this command's result: it may or may not have been executed"));
+                call.Fail(new OutcomeUnknownException(ResultDiscarded));
                 break;
             case ReplyStatus.EpochOver:
                 call.Fail(new EpochOverException(call.Epoch, BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span)));

@@ -126,7 +126,7 @@ public sealed class PaxosSession
     /// <param name="kind">Which it is.</param>
     /// <param name="done">Gets the result, or null if the call failed. It must not block.</param>
     internal void Send(ReadOnlyMemory<byte> operation, CallKind kind, Action<ReadOnlyMemory<byte>?> done) =>
-        _ = _calls.Add(new ClientCall(operation, kind) { Done = done, IsBackground = true }, CancellationToken.None);
+        Begin(new ClientCall(operation, kind) { Done = done, IsBackground = true }, CancellationToken.None);
 
     /// <summary>Registers who is notified if the session's actor throws, which closes the session permanently.</summary>
     internal void OnCrash(Action<Exception> crashed) => _calls.Crashed = crashed;
@@ -156,6 +156,9 @@ public sealed class PaxosSession
     /// <summary>Executes a command. Afterwards the call shows whether it was sent.</summary>
     internal Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancellation) =>
         Spans.Source.HasListeners() ? ExecuteTraced(call, cancellation) : _calls.Add(call, cancellation);
+
+    /// <summary>Makes a call of any kind without a trace. Its own task has the outcome.</summary>
+    internal void Begin(ClientCall call, CancellationToken cancellation) => _ = _calls.Add(call, cancellation);
 
     private async Task<ReadOnlyMemory<byte>> ExecuteTraced(ClientCall call, CancellationToken cancellation)
     {

@@ -28,8 +28,8 @@ public sealed class PaxosSettings
     private readonly string _path = "akkapaxos";
     private readonly Config _config;
     private readonly Type _stateMachine;
-    private readonly StateMachineSetup? _factory;
     private readonly bool _spreadsLeaders;
+    private StateMachineSetup? _factory;
     private Configuration _configuredMembers;
 
     /// <summary>Reads the settings.</summary>
@@ -79,7 +79,8 @@ public sealed class PaxosSettings
         Roles = RetiredKeys.RolesInTodays(Roles);
         UserAssemblies.Load(config);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
-        Protocol = Protocol with { MayIdle = !HasCustomRoles || (groups ?? Declared(config).Count) > 1 };
+        HasCustomRoles = Roles.Any(role => Registry.OtherClass(role) is not null);
+        ChooseIdleMode(() => groups ?? Declared(config).Count);
         foreach (var (role, type) in Registry.Classes)
             if (FaultyRolesAttribute.Covers(type))
                 throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "
@@ -136,6 +137,9 @@ public sealed class PaxosSettings
         string?[] warnings = [RetiredKeys.Advice(config), even, literalPath, literalGroup];
         Warning = string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
+
+    // Custom roles may rely on regular ticks, but a node with several groups cannot afford them.
+    private void ChooseIdleMode(Func<int> countGroups) => Protocol = Protocol with { MayIdle = !HasCustomRoles || countGroups() > 1 };
 
     // Each group prefers another node, so that their leaders spread by themselves.
     private void SpreadLeader(int place)
@@ -285,8 +289,22 @@ public sealed class PaxosSettings
         (copy.Placed, copy.Group, copy.NodeId, copy.Address) = (placed, group, self.Id, self.Address);
         (copy._configuredMembers, copy.Protocol) = (members, protocol);
         if (roles is not null) (copy.Roles, copy.Registry) = ([.. roles.Select(role => role.Name)], new RoleRegistry(roles));
+        copy.HasCustomRoles = copy.Roles.Any(role => copy.Registry.OtherClass(role) is not null);
         copy.Membership = new Membership(members);
         return copy;
+    }
+
+    /// <summary>Completes a copy with what a real node takes from its host and its configuration.</summary>
+    /// <param name="factory">Creates the state machines.</param>
+    /// <param name="randomSeed">The <see cref="RandomSeed"/>.</param>
+    /// <param name="groups">The number of groups in the node.</param>
+    /// <param name="hasCustomRoles">False for a mutant too, so that it runs as the standard roles do.</param>
+    internal void CompleteCopy(StateMachineSetup factory, int randomSeed, int groups, bool hasCustomRoles)
+    {
+        _factory = factory;
+        RandomSeed = randomSeed;
+        HasCustomRoles = hasCustomRoles;
+        ChooseIdleMode(() => groups);
     }
 
     /// <summary>This node's address, from the member list.</summary>
@@ -306,7 +324,7 @@ public sealed class PaxosSettings
     /// <summary>The class of each role.</summary>
     public RoleRegistry Registry { get; private set; }
 
-    internal bool HasCustomRoles => Roles.Any(role => Registry.OtherClass(role) is not null);
+    internal bool HasCustomRoles { get; private set; }
 
     /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
     public bool Recovers { get; }
@@ -332,7 +350,7 @@ public sealed class PaxosSettings
     public int TraceSlots { get; }
 
     /// <summary>The seed of random numbers; 0: a random seed.</summary>
-    public int RandomSeed { get; }
+    public int RandomSeed { get; private set; }
 
     /// <summary>Whether <c>akkapaxos.durability</c> allows stores that may lose acknowledged writes when the machine fails.</summary>
     public bool IsDurabilityRelaxed { get; }

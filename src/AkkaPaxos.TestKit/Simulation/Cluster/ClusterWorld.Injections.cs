@@ -110,8 +110,7 @@ internal abstract partial class ClusterWorld
         {
             // A turn or sync that has been postponed cannot be brought forward when the faults end.
             if (Now + step.For > Settings.InjectionsUntil) step = step with { For = Settings.InjectionsUntil - Now };
-            _stalls.Add((node, Now + step.For));
-            if (HasJustFailed(node)) NoteFailedWrite(node);
+            NoteStall(node, step.For);
         }
         switch (step.Action)
         {
@@ -135,6 +134,20 @@ internal abstract partial class ClusterWorld
                 Tell(node.Name, "leader", Lead.InsteadOfAnybody);
                 break;
         }
+    }
+
+    /// <summary>Suspends a whole process, as a long garbage collection does. Its clocks keep running.</summary>
+    protected void Pause(SimulatedNode node, TimeSpan time)
+    {
+        NoteStall(node, time);
+        _paused.RemoveAll(pause => pause.Until <= Now);
+        _paused.Add(($"{node.Name}/user/", Now + time));
+    }
+
+    private void NoteStall(SimulatedNode node, TimeSpan time)
+    {
+        _stalls.Add((node, Now + time));
+        if (HasJustFailed(node)) NoteFailedWrite(node);
     }
 
     private MessageFate Filter(Frame frame)

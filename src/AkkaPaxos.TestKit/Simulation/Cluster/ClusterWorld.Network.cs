@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -40,7 +41,8 @@ internal abstract partial class ClusterWorld
         sent = new Traffic(from, to, sent.Messages + 1, sent.Bytes + (frame.Bytes?.Length ?? 0));
         Driver.Trace.Add(frame.From.Name);
         Driver.Trace.Add(frame.To);
-        if (frame.Bytes is not null) Driver.Trace.Add(frame.Bytes);
+        // A machine report has the globalization mode of the process, on which the hash must not depend.
+        if (frame is { Bytes: not null, Message: not Hello { Machine: not null } }) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.From.Name, SimulatedNode.GroupOf(frame.Target))?.Sent(frame);
         NoteFailedQueries(frame.From.Name, frame.Message, frame.Sender);
         var route = _wideArea?.RouteOf(frame);
@@ -189,7 +191,7 @@ internal abstract partial class ClusterWorld
     }
 
     // Returns the links, in both directions, between the nodes of a side and all others.
-    private List<(string From, string To)> LinksOf(IReadOnlyCollection<string> side)
+    protected List<(string From, string To)> LinksOf(IReadOnlyCollection<string> side)
     {
         var others = Members.Select(n => n.Name).Except(side).ToList();
         return [.. side.SelectMany(a => others.SelectMany(b => new[] { (a, b), (b, a) }))];

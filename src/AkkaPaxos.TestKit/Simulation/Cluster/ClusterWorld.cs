@@ -35,7 +35,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         _disks = new Random(SeededChance.Seed(seed, "disks"));
         _messageFaults = new MessageFaults(seed, settings, ClientNode);
         if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
-        Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
+        Events = new EventTrail(settings.KeepEvents, settings.KeepSlot, settings.Wiring);
         Faults = new FaultSchedule(seed, Driver, () => Settings);
     }
 
@@ -113,6 +113,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
             () => Someone(ref chance).ClockOffset = TimeSpan.FromSeconds(chance.Next(-3600, 3600))));
         Faults.Every("lost-peer", s => s.LostPeers, chance => Always(() => ReportLost(Someone(ref chance), share: 0.6, ref chance)));
         Faults.Every("clean-stop", s => s.CleanStops, StopSomeone);
+        Faults.Every("pause", s => s.Pauses, chance => Always(() => Pause(Someone(ref chance), MaxStall * chance.NextDouble())));
         HadStalls = Settings.Stalls is not null;
         foreach (var kind in (string[])[HungDisk, BlockedReplica])
             Faults.Every(kind, s => s.Stalls,
@@ -175,7 +176,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         return TryCrashRole(node, SimulatedGroup.PrefixOf(GroupOn(node, ref chance)) + roles[chance.Next(roles.Count)]);
     }
 
-    private bool TryCrashRole(SimulatedNode node, string role)
+    protected bool TryCrashRole(SimulatedNode node, string role)
     {
         if (node.Current is not { } life || !life.TrySend(life.Role(role).Path, new Terminate())) return false;
         Events.Add(new RoleFailed(Now, node.Name, role, new InvalidOperationException("stopped by the simulation")));

@@ -46,7 +46,7 @@ internal sealed partial class MemberCluster
     // ---- L1: the healthy majority serves, whatever the others do ----
 
     // Once the earlier stalls are forgotten, a tighter limit applies.
-    private void CheckStalledLeader(string kind)
+    public void CheckStalledLeader(string kind)
     {
         RunTo(Now + (Fitness.Memory * MaxStall));
         if (!IsSound || Leader() is not { } name) return;
@@ -65,8 +65,15 @@ internal sealed partial class MemberCluster
     {
         var others = Voters.Where(node => node != leader).ToList();
         List<SimulatedNode> faulty = [.. others.Skip(chance.Next(Math.Max(1, others.Count))).Take(others.Count / 2)];
-        if (faulty.Count == 0 || HealthyMajority(faulty) is not { } healthy || !healthy.Contains(leader)) return;
         var fault = Pick(ref chance, "down", "cut off", "slow", "blocked", "full", "far behind", "far behind", "far behind");
+        CheckFaultyMinority(leader, faulty, fault, trouble: Pick(ref chance, "restart", "stall", "move", "move"));
+
+        static string Pick(ref SeededChance chance, params string[] choices) => choices[chance.Next(choices.Length)];
+    }
+
+    public void CheckFaultyMinority(SimulatedNode leader, List<SimulatedNode> faulty, string fault, string trouble)
+    {
+        if (faulty.Count == 0 || HealthyMajority(faulty) is not { } healthy || !healthy.Contains(leader)) return;
         foreach (var node in faulty) Impair(node, fault);
         // More than a window, so that a leader needs its replica. After the snapshots no acceptor has these slots.
         var writes = (int)(_protocol.Window + 2);
@@ -75,15 +82,12 @@ internal sealed partial class MemberCluster
             Tell(node.Name, "snapshotter", new RequireSnapshot(StatusOf(First, node)?.SlotOut ?? 1));
         RunTo(Now + (6 * _protocol.ProgressInterval));
 
-        var trouble = Pick(ref chance, "restart", "stall", "move", "move");
         if (trouble == "restart") Redeploy(leader);
         else if (trouble == "stall") Stall(HungDisk, First.Name, leader, 2 * MaxStall / 3);
         else if (faulty[0].Current is not null) Tell(faulty[0].Name, "leader", Lead.Planned(Observer.HighestAdopted));
         for (var until = Now + MaxStall; isServed && Now < until; RunTo(Now + ResendAfter)) isServed = Write(healthy, 1, Now + TimeToServe);
         Check("L1", isServed && Write(healthy, writes, Now + TimeToServe), $"with {string.Join(" and ", faulty.Select(n => n.Name))} "
             + $"{fault}, and a {trouble} of leader {leader.Name}, the others do not serve within {TimeToServe.TotalSeconds} s");
-
-        static string Pick(ref SeededChance chance, params string[] choices) => choices[chance.Next(choices.Length)];
     }
 
     private void Impair(SimulatedNode node, string fault)
@@ -122,7 +126,7 @@ internal sealed partial class MemberCluster
     }
 
     // Each new leader starts the same long query, as a master service would.
-    private void CheckMasterWork(bool hasCallers)
+    public void CheckMasterWork(bool hasCallers)
     {
         var settled = Observer.HighestAdopted;
         RunTo(Now + ResendAfter); // so that no slot is in flight

@@ -9,7 +9,7 @@ internal sealed partial class MemberCluster
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(3);
 
     // A variant may elect its leader and store its log in its own way.
-    private bool HasStandardRoles => Settings.Roles.Values.All(Introspection.IsStandard);
+    public bool HasStandardRoles => Settings.Roles.Values.All(Introspection.IsStandard);
 
     private bool IsSound => Observer.Violations.Count == 0;
 

@@ -22,7 +22,8 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     public MemberCluster(int seed, int size, SimulationSettings settings, bool keepsSystems) : base(seed, settings, keepsSystems)
     {
-        (HasHandshakes, _wasCalm) = (settings.HasHandshakes || settings.RolledBackDisks is not null, settings.IsCalm);
+        HasHandshakes = !IsLegacy || settings.HasHandshakes || settings.RolledBackDisks is not null;
+        _wasCalm = settings.IsCalm;
         _size = settings.Reconfigurations is null ? size : size + Spares;
         _protocol = settings.Protocol ?? MultiPaxosNode.Settings();
         for (var number = 1; number <= settings.Groups; number++) _groups.Add(NewGroup(number, size));
@@ -45,6 +46,8 @@ internal sealed partial class MemberCluster : ClusterWorld
             })
         { Poison = PoisonOf(SimulatedGroup.NameOf(number)) };
     }
+
+    private bool IsLegacy => Settings.Wiring == SimulationWiring.Legacy;
 
     public IReadOnlyList<SimulatedGroup> Groups => _groups;
 
@@ -78,19 +81,25 @@ internal sealed partial class MemberCluster : ClusterWorld
             AddMember(id, life =>
             {
                 if (GroupsRunBy(life.Node.Name).Select(group => SettingsOf(group, id)).ToList() is [_, ..] groups)
-                    new MemberNode(this, life, groups).Start();
+                    (IsLegacy ? new LegacyMemberNode(this, life, groups) : new MemberNode(this, life, groups)).Start();
             }).Start();
         var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
         Add(clients);
         clients.Start();
+        if (Settings.FaultsFrom == TimeSpan.Zero) BeginFaults();
+        else Faults.After(Settings.FaultsFrom, BeginFaults);
+        Driver.RunReady(); // every role has to exist before it is sent a message
+    }
+
+    private void BeginFaults()
+    {
         ScheduleFaults();
         ScheduleMemberFaults();
-        Driver.RunReady(); // every role has to exist before it is sent a message
     }
 
     private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
     {
-        MayIdle = _groups.Count > 1,
+        MayIdle = _groups.Count > 1, // with production wiring, the node decides
         LeaderPriority = Settings.GroupSize is null ? Settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
             : node == group.Nodes[0] ? 2 : 1,
     };
@@ -118,15 +127,20 @@ internal sealed partial class MemberCluster : ClusterWorld
         var (prefix, clients, seed) = (group.Prefix, group.Clients, group.Seed(Seed));
         var replicas = group.Nodes.Select(id => RoleContext.PathOf($"akka://n{id}", group.Name, "replica"))
             .Select(((ExtendedActorSystem)node.System).Provider.ResolveActorRef).ToArray();
-        yield return new($"{prefix}user", Props.Create(typeof(UserClient), replicas, clients, SeededChance.Seed(seed, "client")));
+        var userSeed = SeededChance.Seed(seed, "client");
+        yield return new($"{prefix}user", IsLegacy ? Props.Create(typeof(LegacyUserClient), replicas, clients, userSeed)
+            : Props.Create(typeof(UserClient), new VirtualWaiter(Up(ClientNode)), replicas, clients, userSeed));
         yield return new($"{prefix}operator",
             Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
         yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
         if (Settings.StateMachine is not null) yield break;
         var settings = ClientSettings(group);
         for (var i = 1; i <= settings.Clients; i++)
-            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), $"c{i}", i, replicas, settings, group,
-                SeededChance.Seed(seed, "client", i)));
+        {
+            var client = new ClientContext(i, replicas, settings, group, SeededChance.Seed(seed, "client", i));
+            yield return new($"{prefix}c{i}", IsLegacy ? Props.Create(typeof(LegacyClient), client)
+                : Props.Create(typeof(SessionClient), client, this, new VirtualWaiter(Up(ClientNode))));
+        }
     }
 
     // Two groups are busy. Any others have one client with long pauses, so that faults also hit idle groups. The seed picks which of the

@@ -1,25 +1,34 @@
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>One process of a <see cref="MemberCluster"/>.</summary>
-internal sealed class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups)
-    : SimulatedProcess(cluster, life, groups)
+/// <summary>One process of a <see cref="MemberCluster"/>. It starts as <see cref="PaxosNode"/> does.</summary>
+internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups) : SimulatedProcess(cluster, life, groups)
 {
     private int _draws;
 
-    private MemberCluster Cluster => (MemberCluster)World;
+    protected MemberCluster Cluster => (MemberCluster)World;
 
-    // The nodes' heartbeats let idle groups be quiescent.
-    private bool HasMonitor => World.Settings is { Groups: > 1, OldRelease: false };
-
-    public void Start()
+    public virtual void Start()
     {
-        if (HasMonitor) StartMonitor(Life.Number);
+        foreach (var group in Settings.Groups)
+            group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1, Settings.Groups.Count,
+                hasCustomRoles: !Cluster.HasStandardRoles);
+        OpenGroups(PeersOf, group => Release.Of(group.NewStateMachine()));
+        StartGroups();
+        CompeteForMaster();
+        World.Settings.NodeStarted?.Invoke(this);
+    }
+
+    protected IStateMachine NewStateMachine(string group) =>
+        World.Settings.StateMachine is { } create ? Cluster[group].Comparison.Wrap(Name, create) : World.NewStore(group, Name);
+
+    protected void CompeteForMaster()
+    {
         foreach (var group in AllGroups)
         {
-            group.Ticks.MayQuiesce = HasMonitor && !World.HasHandshakes;
             group.MasterLease.IsWanted = World.Settings.HasMasters && group.Settings.Protocol.ReadLease > TimeSpan.Zero;
             group.MasterLease.Changed += () => CheckMaster(group.Settings.Group);
         }
@@ -34,21 +43,11 @@ internal sealed class MemberNode(MemberCluster cluster, Incarnation life, List<P
         long EpochAt(SimulatedProcess process) => process.FindHeld(group)?.MasterLease.By(process.System.Scheduler).Epoch ?? 0;
     }
 
-    public override RoleContext Adapt(string role, RoleContext context)
-    {
-        var (group, settings) = (Cluster[context.Group], World.Settings);
-        return context with
-        {
-            StateMachine = () => settings.StateMachine is { } create
-                ? group.Comparison.Wrap(Name, create) : World.NewStore(group.Name, Name),
-            Seed = SeededChance.Seed(group.Seed(World.Seed), $"{role} of {Name}", Life.Number),
-            ElectsAtStart = World.ElectsEarly && (context.ElectsAtStart || Life.Number == 1),
-            ReusesChildren = World.ElectsEarly && settings.Roles.Values.All(type => type.Assembly == typeof(Leader).Assembly),
-            LivePeers = HasMonitor ? LivePeers : null,
-            CheckPeer = HasMonitor ? context.CheckPeer : null,
-            Versions = settings.Versions,
-        };
-    }
+    public override ulong Draw() => SeededChance.Key(World.Seed, $"number {++_draws} of start {Life.Number} of {Name}");
+
+    // As real transports do, it tells a session from that of an earlier start by the actor's uid.
+    public override bool Admits(Frame frame) => base.Admits(frame) && (frame.Message is not (Response or QueryResponse)
+        || frame.Target.Depth != 2 || System.Provider.ResolveActorRef(frame.Target).Path.Uid == frame.Target.Uid);
 
     // An empty disk draws its id first, and then a number for its first start. Any other disk draws only a number for the next start.
     public override Func<ulong> DiskNumbers(string group)
@@ -57,7 +56,7 @@ internal sealed class MemberNode(MemberCluster cluster, Incarnation life, List<P
         return () =>
         {
             isId = Cluster[group].Observer.MemoryOf(Name).Own is null && !isId;
-            return isId ? Cluster.Disk(Name).Value : SeededChance.Key(World.Seed, $"number {++_draws} of start {Life.Number} of {Name}");
+            return isId ? Cluster.Disk(Name).Value : Draw();
         };
     }
 }

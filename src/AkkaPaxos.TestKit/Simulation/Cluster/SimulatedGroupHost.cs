@@ -1,13 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
-using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>Gives a group its simulated files, seeded roles, and a lifecycle that the world observes.</summary>
-internal sealed class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) : GroupFactory(group), IGroupHost
+/// <summary>Gives a group its simulated files, and a lifecycle that the world observes.</summary>
+internal class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) : GroupFactory(group), IGroupHost
 {
     public bool IsNewerThanDisk => false;
 
@@ -27,29 +26,9 @@ internal sealed class SimulatedGroupHost(SimulatedProcess process, GroupRuntime 
     public override GroupLifecycle NewLifecycle(GroupState state, ILoggingAdapter log) =>
         new ObservedLifecycle(process, Group, process.States[Settings.Group] = state, log);
 
-    protected override Props Role(string name, RoleContext context) => Settings.Registry.Props(name, process.Adapt(name, context));
-
-    protected override Props Disk(RoleContext context, GroupState state) => process.World.HasHandshakes
-        ? Props.Create(typeof(NodeDisk), context, state.Gate.Memory?.Own, true, process.DiskNumbers(Settings.Group))
-        : Assume(new DiskMemory { Own = new DiskStart(new DiskId(process.DiskNumbers(Settings.Group)()), 1, 1), IsWelcomed = true });
-
-    protected override Props Handshake(RoleContext context) => process.World.HasHandshakes
-        ? Handshake(process.Adapt(Introduction.Name, context), releases: null) : Assume(new Admissibility(true, null));
-
-    private Props Assume(object result) => Props.Create(typeof(AssumedResult), process.World, result);
-
-    /// <summary>Reports a successful handshake at once, so that a run tests the roles without its protection.</summary>
-    private sealed class AssumedResult(ClusterWorld world, object result) : UntypedActor
-    {
-        protected override void PreStart() => Context.Parent.Tell(result, Self);
-
-        protected override void OnReceive(object message)
-        {
-            if (message is not GetSeen) return;
-            Dictionary<NodeId, string> none = [];
-            Sender.Tell(new Seen([.. world.Processes.Select(other => other.Id)], none, none), Self);
-        }
-    }
+    // A typed simulation runs one class, whose nodes only pretend to have an older version before the deployment.
+    protected override Props Role(string name, RoleContext context) =>
+        base.Role(name, process.World.Settings.Versions is { } versions ? context with { Versions = versions } : context);
 
     private sealed class ObservedLifecycle(SimulatedProcess process, GroupRuntime group, GroupState state, ILoggingAdapter log)
         : GroupLifecycle(group, state, log)

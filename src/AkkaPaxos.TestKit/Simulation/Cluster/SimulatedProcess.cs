@@ -20,8 +20,6 @@ internal abstract class SimulatedProcess : NodeRuntime
         : base(life.System, new NodeSettings([.. groups]), new VirtualWaiter(life), life.System.Log)
     {
         (World, Life, life.Process) = (world, life, this);
-        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, new Directory(this, group), Release.Unreported))];
-        Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
     }
 
     /// <summary>The settings that each group copies. Its state machine is never created.</summary>
@@ -54,11 +52,16 @@ internal abstract class SimulatedProcess : NodeRuntime
 
     public GroupRuntime? FindHeld(string group) => States.ContainsKey(group) && this[group] is { IsHeld: true } held ? held : null;
 
-    /// <summary>Replaces what a real node takes from its configuration or from unseeded random numbers.</summary>
-    public abstract RoleContext Adapt(string role, RoleContext context);
+    protected PeerDirectory PeersOf(PaxosSettings group) => new Directory(this, group);
 
-    /// <summary>The source of a disk's id and of the numbers of its starts.</summary>
-    public abstract Func<ulong> DiskNumbers(string group);
+    protected virtual SimulatedGroupHost HostOf(GroupRuntime group) => new(this, group);
+
+    /// <summary>Starts the groups for a <see cref="LegacyGroupHost"/>: without their releases, their sessions and the monitor.</summary>
+    protected void StartBareGroups()
+    {
+        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, PeersOf(group), Release.Unreported))];
+        StartSupervisor();
+    }
 
     /// <summary>A reference to an actor of another node.</summary>
     public virtual IActorRef LinkTo(string address, string path) => System.Provider.ResolveActorRef(address + path);
@@ -71,7 +74,7 @@ internal abstract class SimulatedProcess : NodeRuntime
 
     public override Props SupervisorOf(GroupRuntime group)
     {
-        var host = new SimulatedGroupHost(this, group);
+        var host = HostOf(group);
         return Props.Create(typeof(GroupSupervisor), group, host, host);
     }
 

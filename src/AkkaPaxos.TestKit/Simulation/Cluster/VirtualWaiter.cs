@@ -59,6 +59,14 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
         return done.Task;
     }
 
+    /// <summary>
+    /// Calls back after a task has completed on the simulation's thread. Awaiting a session's task would leave that thread.
+    /// </summary>
+    public void WhenCompleted(Task task, Action completed) =>
+        task.ContinueWith(_ => After(TimeSpan.Zero, completed), CancellationToken.None, TaskContinuationOptions.None, Inline);
+
+    private TaskScheduler Inline => field ??= new InlineScheduler(life);
+
     private TaskCompletionSource<T> Begin<T>(CancellationToken cancellation)
     {
         var done = new TaskCompletionSource<T>();
@@ -71,6 +79,18 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
 
     // Under a test's own task scheduler, continuations would move to the thread pool.
     private static void RunInline(Action complete) => new Task(complete).RunSynchronously(TaskScheduler.Default);
+
+    private sealed class InlineScheduler(Incarnation life) : TaskScheduler
+    {
+        protected override void QueueTask(Task task)
+        {
+            if (life.IsAlive) TryExecuteTask(task);
+        }
+
+        protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+
+        protected override IEnumerable<Task> GetScheduledTasks() => [];
+    }
 
     private sealed class Deadline : CancellationTokenSource
     {

@@ -70,7 +70,7 @@ public sealed record RoleContext(
 
     /// <summary>
     /// Whether the acceptor sends <see cref="Learned"/> before it journals the pvalue, so that the replica runs on the thread that received
-    /// the value. Off with custom roles and in scenarios, which may rely on the order.
+    /// the value. Off with custom roles and in scenarios with a sync delay, which may rely on the order.
     /// </summary>
     internal bool SharesValuesEarly { get; init; }
 

@@ -5,34 +5,11 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>An operation or read that a test submitted to a <see cref="SimulatedCluster"/>.</summary>
-public sealed class SimulatedOperation
-{
-    internal SimulatedOperation(ReadOnlyMemory<byte> bytes, bool isRead) => (Bytes, IsRead) = (bytes, isRead);
-
-    internal ReadOnlyMemory<byte> Bytes { get; }
-
-    internal bool IsRead { get; }
-
-    /// <summary>Whether it has completed.</summary>
-    public bool IsDone { get; private set; }
-
-    /// <summary>Whether its session expired. It may or may not have been executed, and will never complete.</summary>
-    public bool IsLost { get; private set; }
-
-    /// <summary>The state machine's result; empty until it completes.</summary>
-    public ReadOnlyMemory<byte> Answer { get; private set; }
-
-    internal void Done(ReadOnlyMemory<byte> answer) => (IsDone, Answer) = (true, answer);
-
-    internal void Lost() => IsLost = true;
-}
-
 /// <summary>
 /// This client sends a test's operations to the replicas in one session. It repeats each one, at one replica after another, until it is
 /// answered.
 /// </summary>
-internal sealed class UserClient(IReadOnlyList<IActorRef> replicas, ClientCounts counts, int seed) : UntypedActor, IWithTimers
+internal sealed class LegacyUserClient(IReadOnlyList<IActorRef> replicas, ClientCounts counts, int seed) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
 
@@ -129,54 +106,5 @@ internal sealed class UserClient(IReadOnlyList<IActorRef> replicas, ClientCounts
         if (!_open.Remove(number, out var operation)) return;
         counts.Open["test"]--;
         operation.Done(answer);
-    }
-}
-
-/// <summary>
-/// The probe shows whether a cluster still decides, also where no client waits for an answer. It opens a session, which works with any
-/// application.
-/// </summary>
-internal sealed class Probe(IReadOnlyList<IActorRef> replicas, ClientCounts counts, int seed) : UntypedActor, IWithTimers
-{
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
-
-    private readonly Random _random = new(seed);
-    private long _token; // 0 while it does not wait for an answer
-
-    internal sealed record Begin
-    {
-        public static readonly Begin Instance = new();
-    }
-
-    private sealed record Again
-    {
-        public static readonly Again Instance = new();
-    }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    protected override void OnReceive(object message)
-    {
-        switch (message)
-        {
-            case Begin:
-                _token = _random.NextInt64(1, long.MaxValue);
-                Ask();
-                break;
-            case Again: Ask(); break;
-            case Response m when m.Replies.Any(r => r.Client == 0 && r.Sequence == _token):
-                _token = 0;
-                counts.Open["probe"] = 0;
-                Timers.CancelAll();
-                break;
-            case Response: break; // the answer to a repeated request
-            default: Unhandled(message); break;
-        }
-    }
-
-    private void Ask()
-    {
-        replicas[_random.Next(replicas.Count)].Tell(new Request([new Command(0, _token, 1, default)]), Self);
-        Timers.StartSingleTimer(Again.Instance, Again.Instance, Patience);
     }
 }

@@ -1,0 +1,62 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+// This part lets the cluster go idle, and then makes a few calls during one fault. No later call makes up for a missed wake-up.
+internal sealed partial class MemberCluster
+{
+    private static readonly TimeSpan MaxIdleWait = TimeSpan.FromSeconds(10);
+
+    private IEnumerable<GroupRuntime> MemberGroups =>
+        Processes.SelectMany(process => process.Groups.Where(group => this[group.Settings.Group].Observer.IsMember(process.Name)));
+
+    /// <summary>Call it after the replicas converged. They must converge again afterwards.</summary>
+    public void RunIdleTail()
+    {
+        if (!IsSound || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
+        WaitUntilQuiescent();
+        var chance = new SeededChance(Seed, "idle tail");
+        var time = MaxStall * Math.Pow(chance.NextDouble(), 2);
+        // A variant may need further commands to catch up.
+        if (IsSound && !_wasCalm && HasStandardRoles) InjectLastFault(time, ref chance);
+        foreach (var group in Settings is { StateMachine: null, Clients: > 0 } ? _groups : [])
+            Faults.After(time * chance.NextDouble(), () => Tell(ClientNode, $"{group.Prefix}c1", new SimulatedClient.LastCalls()));
+        RunTo(Now + time + Step);
+    }
+
+    private void WaitUntilQuiescent()
+    {
+        if (!MemberGroups.Any(group => group.Settings.Protocol.MayIdle))
+        {
+            RunTo(Now + TickSource.IdleAfter);
+            return;
+        }
+        for (var until = Now + MaxIdleWait; Now < until && IsSound; RunTo(Now + Introduction.Interval))
+            if (MemberGroups.All(group => group.Ticks.IsQuiescent))
+            {
+                Observer.Count("quiescent");
+                RunTo(Now + Introduction.Interval); // each actor slows down at its next tick
+                return;
+            }
+    }
+
+    private void InjectLastFault(TimeSpan time, ref SeededChance chance)
+    {
+        var node = chance.Next(2) == 0 && Leader() is { } leader ? Node(leader) : Someone(ref chance);
+        string[] kinds = ["crash", "partition", "partition", "pause", "role-crash"];
+        var kind = kinds[chance.Next(kinds.Length)];
+        if (node.Current is null || !Faults.Has(kind)) return;
+        Faults.Count(kind);
+        switch (kind)
+        {
+            case "crash":
+                Crash(node, ref chance);
+                RestartAfter(node, time);
+                break;
+            case "partition": Cut(LinksOf([node.Name]), time); break;
+            case "pause": Pause(node, time); break;
+            default: TryCrashRole(node, MultiPaxosNode.ProductRoles[chance.Next(MultiPaxosNode.ProductRoles.Count)]); break;
+        }
+    }
+}

@@ -1,0 +1,32 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.TestKit.Simulation;
+
+/// <summary>A process with <see cref="SimulationWiring.Legacy"/>. Any change to it changes recorded seeds.</summary>
+internal sealed class LegacyMemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups)
+    : MemberNode(cluster, life, groups)
+{
+    private bool HasMonitor => World.Settings is { Groups: > 1, OldRelease: false };
+
+    public override void Start()
+    {
+        StartBareGroups();
+        if (HasMonitor) StartMonitor(Life.Number);
+        foreach (var group in AllGroups) group.Ticks.MayQuiesce = HasMonitor && !World.HasHandshakes;
+        CompeteForMaster();
+    }
+
+    protected override SimulatedGroupHost HostOf(GroupRuntime group) => new LegacyGroupHost(this, group, Adapt);
+
+    private RoleContext Adapt(string role, RoleContext context) => context with
+    {
+        StateMachine = () => NewStateMachine(context.Group),
+        Seed = SeededChance.Seed(Cluster[context.Group].Seed(World.Seed), $"{role} of {Name}", Life.Number),
+        ElectsAtStart = World.ElectsEarly && (context.ElectsAtStart || Life.Number == 1),
+        ReusesChildren = World.ElectsEarly && World.Settings.Roles.Values.All(type => type.Assembly == typeof(Leader).Assembly),
+        LivePeers = HasMonitor ? LivePeers : null,
+        CheckPeer = HasMonitor ? context.CheckPeer : null,
+        Versions = World.Settings.Versions,
+    };
+}
