@@ -3,7 +3,6 @@ using AkkaPaxos.Node;
 using AkkaPaxos.TestKit.Mutants;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
-using Xunit.Abstractions;
 
 namespace AkkaPaxos.TestKit.Tests;
 
@@ -11,9 +10,9 @@ namespace AkkaPaxos.TestKit.Tests;
 /// Is the net tight? Roles with one rule broken must not go unnoticed; <c>akkapaxos simulate --mutants</c> prints how soon each is. They
 /// are in two classes, which run beside each other.
 /// </summary>
-public abstract class MutantTests(ITestOutputHelper output)
+public abstract class MutantTests
 {
-    private static readonly RecordedSeeds Seeds = new("tests", "AkkaPaxos.TestKit.Tests", "mutants.seeds");
+    private const int MaxSeeds = 30;
 
     /// <summary>
     /// The full suite has every mutant, and the fast suite those of S1 and the first of each other rule. Only S1 depends on the journal.
@@ -29,11 +28,12 @@ public abstract class MutantTests(ITestOutputHelper output)
         return rows;
     }
 
-    protected void AssertCaught(string name, JournalModel journal)
+    protected static void AssertCaught(string name, JournalModel journal)
     {
         var mutant = Mutant.Named(name);
-        Seeds.AssertFound($"{name} {journal}".ToLowerInvariant(),
-            seed => IsCaught(new SimulationCase(seed) { Mutant = name, Journal = journal }.Run().Violation), output);
+        Assert.True(Enumerable.Range(1, MaxSeeds).Any(seed => IsCaught(DirectedFaults.Run(name,
+            new SimulationCase(seed) { Wiring = SimulationWiring.Production, Mutant = name, Journal = journal }))),
+            $"none of {MaxSeeds} seeds catches {name}; if it needs a rare schedule, create that in {nameof(DirectedFaults)}");
 
         // An acceptor that answers too early is to be caught at that, and not at what comes of it.
         bool IsCaught(Violation? violation) =>
@@ -43,7 +43,7 @@ public abstract class MutantTests(ITestOutputHelper output)
 }
 
 /// <summary>What breaks a rule of the protocol, or of the journal's log.</summary>
-public sealed class ProtocolMutantTests(ITestOutputHelper output) : MutantTests(output)
+public sealed class ProtocolMutantTests : MutantTests
 {
     public static TheoryData<string, JournalModel> Mutants => Rows(m => m.Rule[0] is 'A' or 'C' or 'R' or 'S');
 
@@ -66,6 +66,14 @@ public sealed class ProtocolMutantTests(ITestOutputHelper output) : MutantTests(
     }
 
     [Fact]
+    public void The_standard_roles_pass_the_directed_faults() => Assert.All(DirectedFaults.Rows, names =>
+    {
+        var journal = names.Select(Mutant.Named).Any(mutant => mutant.IsOfLog) ? JournalModel.Log : JournalModel.Sql;
+        var isRun = Circles.AreAll || Rows(_ => true).Any(row => names.Contains((string)row[0]));
+        if (isRun) Assert.Null(DirectedFaults.Run(names[0], new(1) { Wiring = SimulationWiring.Production, Journal = journal }));
+    });
+
+    [Fact]
     public void No_node_runs_one() => Assert.All(Mutant.All.SelectMany(m => m.Roles), role =>
     {
         var error = Assert.ThrowsAny<ConfigurationException>(() => new PaxosSettings(ConfigurationFactory.ParseString($$"""
@@ -81,7 +89,7 @@ public sealed class ProtocolMutantTests(ITestOutputHelper output) : MutantTests(
 }
 
 /// <summary>What breaks a rule that matters where members change, disks are lost, or leaders have a lease.</summary>
-public sealed class MemberMutantTests(ITestOutputHelper output) : MutantTests(output)
+public sealed class MemberMutantTests : MutantTests
 {
     public static TheoryData<string, JournalModel> Mutants => Rows(m => m.Rule[0] is not ('A' or 'C' or 'R' or 'S'));
 
