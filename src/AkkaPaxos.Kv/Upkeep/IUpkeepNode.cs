@@ -29,6 +29,9 @@ public interface IUpkeepNode
     /// <summary>Shows whether the store has changed, and whether its group is idle; null if that is unknown.</summary>
     internal TickSource? Ticks => null;
 
+    /// <summary><see cref="TickSource.Woken"/>. A simulated node completes it on the simulation's thread.</summary>
+    internal Task? Woken => Ticks?.Woken;
+
     /// <summary>Logs a warning about the node's store.</summary>
     internal void Warn(string message)
     {

@@ -59,8 +59,8 @@ public sealed class StoreUpkeep : IAsyncDisposable
         {
             try
             {
-                await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false);
-                var (woken, slotOut) = (_node.Ticks?.Woken, _node.Ticks?.SlotOut ?? 0);
+                if (!await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false)) return;
+                var (woken, slotOut) = (_node.Woken, _node.Ticks?.SlotOut ?? 0);
                 var pause = slotOut > 0 && slotOut == last.SlotOut ? idleInterval() - _time.GetElapsedTime(last.At) : TimeSpan.Zero;
                 if (pause <= TimeSpan.Zero) last = await Try(look).ConfigureAwait(false) ? (slotOut, _time.GetTimestamp()) : default;
                 else if (woken is { IsCompleted: false })
