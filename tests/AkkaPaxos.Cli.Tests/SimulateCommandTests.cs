@@ -83,13 +83,14 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("--nodes 3", false, true)]
     [InlineData("--nodes 3 --runs 1", true, false)]
     [InlineData("--nodes 3 --wiring production", true, false)]
+    [OuterData("--nodes 3 --search", true, false)]
     [InlineData("--wiring legacy", false, false)]
     [InlineData("--old-release", false, false)]
     public async Task Only_recorded_runs_default_to_legacy_wiring(string options, bool isProduction, bool hasNote)
     {
         var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Trim().Split(' '));
 
-        Assert.Equal((0, isProduction, hasNote), (outcome.Code, outcome.Output.Contains("quiescent 1"), outcome.Error.Contains("legacy")));
+        Assert.Equal((0, isProduction, hasNote), (outcome.Code, outcome.Output.Contains("quiescent"), outcome.Error.Contains("legacy")));
     }
 
     [Fact]

@@ -55,7 +55,7 @@ internal static class SimulateCommand
         {
             Description = "How nodes and clients are built. production: as real ones; legacy: with the stand-ins of earlier releases. "
                 + "Default: production, except for --old-release and for their replay commands, which have --seed, --profile, --nodes "
-                + "and --time, but no --runs.",
+                + "and --time, but neither --runs nor --search.",
             HelpName = "production|legacy",
             CustomParser = a => Parsers.OneOf<SimulationWiring>(a, "wiring"),
         };
@@ -211,8 +211,7 @@ internal static class SimulateCommand
                 + "check the event's name, and that --time and --without allow each fault");
         foreach (var name in campaign.Failed is null ? unmatched : [])
             terminal.Error.WriteLine($"warning: only={name} matched no role and no message between nodes; check its spelling");
-        var isRecorded = first is { Wiring: SimulationWiring.Legacy, OldRelease: false } && parsed.GetValue(options.Wiring) is null;
-        if (isRecorded && campaign.Failed is null)
+        if (first is { Wiring: SimulationWiring.Legacy, OldRelease: false } && parsed.GetValue(options.Wiring) is null)
             terminal.Error.WriteLine("note: these options replay a recorded run with legacy wiring; for a new one add --wiring production");
         // A shrunk run may need no operation, and its replay is a regression test.
         if (campaign.IsInconclusive && first.Operations != 0)
@@ -295,7 +294,7 @@ internal static class SimulateCommand
         if (isOldRelease && chosen == SimulationWiring.Production)
             throw new CliException("--old-release replaces the handshake, so it cannot be combined with --wiring production", 2);
         Option[] ofReplay = [options.Seed, options.Profile, options.Nodes, options.Time];
-        var isRecorded = ofReplay.All(IsGiven) && !IsGiven(options.Runs);
+        var isRecorded = ofReplay.All(IsGiven) && !IsGiven(options.Runs) && !IsGiven(options.Search);
         return chosen ?? (isRecorded || isOldRelease ? SimulationWiring.Legacy : SimulationWiring.Production);
 
         bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };

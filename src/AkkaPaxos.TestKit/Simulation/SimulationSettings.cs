@@ -25,7 +25,10 @@ public enum SimulationWiring
     /// </summary>
     Legacy,
 
-    /// <summary>As real ones: with the handshake, the peer monitor, idle mode and client sessions. Use it for new tests.</summary>
+    /// <summary>
+    /// As real ones: with the handshake, the peer monitor, idle mode and client sessions. Use it for new tests. No role runs until all
+    /// initial members have met, so run the cluster for a second before a test's first fault.
+    /// </summary>
     Production,
 }
 
