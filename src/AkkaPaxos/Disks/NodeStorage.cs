@@ -153,6 +153,16 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1] + file, StringComparison.Ordinal);
     }
 
+    /// <summary>Whether another process can open a store, or a server can replace it with an older copy, while the node runs.</summary>
+    public static bool IsExternal(Config config, NodeSettings settings)
+    {
+        if (Durability.IsVolatile(config, "journal")) return false;
+        var snapshots = Durability.PluginOf(config, "snapshot-store");
+        var isLocal = Durability.PluginOf(config, "journal") == LogJournal.PluginId || IsInDataDirectory(config, settings, "journal");
+        return !isLocal
+            || (StoreCheck.SqlProvider(config, snapshots) is not null && StoreCheck.SqliteDatabase(config, snapshots) is null);
+    }
+
     /// <summary>Creates and locks the data directory, if a store is in it.</summary>
     /// <exception cref="ConfigurationException">The directory cannot be written, is in use, or belongs to another node.</exception>
     public void Lock()

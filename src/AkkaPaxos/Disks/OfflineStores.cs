@@ -51,6 +51,19 @@ internal sealed class OfflineStores : IDisposable
     /// <summary>The limit of each call.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>The plugins to use instead of those of the system's roles.</summary>
+    public (string Journal, string Snapshots)? Plugins { get; init; }
+
+    private long Generation { get; init; }
+
+    private string JournalPlugin => Plugins?.Journal ?? PersistencePlugins.Of(_system).Journal;
+
+    private string SnapshotPlugin => Plugins?.Snapshots ?? PersistencePlugins.Of(_system).Snapshots;
+
+    /// <summary>A view of one generation of these stores (<see cref="StorageRecords"/>). Disposing it leaves them open.</summary>
+    public OfflineStores In(long generation) =>
+        new(_system, _cancellationToken) { Timeout = Timeout, Plugins = Plugins, Generation = generation };
+
     /// <summary>Passes each entry of a journal, with its sequence number, to an action.</summary>
     public void Replay(string persistenceId, Action<object, long> replayed) => Run(persistenceId, replayed, []);
 
@@ -107,13 +120,15 @@ internal sealed class OfflineStores : IDisposable
 
     /// <summary>Saves a record in the snapshot store.</summary>
     public void Save(string persistenceId, long number, IPaxosRecord record) =>
-        Ask(new SaveSnapshot(new SnapshotMetadata(persistenceId, number, DateTime.UtcNow), record));
+        Ask(new SaveSnapshot(new SnapshotMetadata(IdOf(persistenceId), number, DateTime.UtcNow), record));
 
     private SelectedSnapshot? Load(string persistenceId, long maxNumber) =>
-        ((LoadSnapshotResult)Ask(new LoadSnapshot(persistenceId, new SnapshotSelectionCriteria(maxNumber), maxNumber))).Snapshot;
+        ((LoadSnapshotResult)Ask(new LoadSnapshot(IdOf(persistenceId), new SnapshotSelectionCriteria(maxNumber), maxNumber))).Snapshot;
+
+    private string IdOf(string persistenceId) => StorageRecords.IdIn(Generation, persistenceId);
 
     private object Ask(object request) => Wait("snapshot store", async () =>
-        await PersistencePlugins.SnapshotStoreOf(_system).Ask(request, Timeout).ConfigureAwait(false) switch
+        await Persistence.Instance.Apply(_system).SnapshotStoreFor(SnapshotPlugin).Ask(request, Timeout).ConfigureAwait(false) switch
         {
             SaveSnapshotFailure failure => throw failure.Cause,
             LoadSnapshotFailed failure => throw failure.Cause,
@@ -123,10 +138,10 @@ internal sealed class OfflineStores : IDisposable
     private long Run(string persistenceId, Action<object, long>? replayed, object[] records) => Wait("journal", () =>
     {
         // A plugin that cannot be loaded throws here, but would only stop the actor.
-        Persistence.Instance.Apply(_system).JournalFor(PersistencePlugins.Of(_system).Journal);
-        PersistencePlugins.SnapshotStoreOf(_system);
+        Persistence.Instance.Apply(_system).JournalFor(JournalPlugin);
+        Persistence.Instance.Apply(_system).SnapshotStoreFor(SnapshotPlugin);
         var done = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _system.ActorOf(Props.Create(() => new JournalCall(persistenceId, replayed, records, done)));
+        _system.ActorOf(Props.Create(() => new JournalCall(this, IdOf(persistenceId), replayed, records, done)));
         return done.Task;
     });
 
@@ -153,8 +168,8 @@ internal sealed class OfflineStores : IDisposable
     }
 
     /// <summary>Replays a journal, appends to it, reports its highest sequence number, and stops.</summary>
-    private sealed class JournalCall(string id, Action<object, long>? replayed, object[] records, TaskCompletionSource<long> done)
-        : UntypedPersistentActor
+    private sealed class JournalCall(OfflineStores stores, string id, Action<object, long>? replayed, object[] records,
+        TaskCompletionSource<long> done) : UntypedPersistentActor
     {
         public override string PersistenceId => id;
 
@@ -164,7 +179,8 @@ internal sealed class OfflineStores : IDisposable
         // The plugins must be named before recovery starts, and a primary constructor has no body.
         public override void AroundPreStart()
         {
-            (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
+            JournalPluginId = stores.JournalPlugin;
+            SnapshotPluginId = stores.SnapshotPlugin;
             base.AroundPreStart();
         }
 
