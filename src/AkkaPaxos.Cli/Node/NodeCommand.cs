@@ -119,6 +119,7 @@ internal static class NodeCommand
         foreach (var ignored in user.Warnings.Concat(etcd?.Warnings ?? [])) Warn(ignored);
         using var spans = SpanExport.Begin(store);
         storage.Lock();
+        storage.Stopping = cancel;
         for (var isRestart = false; ; isRestart = true)
         {
             if (Directory.Exists(store.DataDirectory)) RequireJournal(new JournalFiles(store.DataDirectory), isLog);
@@ -260,6 +261,10 @@ internal static class NodeCommand
                 await gateway.Drain(ClientsLeaveWithin, ClientsLeaveAtMost);
             }
             return Next.Exit;
+        }
+        catch (Exception e) when (cancel.IsCancellationRequested && Innermost(e) is OperationCanceledException)
+        {
+            return Next.Exit; // it was waiting for its database
         }
         finally
         {

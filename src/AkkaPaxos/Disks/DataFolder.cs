@@ -33,14 +33,15 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>The name of the node's copy of the cluster map.</summary>
     public const string MapName = "node.placement";
 
-    /// <summary>The directory of a <see cref="MirroredSnapshotStore"/>.</summary>
+    /// <summary>Where release 0efa1ac4 kept a copy of the snapshots in the working directory.</summary>
     public const string SnapshotCopyName = "snapshots.copy";
+
+    /// <summary>A disk that was lost this often will be lost again, and each copy takes as much space as the data.</summary>
+    public const int MaxSetAside = 3;
 
     // SQLite keeps files with longer names beside a database. The application may have files here too, such as logs.
     private static readonly string[] Stores =
         ["journal.db*", "log", "log.ready", "log.building", "log.converted-*", SharedName, "snapshots.db*", $"{StateName}*"];
-    // A disk that was lost this often will be lost again, and each copy takes as much space as the data.
-    private const int MaxSetAside = 3;
     private readonly string _folder;
     private readonly FileStream _lock;
 

@@ -9,14 +9,18 @@ internal static class FolderLock
     /// <summary>The lock of a node whose stores are in the directory.</summary>
     public const string Name = "node.lock";
 
-    private const string ClaimName = "node.claim-", ProcessName = "node.pid", MachineName = "node.host";
+    private const string ClaimName = "node.claim-", AcknowledgedName = "node.acknowledged-";
+    private const string ProcessName = "node.pid", MachineName = "node.host";
 
     /// <summary>Whether a name in the directory is that of one of these files. They hold no data.</summary>
-    public static bool IsEntry(string name) =>
-        name is Name or ProcessName or MachineName || name.StartsWith(ClaimName, StringComparison.Ordinal);
+    public static bool IsEntry(string name) => name is Name or ProcessName or MachineName
+        || name.StartsWith(ClaimName, StringComparison.Ordinal) || name.StartsWith(AcknowledgedName, StringComparison.Ordinal);
 
     /// <summary>The name of the lock of a node that has a <see cref="JournalClaim"/>. Such nodes may share a directory.</summary>
     public static string ClaimOf(NodeSettings node, string token) => $"{ClaimName}{node.NodeId}-{token}";
+
+    /// <summary>The name of the <see cref="AcknowledgementFile"/> that belongs to a claim.</summary>
+    public static string AcknowledgementsOf(NodeSettings node, string token) => $"{AcknowledgedName}{node.NodeId}-{token}";
 
     /// <summary>The paths of a node's <see cref="ClaimOf"/> files.</summary>
     public static string[] FindClaims(NodeSettings node) => !Directory.Exists(node.DataDirectory) ? []
@@ -66,6 +70,20 @@ internal static class FolderLock
         catch (IOException)
         {
             // Earlier releases have no such file, and an upgraded node must start on a full disk to free it.
+        }
+    }
+
+    /// <summary>Whether a running node holds a lock.</summary>
+    public static bool IsHeld(string path)
+    {
+        try
+        {
+            if (File.Exists(path)) Take(path).Dispose();
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e is FileInUseException;
         }
     }
 

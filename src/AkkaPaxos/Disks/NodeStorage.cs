@@ -28,28 +28,46 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     private static readonly string[] BothStores = ["journal", "snapshot-store"];
 
     private DataFolder? _folder;
+    private ExternalStores? _external;
     private string? _whyLost;
+    private bool _isManagedByHost;
     private bool _restartsEmpty; // the stores are in memory, and the host restarts its actor system on request
 
     /// <summary>What is known about the stores. Each <see cref="Open"/> makes a new instance.</summary>
     public StoresSetup Stores { get; private set; } = new(Durability.Unopened(config), _ => false);
 
-    /// <summary>Completes when another process takes the node's place in the application's journal; null for other storage.</summary>
-    public Task? Superseded { get; private set; }
+    /// <summary>Completes if external stores require the node to stop; null for other storage.</summary>
+    public Task<NodeFailedException>? Failed => _external?.Failed;
+
+    /// <summary>For a host that opens the storage first, ends the wait for an external journal.</summary>
+    public CancellationToken Stopping { get; set; }
+
+    /// <summary>Whether the node has lost a data directory that the application's journal knows of.</summary>
+    public bool HasLostDirectory { get; private set; }
 
     /// <summary>Whether both stores are files in the data directory.</summary>
     public bool IsAllInDataDirectory => BothStores.All(store => IsInDataDirectory(config, settings, store));
+
+    /// <summary>Whether <see cref="ReopenAsync"/> works. Otherwise a new disk needs a new actor system.</summary>
+    public bool CanReplaceInPlace => CanReopen || _external is not null;
 
     /// <summary>Whether the plugins can close and reopen their files in a running actor system. Only the node's own can.</summary>
     public bool CanReopen => Durability.PluginOf(config, "journal") == LogJournal.PluginId
         && config.GetString($"{Durability.PluginOf(config, "snapshot-store")}.class") == SqliteSnapshotStore.Name;
 
     /// <summary>Why an operator must replace the disk; null if the node may do it.</summary>
-    public string? WhyRecoveryIsManual =>
-        !_restartsEmpty && (_folder is null || !IsAllInDataDirectory)
-            ? "it does not manage its journal and snapshots in its data directory, so its data must be moved out of both stores"
-        : !settings.Recovers ? "another of its groups has recover = manual"
-        : _folder?.WhyNotSetAside();
+    public string? WhyRecoveryIsManual
+    {
+        get
+        {
+            var isManaged = _external is null ? _restartsEmpty || (_folder is not null && IsAllInDataDirectory)
+                : !_isManagedByHost;
+            if (!isManaged)
+                return "it does not manage its journal and snapshots in its data directory, so its data must be moved out of both stores";
+            if (!settings.Recovers) return "another of its groups has recover = manual";
+            return _external is null ? _folder?.WhyNotSetAside() : _external.WhyNotSetAside;
+        }
+    }
 
     /// <summary>The storage of the node in an actor system, opened. It also tells the roles which plugins to use.</summary>
     /// <remarks>
@@ -60,63 +78,65 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null, string? service = null,
         CancellationToken stopping = default)
     {
-        if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true } opened) return opened.Value;
-        if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
         var log = logger ?? system.Log;
-        var unmanaged = new NodeStorage(system.Settings.Config, settings, Warn);
-        if (system.Settings.Setup.Get<StoresSetup>() is { HasValue: true } verified) unmanaged.Stores = verified.Value;
-        else if (settings.IsInMemory)
+        var journal = new JournalAccess(system, settings, line => log.Warning("{0}", line), stopping);
+        if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true, Value: var opened })
+            return opened.GuardIfExternal(journal with { Timeout = null, Stopping = opened.Stopping });
+        if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
+        var storage = new NodeStorage(system.Settings.Config, settings, journal.Warn);
+        if (system.Settings.Setup.Get<StoresSetup>() is { HasValue: true } verified)
+        {
+            storage.Stores = verified.Value;
+            storage._isManagedByHost = true;
+            return storage.GuardIfExternal(journal);
+        }
+        if (settings.IsInMemory)
         {
             PersistencePlugins.Of(system).Are("akka.persistence.journal.inmem", "akka.persistence.snapshot-store.inmem");
-            unmanaged.Stores = new StoresSetup(new Durability(DurabilityLevel.InMemory,
+            storage.Stores = new StoresSetup(new Durability(DurabilityLevel.InMemory,
                 "journal and snapshots in memory, lost with the process (akkapaxos.durability = memory)"), _ => false);
+            return storage;
         }
-        else
+        var choice = new StorageChoice(system.Settings.Config, settings);
+        var claim = new JournalClaim(journal, service ?? system.Name);
+        var own = new OwnStorageRecord(journal, claim, service ?? system.Name);
+        if (choice.IsOwnAtStart(claim.Read))
+            return OpenDataDirectory(journal, log, choice.IsJournalShareable && settings.Storage == StorageMode.Auto ? own : null);
+        Durability.RequireAlike(system.Settings.Config);
+        if (!choice.IsJournalShareable) return storage.GuardIfExternal(journal);
+        own.PrepareJournal();
+        storage.Use(new ExternalStores(journal, claim));
+        storage.HasLostDirectory = claim.HasOwnStorage && storage.Stores.HasPredecessor;
+        return storage;
+    }
+
+    private NodeStorage GuardIfExternal(JournalAccess journal)
+    {
+        var isUsable = Stores is { Durability.Level: not DurabilityLevel.InMemory, Unreadable: null };
+        if (isUsable && IsExternal(config, settings)) Use(new ExternalStores(journal, new JournalClaim(journal, service: null)));
+        return this;
+    }
+
+    private void Use(ExternalStores external)
+    {
+        _external = external;
+        Stores = new StoresSetup(Stores.Durability, Stores.IsCorrupt, Stores.HasPredecessor || external.SetAsideGroups.Count > 0)
         {
-            // Reading the application's journal must not start its snapshot store, which may create a directory.
-            PersistencePlugins.Of(system).Are("", "akka.persistence.no-snapshot-store");
-            var choice = new StorageChoice(system.Settings.Config, settings);
-            var claim = new JournalClaim(system, settings, service ?? system.Name, Warn) { Stopping = stopping };
-            if (choice.IsOwnAtStart(claim.Read)) return OpenDataDirectory(system, settings, log, Warn);
-            Durability.RequireAlike(system.Settings.Config);
-            if (choice.IsJournalShareable)
-            {
-                PersistencePlugins.Of(system).Are(FencedJournal.PluginId, OpenHostJournal(system, settings, claim, Warn));
-                unmanaged.Superseded = FencedJournal.Start(system, claim.SequenceNrs);
-            }
-            else PersistencePlugins.Of(system).Are("", "");
-        }
-        return unmanaged;
-
-        void Warn(string line) => log.Warning("{0}", line);
+            Health = external.Health,
+        };
     }
 
-    /// <returns>The snapshot plugin; empty for the application's.</returns>
-    private static string OpenHostJournal(ExtendedActorSystem system, NodeSettings settings, JournalClaim claim, Action<string> warn)
+    private static NodeStorage OpenDataDirectory(JournalAccess journal, ILoggingAdapter log, OwnStorageRecord? record)
     {
-        const string Danger = "the application has a journal but no snapshot store, so half of the node's data depends on ./snapshots in "
-            + "the working directory; set akkapaxos.data-directory to a directory on a persistent disk";
-        var needsCopy = MirroredSnapshotStore.IsNeeded(system.Settings.Config);
-        if (needsCopy && !settings.HasExplicitDirectory && claim.Read() == JournalUse.None) throw StorageChoice.Refuse(Danger);
-        var held = claim.Take();
-        if (held is not null) system.RegisterOnTermination(held.Dispose);
-        if (!needsCopy) return "";
-        if (held is null || !settings.HasExplicitDirectory) warn($"node {settings.NodeId}: {Danger}");
-        if (held is null) return "";
-        system.Settings.InjectTopLevelFallback(MirroredSnapshotStore.Prepare(settings));
-        return MirroredSnapshotStore.PluginId;
-    }
-
-    private static NodeStorage OpenDataDirectory(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter log,
-        Action<string> warn)
-    {
+        var (system, settings, warn, _) = journal;
         var folder = Path.GetFullPath(settings.DataDirectory);
         system.Settings.InjectTopLevelFallback(OwnLocations(folder));
         var storage = new NodeStorage(WithOwnStores(system.Settings.Config, folder), settings, warn);
         try
         {
             storage._folder = storage.TakeFolder();
-            if (!Durability.IsAkkasDefault(system.Settings.Config)) storage._folder.RecordOwnStorage();
+            if (record is not null) record.PrepareDirectory(storage._folder);
+            else if (!Durability.IsAkkasDefault(system.Settings.Config)) storage._folder.RecordOwnStorage();
             storage.Open();
         }
         catch
@@ -124,6 +144,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
             storage.Dispose();
             throw;
         }
+        storage.HasLostDirectory = record is not null && storage.Stores.HasPredecessor;
         system.RegisterOnTermination(storage.Dispose);
         PersistencePlugins.Of(system).Are(LogJournal.PluginId, SnapshotPlugin);
         JournalUsers.Of(system).Recovering = storage._folder.RecordJournalUser;
@@ -185,6 +206,9 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// <exception cref="ConfigurationException">A store cannot be opened or is not durable, or lost data cannot be moved aside.</exception>
     public void Open()
     {
+        // External stores belong to one actor system, and record their own replacement.
+        if (_external is not null) _whyLost = null;
+        _external = null;
         if (_whyLost is { } reason && _folder is not null)
         {
             StoreCheck.ClosePooledConnections(config);
@@ -196,8 +220,26 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         _restartsEmpty = Stores.Durability.Level == DurabilityLevel.InMemory;
     }
 
-    /// <summary>Sends <see cref="CloseFiles"/> or <see cref="ReopenFiles"/> to both plugins, and waits for them.</summary>
-    public static Task AskPlugins(ActorSystem system, object message, TimeSpan timeout) => Task.WhenAll(
+    /// <summary>Replaces the disk after <see cref="MarkLost"/>. No role may be using it.</summary>
+    /// <remarks>Files move within a turn of the calling actor, so the system cannot terminate and unlock the directory halfway.</remarks>
+    public async Task ReopenAsync(ActorSystem system, TimeSpan timeout)
+    {
+        if (_external is { } external)
+        {
+            await external.SetAsideAsync(_whyLost!, timeout).ConfigureAwait(true);
+            Use(external);
+            return;
+        }
+        await AskPlugins(system, new CloseFiles(), timeout).ConfigureAwait(true);
+        Open();
+        await AskPlugins(system, new ReopenFiles(), timeout).ConfigureAwait(true);
+    }
+
+    /// <summary>Whether a group was added after the node last replaced its disk. It has lost no promises, so it may bootstrap.</summary>
+    public bool IsNewerThanDisk(PaxosSettings group) => _external?.SetAsideGroups is { Count: > 0 } groups
+        ? !groups.Contains(group.PartOf ?? group.Group) : DataFolder.IsAddedAfterSetAside(group);
+
+    private static Task AskPlugins(ActorSystem system, object message, TimeSpan timeout) => Task.WhenAll(
         Persistence.Instance.Apply(system).JournalFor(PersistencePlugins.Of(system).Journal).Ask(message, timeout),
         PersistencePlugins.SnapshotStoreOf(system).Ask(message, timeout));
 

@@ -22,6 +22,9 @@ public sealed class StoresSetup(Durability durability, Func<Exception, bool> isC
     /// <summary>Why the stores cannot be read; null if no corruption is known.</summary>
     public string? Unreadable { get; } = unreadable;
 
+    /// <summary>Null unless the stores are external.</summary>
+    internal StoreHealth? Health { get; init; }
+
     /// <summary>Whether an exception from a plugin means that the store is corrupt.</summary>
     /// <param name="failure">The exception.</param>
     public bool IsCorrupt(Exception failure) => isCorrupt(failure);

@@ -59,6 +59,7 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
             case TurnedAway turned: Stop(new NodeFailedException(turned.Reason)); break;
             case StartAgain again: RequestRestart(again.Reason); break;
             case StopGroup stop: Stop(stop.Failure); break;
+            case StoresRolledBack: OnRolledBack(); break;
             case DetachDisk: Detach(); break;
             case AttachDisk attach: Attach(attach.Stores); break;
             case HoldGroup hold: Hold(hold); break;
@@ -85,7 +86,16 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
     {
         if (state.Disk.IsRunning || state.Disk.IsOver || !MayRun) return;
         if (state.Stores.Unreadable is { } why) OnGate(DiskMemory.Empty with { Unfit = why });
+        else if (state.Stores.Health?.Problem is not null) OnRolledBack();
         else Run(state.Disk);
+    }
+
+    // The disk is now a stale copy (S3), so the handshake closes the gate.
+    private void OnRolledBack()
+    {
+        if (!MayRun || state.Stores.Health?.Problem is not { } why || state.Gate.Memory is { IsRolledBack: true }) return;
+        state.ServedChecks = 0;
+        OnGate((state.Gate.Memory ?? DiskMemory.Empty) with { Unfit = why, IsRolledBack = true });
     }
 
     private void OnGate(object message)
@@ -262,7 +272,8 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         ReportWhetherServed();
         state.ServedChecks = state.Gate.Admissibility.OthersSuffice ? state.ServedChecks + 1 : 0;
         state.FetchableChecks = state.Gate.Admissibility.AnotherServes ? state.FetchableChecks + 1 : 0;
-        var isServing = state.RolesAndDisk.All(r => r.HasReadJournal) && !state.Health.IsFailing && !state.Health.IsRebuilding;
+        var isServing = state.RolesAndDisk.All(r => r.HasReadJournal) && !state.Health.IsFailing && !state.Health.IsRebuilding
+            && state.Stores.Health?.IsVerified(state.Now - DateTimeOffset.UnixEpoch) != false;
         _steps.Add(new GroupStep.ToRole(Introduction.Name, new OwnProblem(Problems.Problem(), isServing, group.Peers.ClientUrl)));
         _steps.AddRange(state.Gate.RecordMembers());
         // The placement stops a placed group.

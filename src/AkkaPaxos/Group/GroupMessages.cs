@@ -52,6 +52,9 @@ internal sealed record AttachDisk(StoresSetup Stores) : INodeMessage;
 /// <summary>Makes a group stop its roles permanently, and report the failure.</summary>
 internal sealed record StopGroup(NodeFailedException Failure) : INodeMessage;
 
+/// <summary>To the node, and from it to its groups: the stores lack an acknowledged write (<see cref="StoreHealth.Lost"/>).</summary>
+internal sealed record StoresRolledBack : INodeMessage;
+
 /// <summary>From a group: a majority has acknowledged this node, so its id is its own.</summary>
 internal sealed record NodeAcknowledged : INodeMessage;
 

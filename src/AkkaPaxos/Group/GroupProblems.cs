@@ -37,7 +37,7 @@ internal sealed class GroupProblems(GroupRuntime group, GroupState state)
     {
         if (state.Phase == GroupPhase.Detached) return "it is replacing its disk with an empty one";
         if (state.WhyDiskMayGo is not { } why)
-            return BlockedRecovery() ?? (state.WhyDiskIsLost is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null);
+            return BlockedRecovery() ?? Rollback() ?? (state.WhyDiskIsLost is { } lost ? $"{lost}; {_settings.RemedyOfLostDisk}" : null);
         var manual = group.Node.WhyRecoveryIsManual;
         if (_settings.Recovers && manual is null) return $"{why}; it is about to rejoin with an empty disk";
         return $"{why}; a majority of the other nodes is serving, so stop this node, move its data directory away and start it again to "
@@ -45,6 +45,8 @@ internal sealed class GroupProblems(GroupRuntime group, GroupState state)
             + (state.Replica?.Cause is StateDivergedException
                 ? "; if it runs another release or configuration, roll it back instead" : "");
     }
+
+    private string? Rollback() => state.Gate.Memory is { IsRolledBack: true } ? state.Gate.Admissibility.Problem : null;
 
     // This group can do without the disk, but another cannot.
     private string? BlockedRecovery() =>

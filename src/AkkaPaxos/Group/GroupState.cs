@@ -31,6 +31,9 @@ internal sealed class GroupState
     // The same fault may have hit the other nodes, and their reports of it take up to two checks to arrive.
     public const int ChecksUntilConfirmed = 3;
 
+    // The other nodes may use the same database. They report that they are serving until their audits fail or expire (StoreHealth).
+    private const int ChecksAfterRollback = 8;
+
     private readonly GroupRuntime _group;
     private readonly IGroupHost _host;
 
@@ -84,9 +87,15 @@ internal sealed class GroupState
         RolesAndDisk.Where(r => r.AfterEnd == AfterEnd.NeedsEmptyDisk).Select(r => $"{r.Name}: {r.Problem}").FirstOrDefault();
 
     /// <summary>Null unless the disk is useless to this node and every group can do without it.</summary>
-    public string? WhyDiskMayGo =>
-        (Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null)) is { } why
-        && _group.Node.ServingPeers.InAllGroups ? why : null;
+    public string? WhyDiskMayGo
+    {
+        get
+        {
+            if (Stores.Health is not null && ServedChecks < ChecksAfterRollback) return null;
+            var why = Gate.Admissibility.Unfit ?? (ServedChecks >= ChecksUntilConfirmed ? WhyDiskIsLost : null);
+            return why is not null && _group.Node.ServingPeers.InAllGroups ? why : null;
+        }
+    }
 
     [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Versions), nameof(Skips))]
     public void UseDisk(StoresSetup stores)

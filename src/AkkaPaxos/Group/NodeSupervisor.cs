@@ -35,7 +35,15 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     protected override void PreStart()
     {
         foreach (var group in FixedGroups) SupervisorOf(group);
+        WatchStores();
         if (HasSeveralFixedGroups || FixedGroups.Any(group => group.Settings.Protocol.MayIdle)) Timers.TickAfter(PollInterval);
+    }
+
+    private void WatchStores()
+    {
+        var self = Self;
+        node.Stores.Health?.Lost.ContinueWith(_ => self.Tell(new StoresRolledBack(), ActorRefs.NoSender), default,
+            TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     private IEnumerable<GroupRuntime> FixedGroups => node.AllGroups.Where(group => group.Settings.Placed is null);
@@ -87,6 +95,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
                 if (!node.Stopped.IsCompleted) SupervisorOf(node[hold.Group]).Tell(hold, Self);
                 break;
             case ReleaseGroup release: OnRelease(release); break;
+            case StoresRolledBack: TellGroups(message); break;
             case DiskUnusable disk:
                 if (disk.Stores != _abandoned && disk.Stores == node.Stores) RunTask(() => ReplaceDisk(disk.Reason));
                 break;
@@ -176,6 +185,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
                 .ConfigureAwait(true);
             await node.ReopenStores(StopTimeout).ConfigureAwait(true);
             TellGroups(new AttachDisk(node.Stores));
+            WatchStores();
         }
         catch (ConfigurationException e)
         {

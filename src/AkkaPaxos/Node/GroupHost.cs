@@ -12,7 +12,7 @@ internal sealed class GroupHost(PaxosNode node, GroupRuntime group) : IGroupHost
     private readonly PaxosSettings _settings = group.Settings;
     private readonly DiskSample _fileBytes = new();
 
-    public bool IsNewerThanDisk => DataFolder.IsAddedAfterSetAside(_settings);
+    public bool IsNewerThanDisk => node.Storage.IsNewerThanDisk(_settings);
 
     public void Start(IActorContext supervisor)
     {

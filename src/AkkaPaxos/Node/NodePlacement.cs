@@ -51,6 +51,7 @@ internal sealed class NodePlacement : IPlacementHost
             Environment = defaultName?.Environment ?? "",
             QuiescentSlot = group.QuiescentSlot,
             Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
+            HasLostDirectory = node.Storage.HasLostDirectory,
             UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(DataLocation.DefaultParent, self.Id, self.Sets) : null,
         };
         _agent = system.ActorOf(Props.Create(typeof(PlacementAgent), context, new JoinGuard(context, system.Scheduler.MonotonicClock),

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.Event;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
-using AkkaPaxos.Journal;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Tls;
@@ -72,8 +71,7 @@ internal sealed class PaxosNode : NodeRuntime
     public void Start(Placement.ClusterName? defaultName)
     {
         StartGroups();
-        Storage.Superseded?.ContinueWith(_ => Stop(new("another process has started as this node on the application's journal; run one "
-            + "process per node id")), TaskScheduler.Default);
+        Storage.Failed?.ContinueWith(failed => Stop(failed.Result), TaskScheduler.Default);
         if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
     }
 
@@ -83,16 +81,10 @@ internal sealed class PaxosNode : NodeRuntime
     public override bool MarkDiskLost(string reason)
     {
         Storage.MarkLost(reason);
-        return Storage.CanReopen;
+        return Storage.CanReplaceInPlace;
     }
 
-    // The files are moved within a turn of the calling actor, so the actor system cannot terminate and unlock the directory halfway.
-    public override async Task ReopenStores(TimeSpan timeout)
-    {
-        await NodeStorage.AskPlugins(System, new CloseFiles(), timeout).ConfigureAwait(true);
-        Storage.Open();
-        await NodeStorage.AskPlugins(System, new ReopenFiles(), timeout).ConfigureAwait(true);
-    }
+    public override Task ReopenStores(TimeSpan timeout) => Storage.ReopenAsync(System, timeout);
 
     public override void DeleteState(string group, DiskId disk) => StateFolder.Of(disk, Stores.Durability, Settings.DataDirectory).Delete();
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Persistence;
 using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -31,7 +32,6 @@ public sealed class HostJournalTests : GuestTestBase
         LoseDirectory();
 
         Assert.Contains("belongs to orders/Production", await WhyRefusedAsync(Service("billing", SqlStores, In("orders"))));
-        Assert.Contains("belongs to orders/Production", await WhyRefusedAsync(Service("orders", SqlStores, In("other"), OnHost)));
         Assert.Equal(1, await CountAsync(Service("billing", SqlStores, In("billing"), OnOwn)));
         Assert.Equal(3, await CountAsync(Orders()));
         Assert.False(Directory.Exists(Path.Combine(Folder, "orders", "log")));
@@ -64,6 +64,7 @@ public sealed class HostJournalTests : GuestTestBase
         var running = await Start(Orders(OnHost));
         Assert.Equal(1, await AddAsync(running, 1));
         Assert.Contains("is in use by process", await WhyRefusedAsync(Orders()));
+        Assert.Contains("belongs to orders/Production", await WhyRefusedAsync(Service("orders", SqlStores, In("other"), OnHost)));
         await running.StopAsync();
 
         Assert.Equal(2, await CountAsync(Service("renamed", SqlStores, In("orders"))));
@@ -77,7 +78,7 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Equal(1, await CountAsync(Service("orders", "", In("orders"))));
         Assert.Contains("set own", await WhyRefusedAsync(Orders(OnHost)));
         Assert.Equal(2, await CountAsync(Orders()));
-        Assert.Empty(Sql("SELECT persistence_id FROM journal"));
+        Assert.Empty(Sql("SELECT persistence_id FROM journal WHERE persistence_id NOT LIKE '%-storage-records'"));
         Database = "missing/application.db";
         Assert.Equal(3, await CountAsync(Orders()));
     }
@@ -96,30 +97,77 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
-    public async Task Snapshots_in_the_working_directory_survive_the_loss_of_either_directory()
+    public async Task A_node_with_only_a_journal_keeps_its_snapshots_there_even_if_it_gets_a_snapshot_store()
     {
-        var group = $"g{Guid.NewGuid():N}";
-        Assert.Contains("no snapshot store", await WhyRefusedAsync(Service("orders", SqlJournal)));
-        await RunEarlierReleaseAsync(JournalOnly(OnHost));
-        var running = await Start(JournalOnly());
-        Assert.Equal(2, await AddAsync(running, 1));
-        LoseWorkingDirectory();
-        await running.StopAsync();
-        LoseWorkingDirectory();
-        Assert.Equal(3, await CountAsync(JournalOnly()));
-        await Eventually.Holds(() => Files("snapshots").SequenceEqual(Files(Path.Combine(Folder, "orders", "snapshots.copy"))));
-        LoseWorkingDirectory();
+        Assert.Equal(1, await CountAsync(Service("orders", SqlJournal, In("orders"), OnHost)));
+        Assert.Equal(2, await CountAsync(Orders()));
+    }
 
-        HostApplicationBuilder JournalOnly(params string[] settings) =>
-            Service("orders", SqlJournal, [In("orders"), $"AkkaPaxos:Group={group}", .. settings]);
+    [Fact]
+    public async Task A_node_that_has_lost_the_directory_that_it_chose_does_not_start_empty()
+    {
+        Assert.Equal(1, await CountAsync(Orders()));
+        LoseDirectory();
 
-        List<string> Files(string folder) => [.. new DirectoryInfo(folder).GetFiles($"*{group}*").Select(file => file.Name).Order()];
+        foreach (var service in new[] { Orders(), Orders(), Orders(OnHost) })
+            Assert.Contains("has stored its data in a data directory", await WhyRefusedAsync(service));
+        Assert.Equal(1, await CountAsync(Service("billing", SqlStores, In("billing"))));
+    }
 
-        void LoseWorkingDirectory()
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_node_may_return_to_an_earlier_directory_after_it_has_truncated_its_journal()
+    {
+        foreach (var (count, directory) in new[] { "blue", "green", "blue" }.Index())
         {
-            Assert.NotEmpty(Files("snapshots"));
-            Files("snapshots").ForEach(name => File.Delete(Path.Combine("snapshots", name)));
+            var host = await Start(Service("orders", SqlStores + "akkapaxos.snapshot.slots = 2", In(directory), OnHost));
+            for (var i = 1; i <= 5; i++) Assert.Equal((5 * count) + i, await AddAsync(host, 1));
+            await Eventually.Holds(() => Sql($"SELECT '' FROM journal WHERE persistence_id LIKE '%-acceptor' AND deleted "
+                + $"AND sequence_number > {7 * count}").Count > 0);
+            await host.StopAsync();
         }
+    }
+
+    [Fact]
+    [Trait("Circle", "outer")]
+    public async Task A_database_that_went_back_between_two_starts_is_refused_even_after_the_directory_is_lost()
+    {
+        Assert.Equal(1, await CountAsync(Orders(OnHost)));
+        Sql($"VACUUM INTO '{Path.Combine(Folder, "standby.db")}'");
+        Assert.Equal(2, await CountAsync(Orders(OnHost)));
+
+        Database = "standby.db";
+        await AssertStaleAsync();
+        Database = "application.db";
+        Assert.Equal(3, await CountAsync(Orders(OnHost)));
+        Database = "standby.db";
+        LoseDirectory();
+        await AssertStaleAsync();
+
+        async Task AssertStaleAsync()
+        {
+            var host = await Start(Orders(OnHost));
+            await Eventually.Holds(async () => (await PaxosOf(host).Status()).Problem?.Contains("recover --help") == true);
+            await Eventually.Holds(() => Sql("SELECT '' FROM journal WHERE persistence_id LIKE '%-storage-records'").Count > 0);
+            await host.StopAsync();
+        }
+    }
+
+    [Fact]
+    public async Task The_failed_calls_of_a_node_do_not_open_the_circuit_breaker_of_the_application()
+    {
+        const string Breaker = "akka.persistence.journal.sql.circuit-breaker { max-failures = 1, reset-timeout = 1h }";
+        var host = await Start(Service("orders", SqlStores + Breaker, In("orders"), OnHost));
+        Assert.Equal(1, await AddAsync(host, 1));
+
+        Sql("ALTER TABLE journal RENAME TO away");
+        var adding = AddAsync(host, 1);
+        await Eventually.Holds(async () => (await PaxosOf(host).Status()).Problem?.Contains("no such table") == true);
+        Sql("ALTER TABLE away RENAME TO journal");
+
+        Assert.Equal(2, await adding);
+        var health = await Persistence.Instance.Apply(host.Services.GetRequiredService<ActorSystem>()).CheckJournalHealthAsync("");
+        Assert.Equal(PersistenceHealthStatus.Healthy, health.Status);
     }
 
     [Theory]
@@ -166,11 +214,12 @@ public sealed class HostJournalTests : GuestTestBase
         using var host = Orders().Build();
         var (config, factory) = HostedNode.Describe(host.Services);
         var (system, node) = (host.Services.GetRequiredService<ActorSystem>(), new NodeSettings(PaxosSettings.OfGroups(config, factory)));
-        var claim = new JournalClaim(system, node, "orders", _ => { }) { Timeout = TimeSpan.FromSeconds(1) };
+        var journal = new JournalAccess((ExtendedActorSystem)system, node, _ => { }, default);
+        var claim = new JournalClaim(journal with { Timeout = TimeSpan.FromSeconds(1) }, "orders");
         Assert.Contains("cannot check the application's journal", Assert.ThrowsAny<ConfigurationException>(() => claim.Read()).Message);
 
-        using var stopping = new CancellationTokenSource();
-        claim = new JournalClaim(system, node, "orders", warn: _ => stopping.Cancel()) { Stopping = stopping.Token };
+        using var stopping = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));
+        claim = new JournalClaim(journal with { Stopping = stopping.Token }, "orders");
         Assert.ThrowsAny<OperationCanceledException>(() => claim.Read());
     }
 

@@ -184,6 +184,9 @@ internal sealed record DiskMemory : INodeMessage
     /// </summary>
     public string? Unfit { get; init; }
 
+    /// <summary>Whether it is <see cref="Unfit"/> because its database lacks an acknowledged write.</summary>
+    public bool IsRolledBack { get; init; }
+
     /// <summary>Whether the disk belongs to a cluster.</summary>
     public bool IsMember => Unfit is null && (IsFounded || IsAdopted || IsJoined);
 

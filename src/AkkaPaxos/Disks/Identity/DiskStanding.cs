@@ -263,7 +263,12 @@ internal sealed class DiskStanding(PaxosSettings settings)
     private string Remedy(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others && WhyKept(others) is { } why
         ? $"{why}, so it may hold acknowledged writes that they lack; either keep its history (stop those nodes, move their data away, "
             + "and restart them and this node) or keep theirs (stop this node, move its data away and start it again)"
-        : settings.RemedyOfLostDisk;
+        : Memory!.IsRolledBack ? RemedyOfRollback : settings.RemedyOfLostDisk;
+
+    private string RemedyOfRollback => (settings.Recovers
+        ? "it keeps its data, and rejoins with an empty disk once a majority of the other nodes is serving; if there is no such majority"
+        : "it keeps its data; to rejoin, set akkapaxos.recover = automatic; if no majority of the other nodes is serving")
+        + ", go back to the database that has the latest writes and restart the nodes, or see `akkapaxos recover --help`";
 
     private bool OthersSuffice(IReadOnlySet<NodeId> heard)
     {

@@ -21,6 +21,9 @@ internal sealed class PersistencePlugins : IExtension
     /// <summary>The snapshot store's plugin.</summary>
     public string Snapshots { get; private set; } = "";
 
+    /// <summary>The actor that checks each request to external stores. A new disk gets a new one.</summary>
+    public IActorRef Guard { get; set; } = ActorRefs.Nobody;
+
     /// <summary>The plugins of an actor system.</summary>
     public static PersistencePlugins Of(ActorSystem system) => system.WithExtension<PersistencePlugins, Id>();
 

@@ -41,6 +41,9 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
 
     /// <summary>A data directory next to its own that may be its earlier one; null if there is none.</summary>
     public string? UnusedDirectory { get; init; }
+
+    /// <summary>Whether the node knows that it has had data, which is gone.</summary>
+    public bool HasLostDirectory { get; init; }
 }
 
 /// <summary>What an agent knows.</summary>

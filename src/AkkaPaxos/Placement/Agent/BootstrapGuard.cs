@@ -45,6 +45,9 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
             if (context.UnusedDirectory is { } directory)
                 return $"its data directory is new, but {directory} has a node of an existing cluster; set akkapaxos.data-directory to "
                     + "this node's old directory, or run `akkapaxos init` to start a new cluster";
+            if (context.HasLostDirectory)
+                return "it has lost its data directory; start the nodes with the data, restore a backup, or run `akkapaxos init` to start "
+                    + "a new cluster";
             if (!context.Settings.MayBootstrap)
                 return "no node has a placement, and akkapaxos.placement.bootstrap is off; start the nodes with the data, or run "
                     + "`akkapaxos init` to start a new cluster";

@@ -1,0 +1,94 @@
+using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>
+/// A node's disk in stores outside its data directory, for the life of one actor system. It claims them, puts a <see cref="StoreGuard"/>
+/// between them and the roles, and replaces a lost disk with a new generation (<see cref="StorageRecords"/>).
+/// </summary>
+internal sealed class ExternalStores
+{
+    private readonly TaskCompletionSource<NodeFailedException> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ExtendedActorSystem _system;
+    private readonly NodeSettings _node;
+    private readonly JournalClaim _claim;
+    private readonly JournalAccess _journal; // waits until the actor system terminates
+    private readonly string? _logPath;
+    private long _generation;
+    private int _replacedDisks; // for other reasons than a failover
+
+    /// <summary>Claims the stores, and makes the roles use them.</summary>
+    /// <param name="starting">The journal, with the limits of the node's start.</param>
+    /// <param name="claim">The node's claim, not yet taken.</param>
+    /// <exception cref="ConfigurationException">The stores belong to another service or process, or are unavailable.</exception>
+    public ExternalStores(JournalAccess starting, JournalClaim claim)
+    {
+        _system = starting.System;
+        _node = starting.Node;
+        _claim = claim;
+        var terminated = new CancellationTokenSource();
+        _system.RegisterOnTermination(terminated.Cancel);
+        var held = claim.Take();
+        if (held is not null) _system.RegisterOnTermination(held.Dispose);
+        // With relaxed durability, a crash of the database may lose writes by design.
+        if (!_node.IsDurabilityRelaxed)
+            _logPath = Path.GetFullPath(Path.Combine(_node.DataDirectory, FolderLock.AcknowledgementsOf(_node, claim.Token)));
+        // This copies the generation to any groups that were added.
+        var records = starting.Update(found =>
+        {
+            if (found.Generation > 0) found.RecordInUse(found.Generation);
+        });
+        var plugins = ExternalPlugins.Start(starting, records.Generation);
+        _journal = starting with { Plugins = plugins, Timeout = null, Stopping = terminated.Token };
+        GuardedPlugin.Install(_system);
+        Use(records);
+    }
+
+    /// <summary>Completes if the node must stop, as when another process takes its place.</summary>
+    public Task<NodeFailedException> Failed => _failed.Task;
+
+    /// <summary>The state of the current generation.</summary>
+    public StoreHealth Health { get; private set; } = new();
+
+    /// <inheritdoc cref="StorageRecords.SetAsideGroups"/>
+    public IReadOnlySet<string> SetAsideGroups { get; private set; } = new HashSet<string>();
+
+    /// <summary>Why the node must not call <see cref="SetAsideAsync"/>; null if it may.</summary>
+    public string? WhyNotSetAside => Health.Problem is null && _replacedDisks >= DataFolder.MaxSetAside
+        ? $"it has already replaced its disk {_replacedDisks} times since its start, so check the database and the release first" : null;
+
+    /// <summary>Switches to an empty generation. No role may be running. It waits for as long as the journal is unavailable.</summary>
+    /// <exception cref="ConfigurationException">Another process has taken the node's place.</exception>
+    public async Task SetAsideAsync(string reason, TimeSpan timeout)
+    {
+        if (Health.Problem is null) _replacedDisks++;
+        await PersistencePlugins.Of(_system).Guard.Ask(new StoreGuard.Retire(), timeout).ConfigureAwait(false);
+        var old = _generation;
+        var next = StorageRecords.GenerationAfter(old);
+        Use(await RunBlocking(() => _claim.TryRenew(_journal)
+            ? _journal.Update(records => records.RecordSetAside(next, reason))
+            : throw StorageChoice.Refuse(JournalClaim.Superseded)).ConfigureAwait(false));
+        _journal.Warn($"node {_node.NodeId} is rejoining with an empty disk as generation {next}, and has left the rows of generation "
+            + $"{old} in its database: {reason}");
+    }
+
+    private void Use(StorageRecords records)
+    {
+        var generation = records.Generation;
+        var log = _logPath is null ? null : new AcknowledgementFile(_logPath, generation, _journal.Warn);
+        _generation = log?.Generation ?? generation;
+        SetAsideGroups = records.SetAsideGroups;
+        Health = new StoreHealth();
+        if (records.Loss is { } loss) Health.ReportLoss(loss);
+        else if (_generation > generation) Health.ReportLoss($"generation {_generation} was in use, but is missing");
+        // The next process may have another data directory.
+        Health.Lost.ContinueWith(lost => RunBlocking(() => _journal.Update(
+            found => found.RecordLoss(Math.Min(found.Generation, generation), lost.Result))), TaskScheduler.Default);
+        StoreGuard.Start(_system, new(_journal.Plugins, generation, _claim.SequenceNrs, log, Health, why => _failed.TrySetResult(why)));
+    }
+
+    private Task<T> RunBlocking<T>(Func<T> call) =>
+        Task.Factory.StartNew(call, _journal.Stopping, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+}

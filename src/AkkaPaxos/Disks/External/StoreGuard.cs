@@ -1,0 +1,218 @@
+using Akka.Actor;
+using Akka.Persistence;
+using AkkaPaxos.MultiPaxos;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>One disk in external stores.</summary>
+/// <param name="Plugins">The plugins that reach them.</param>
+/// <param name="Generation">See <see cref="StorageRecords"/>.</param>
+/// <param name="Claims">See <see cref="JournalClaim.SequenceNrs"/>.</param>
+/// <param name="Log">Null if acknowledgements are kept only in memory.</param>
+/// <param name="Health">Receives the guard's findings.</param>
+/// <param name="Stop">Stops the node.</param>
+internal sealed record GuardedDisk((string Journal, string Snapshots) Plugins, long Generation, IReadOnlyDictionary<string, long> Claims,
+    IAcknowledgementLog? Log, StoreHealth Health, Action<NodeFailedException> Stop);
+
+/// <summary>
+/// Passes the roles' requests to stores that differ from a local disk in two ways: another process can open them
+/// (<see cref="ClaimFence"/>), and a failover can replace them with an older copy while the node runs.
+/// </summary>
+/// <remarks>
+/// Invariant: no role recovers from a store that lacks what it has acknowledged (S3). A reply is recorded in
+/// <see cref="AcknowledgedWrites"/> before its role gets it, and every read is compared with that record.
+/// </remarks>
+internal sealed class StoreGuard : UntypedActor, IWithTimers
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Ends the polling and closes the log. Calls in flight still complete. The reply is <see cref="Akka.Done"/>.</summary>
+    public sealed record Retire : INodeMessage;
+
+    private sealed record Flush : INodeMessage;
+
+    /// <summary>An acknowledged write that a read did not find.</summary>
+    private sealed record Gap(StoreKey Key, long Number)
+    {
+        public override string ToString() =>
+            $"{(Key.Store == StoreKind.Journal ? "entry" : "snapshot")} {Number} of {Key.PersistenceId} was acknowledged, but is missing";
+    }
+
+    private readonly GuardedDisk _disk;
+    private readonly IScheduler _clock = Context.System.Scheduler;
+    private readonly IActorRef _journal;
+    private readonly IActorRef _snapshots;
+    private readonly AcknowledgedWrites _acknowledged;
+    private readonly ClaimFence _fence;
+    private readonly StoreAudit _audit;
+    private readonly List<StoreResult> _unsaved = [];
+    private Gap? _gap;
+    private bool _isConfirming;
+
+    public StoreGuard(GuardedDisk disk)
+    {
+        _disk = disk;
+        _journal = Persistence.Instance.Apply(Context.System).JournalFor(disk.Plugins.Journal);
+        _snapshots = Persistence.Instance.Apply(Context.System).SnapshotStoreFor(disk.Plugins.Snapshots);
+        _acknowledged = new AcknowledgedWrites(disk.Log);
+        _fence = new ClaimFence(disk.Claims, (request, then) => Send(request, generation: 0, then), _clock, OnSuperseded);
+        _audit = new StoreAudit(_acknowledged, Audit, () => disk.Health.ReportAudited(_clock.MonotonicClock));
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>Makes a new guard the target of the <see cref="GuardedPlugin"/>. It has its own thread, because it syncs a file.</summary>
+    public static void Start(ActorSystem system, GuardedDisk disk) => PersistencePlugins.Of(system).Guard = system.ActorOf(
+        Props.Create(typeof(StoreGuard), disk).WithDispatcher("akka.persistence.dispatchers.default-plugin-dispatcher"),
+        $"paxos-stores-{disk.Generation}");
+
+    protected override void PreStart() => OnTick();
+
+    protected override void PostStop() => _disk.Log?.Dispose();
+
+    // Only a bug or a lack of memory makes this actor or a call fail. A new instance would not know what was acknowledged.
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
+
+    protected override void PostRestart(Exception reason)
+    {
+        _disk.Stop(NodeFailedException.Crashed("the access to the database", reason));
+        Context.Stop(Self);
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case StoreResult result: result.Continue(); break;
+            case Flush: SaveAndReply(); break;
+            case Retire:
+                Timers.CancelAll();
+                SaveAndReply();
+                _disk.Log?.Dispose();
+                Sender.Tell(Akka.Done.Instance, Self);
+                break;
+            case not null when StoreRequest.Of(message, Sender) is { } request:
+                _fence.WithLease(failure => Pass(request, failure));
+                break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    private void OnTick()
+    {
+        Timers.TickAfter(PollInterval);
+        _fence.Check();
+        if (_disk.Health.Lost.IsCompleted) return;
+        if (_gap is null) _audit.Start();
+        else Confirm(_gap);
+    }
+
+    private void OnSuperseded()
+    {
+        _disk.Stop(new NodeFailedException(JournalClaim.Superseded));
+        Become(_ => true);
+    }
+
+    // ---- the roles' requests ----
+
+    private void Pass(StoreRequest request, Exception? failure)
+    {
+        if ((failure ?? RefusalOf(request)) is { } cause)
+        {
+            request.Fail(cause);
+            return;
+        }
+        if (_acknowledged.Release(request)) SaveAndReply();
+        Send(request, _disk.Generation, OnResult);
+    }
+
+    private IOException? RefusalOf(StoreRequest request)
+    {
+        if (_disk.Health.Problem is not { } problem) return _gap is null ? null : new($"{_gap}; the database may be a standby");
+        // The placement needs these records to start the node's groups, which then replace the disk.
+        var readsDiskRecords = request.Message is ReplayMessages && request.Key.PersistenceId.EndsWith("-disk", StringComparison.Ordinal);
+        return readsDiskRecords ? null : new(problem);
+    }
+
+    private void OnResult(StoreResult result)
+    {
+        if (result.Missing is { } number)
+        {
+            Suspect(result);
+            result.Request.Fail(new IOException($"{new Gap(result.Request.Key, number)}"));
+        }
+        else if (result is { Request.Message: ReplayMessages, Failure: null })
+            _fence.AfterCheck(failure =>
+            {
+                if (failure is null) Acknowledge(result);
+                else result.Request.Fail(failure);
+            });
+        else Acknowledge(result);
+    }
+
+    // The results that are in the mailbox by now share one sync.
+    private void Acknowledge(StoreResult result)
+    {
+        if (!_disk.Health.Lost.IsCompleted) _acknowledged.Add(result);
+        _unsaved.Add(result);
+        if (_unsaved.Count == 1) Self.Tell(new Flush());
+    }
+
+    private void SaveAndReply()
+    {
+        _acknowledged.Save();
+        foreach (var result in _unsaved)
+            foreach (var reply in result.Replies) result.Request.Caller!.Tell(reply.Message, reply.Sender);
+        _unsaved.Clear();
+    }
+
+    private void Send(StoreRequest request, long generation, Action<StoreResult> then)
+    {
+        var required = _disk.Health.Lost.IsCompleted ? default : _acknowledged[request.Key];
+        var call = Context.ActorOf(Props.Create(typeof(StoreCall), new StoreResult(request, then), required));
+        var store = request.Key.Store == StoreKind.Journal ? _journal : _snapshots;
+        store.Tell(request.Redirect(StorageRecords.IdIn(generation, request.Key.PersistenceId), call), call);
+    }
+
+    // ---- missing writes ----
+
+    // Null also if a role has deleted the missing entry during the read.
+    private Gap? GapIn(StoreResult result) =>
+        result.Missing is { } number && _acknowledged[result.Request.Key].Requires(number) ? new(result.Request.Key, number) : null;
+
+    private void Audit(StoreRequest request, Action<bool> then) => Send(request, _disk.Generation, result =>
+    {
+        Suspect(result);
+        if (result.Missing is not null && _gap is null) Audit(request, then);
+        else then(result is { Failure: null, Missing: null });
+    });
+
+    private void Suspect(StoreResult result)
+    {
+        if ((_gap ??= GapIn(result)) is { } gap) Confirm(gap);
+    }
+
+    // A standby answers reads while it is still applying what it has received, but accepts a write only afterwards. And another process
+    // of this node may have deleted the entry.
+    private void Confirm(Gap gap)
+    {
+        if (_isConfirming) return;
+        _isConfirming = true;
+        var probe = gap.Key with { PersistenceId = $"{gap.Key.PersistenceId}-probe-{_clock.Now.UtcTicks}" };
+        Step(StoreRequest.Probe(probe, _clock.Now.UtcDateTime), _ => Step(StoreRequest.Read(gap.Key, gap.Number, gap.Number), read =>
+            _fence.AfterCheck(failure =>
+            {
+                _isConfirming = false;
+                if (failure is not null || _disk.Health.Lost.IsCompleted) return;
+                _gap = GapIn(read);
+                if (_gap is not null) _disk.Health.ReportLoss($"{_gap}");
+            })));
+
+        void Step(StoreRequest request, Action<StoreResult> next) => Send(request, _disk.Generation, result =>
+        {
+            if (result.Failure is null) next(result);
+            else _isConfirming = false; // the next tick retries
+        });
+    }
+}
