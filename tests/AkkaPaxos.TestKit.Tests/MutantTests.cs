@@ -37,7 +37,7 @@ public abstract class MutantTests
 
         // An acceptor that answers too early is to be caught at that, and not at what comes of it.
         bool IsCaught(Violation? violation) =>
-            mutant is { Rule: "S1" or "U1" or "U2" or "L1" or "L2" or "D1", IsOfLog: false }
+            mutant is { Rule: "S1" or "S3" or "U1" or "U2" or "L1" or "L2" or "D1", IsOfLog: false }
                 ? violation?.Invariant == mutant.Rule : mutant.IsCaughtBy(violation);
     }
 }
@@ -53,7 +53,7 @@ public sealed class ProtocolMutantTests : MutantTests
 
     private static readonly string[] Rules =
     [
-        "A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1", "S2", "M1", "M2", "M3", "E1", "E2", "E3",
+        "A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1", "S2", "S3", "M1", "M2", "M3", "E1", "E2", "E3",
         "U1", "U2", "L1", "L2", "D1", "linearizability", "liveness", "failure",
     ];
 

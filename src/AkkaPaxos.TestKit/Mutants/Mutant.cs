@@ -26,6 +26,9 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
     /// <inheritdoc cref="SimulationSettings.SyncsLaterState"/>
     internal bool SyncsLaterState { get; init; }
 
+    /// <inheritdoc cref="SimulationSettings.TrustsDatabase"/>
+    internal bool TrustsDatabase { get; init; }
+
     /// <summary>Whether the journal's log is faulty. Such a mutant runs with <see cref="JournalModel.Log"/> only.</summary>
     public bool IsOfLog => LogFlaw is not null;
 
@@ -53,6 +56,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "recovers the records of another group's acceptor as its own"),
         Acceptor<ForgetsDigests>("forgets-digests", "U1", "does not recover its replica's execution digests after a restart"),
         Acceptor<SkipsFetchedDecisions>("skips-fetched-decisions", "D1", "does not journal the decisions that only its replica received"),
+        new("trusts-database", "S3", "a node recovers from a database that has failed over to a lagging standby",
+            new Dictionary<string, Type>()) { TrustsDatabase = true },
         Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout picks the pvalue with the lowest ballot, not the highest"),
         Scout<AdoptsOnMinority>("adopts-on-minority", "C2", "the scout treats n/2 of n promises as a majority"),
         Scout<AdoptsFirstPage>("adopts-first-page", "C2", "the scout treats the first page of a promise as complete"),

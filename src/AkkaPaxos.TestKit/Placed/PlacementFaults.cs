@@ -31,7 +31,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     ];
 
     // The placement changes the members itself, and its clients reconnect with their nodes.
-    private static readonly string[] OfMemberLists = ["focus", "pause", "reconfiguration", "reconnect", "rolled-back-disk"];
+    private static readonly string[] OfMemberLists =
+        ["database-failover", "focus", "pause", "reconfiguration", "reconnect", "rolled-back-disk"];
 
     // Long enough for a restarted node to give up hearing from the others.
     private static readonly TimeSpan IsolatedStart = 1.5 * BootstrapGuard.ListenTime;

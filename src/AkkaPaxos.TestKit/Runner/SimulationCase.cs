@@ -49,9 +49,9 @@ public sealed record SimulationCase(int Seed)
     public static IReadOnlyList<string> FaultKinds { get; } =
     [
         "blocked-replica", "changed-release", "clean-stop", "clock-drift", "clock-jump", "corrupt-record", "crash", "damaged-files",
-        "delay", "drop", "duplicate", "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition", "pause", "poison",
-        "reconfiguration", "reconnect", "reorder", "role-crash", "rolled-back-disk", "slow-disk", "storage-error", "throwing-code",
-        "torn-write",
+        "database-failover", "delay", "drop", "duplicate", "failing-disk", "focus", "hung-disk", "lost-disk", "lost-peer", "partition",
+        "pause", "poison", "reconfiguration", "reconnect", "reorder", "role-crash", "rolled-back-disk", "slow-disk", "storage-error",
+        "throwing-code", "torn-write",
     ];
 
     /// <summary>The keys that <see cref="Protocol"/> can override.</summary>
@@ -174,6 +174,9 @@ public sealed record SimulationCase(int Seed)
         if (Profile == SimulationProfile.Swarm && Topology is null && !Without.Contains(SwarmFocus.Name))
             drawn = SwarmFocus.Apply(drawn, Seed);
         if (hasManyFaults && Wiring == SimulationWiring.Production) drawn = IdlePeriods.Apply(drawn, this);
+        var journal = mutant switch { { IsOfLog: true } => JournalModel.Log, { TrustsDatabase: true } => JournalModel.Sql, _ => Journal };
+        var mayHaveDatabase = Wiring == SimulationWiring.Production || mutant is { TrustsDatabase: true };
+        if (hasManyFaults && mayHaveDatabase && journal == JournalModel.Sql && Roles is not { Count: > 0 }) drawn = DrawDatabase(drawn);
         drawn = WithoutUnsupported(drawn);
         if (Topology is not null) drawn = drawn.WithTopology(Topology);
         return drawn with
@@ -183,12 +186,13 @@ public sealed record SimulationCase(int Seed)
             Jitter = Jitter,
             Drop = Drop ?? drawn.Drop,
             Workload = Workload,
-            Journal = mutant is { IsOfLog: true } ? JournalModel.Log : Journal,
+            Journal = journal,
             LogFlaw = mutant?.LogFlaw,
             HasFiles = HasFiles || drawn.HasFiles,
             OldRelease = OldRelease,
             LifecycleFlaw = mutant?.LifecycleFlaw,
             SyncsLaterState = mutant?.SyncsLaterState == true,
+            TrustsDatabase = mutant?.TrustsDatabase == true,
             Groups = Groups ?? drawn.Groups,
             Quorums = Quorums ?? drawn.Quorums,
             Clients = Clients ?? drawn.Clients,
@@ -206,6 +210,10 @@ public sealed record SimulationCase(int Seed)
             Skips = Skips,
         };
     }
+
+    // A failover costs a node its disk, so a run without lost disks has none.
+    private SimulationSettings DrawDatabase(SimulationSettings drawn) => new SeededChance(Seed, "database").Next(4) > 0 ? drawn
+        : drawn with { HasDatabase = true, Failovers = Without.Contains("lost-disk") ? null : TimeSpan.FromSeconds(3) };
 
     // Masters, state files and the reaction to stalls and faulty applications are implemented by the standard classes.
     private SimulationSettings WithoutUnsupported(SimulationSettings drawn)

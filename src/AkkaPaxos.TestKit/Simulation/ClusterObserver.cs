@@ -629,7 +629,7 @@ internal sealed class ClusterObserver(
     /// another one's disk was lost, and nothing can be done about it (M2).
     /// </summary>
     public bool CanDecide =>
-        Members.IsKeptBy(Counted(Members, Members.Voters.Where(v => !_rolledBack.Contains($"n{v}")).Select(v => (v, disk($"n{v}")))));
+        Members.IsKeptBy(Counted(Members, Members.Voters.Where(v => !IsRolledBack($"n{v}")).Select(v => (v, disk($"n{v}")))));
 
     /// <summary>
     /// Whether every member's disk is the one that the log knows, and every member that had lost its disk votes again. One whose place
@@ -644,14 +644,16 @@ internal sealed class ClusterObserver(
     // The records that the disks have of themselves, where nodes are introduced.
     private readonly SortedDictionary<string, DiskMemory> _disks = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _rolledBack = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _failedOver = [];
 
     /// <summary>The record that a node's disk has of itself and of the other nodes.</summary>
     public DiskMemory MemoryOf(string node) => _disks.GetValueOrDefault(node, DiskMemory.Empty);
 
     // Only one disk goes wrong at a time, and only once each member has heard of all others. An older copy is found out only where every
     // majority has a member that knows better.
-    private bool HaveMet => _rolledBack.Count == 0 && Members.Ids.All(id => MemoryOf($"n{id}") is { IsMember: true, Own: { } own }
-        && Members.Ids.All(other => other == id || MemoryOf($"n{other}").Peers.GetValueOrDefault(id) == own));
+    private bool HaveMet => _rolledBack.Count + _failedOver.Count == 0
+        && Members.Ids.All(id => MemoryOf($"n{id}") is { IsMember: true, Own: { } own }
+            && Members.Ids.All(other => other == id || MemoryOf($"n{other}").Peers.GetValueOrDefault(id) == own));
 
     /// <summary>A node's disk has been replaced by an older copy of it.</summary>
     public void RolledBack(string node, DiskMemory memory)
@@ -661,8 +663,15 @@ internal sealed class ClusterObserver(
         _snapshots.Remove(node);
     }
 
+    /// <summary>A node's database has lost its latest commits. Roles that are running still remember them, and so may vote.</summary>
+    public void FailedOver(string node)
+    {
+        _failedOver.Add(node);
+        _snapshots.Remove(node);
+    }
+
     /// <summary>Whether a node's disk is an older copy.</summary>
-    public bool IsRolledBack(string node) => _rolledBack.Contains(node);
+    public bool IsRolledBack(string node) => _rolledBack.Contains(node) || _failedOver.Contains(node);
 
     private void CheckWhole(string node)
     {
@@ -675,6 +684,7 @@ internal sealed class ClusterObserver(
         Notify(node, static (to, name) => to.OnDiskLost(name));
         _disks.Remove(node);
         _rolledBack.Remove(node);
+        _failedOver.Remove(node);
         _acceptors.Remove(node);
         _snapshots.Remove(node);
         _slotOut.Remove(node);

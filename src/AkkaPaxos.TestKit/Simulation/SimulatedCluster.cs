@@ -152,6 +152,7 @@ public sealed class SimulatedCluster
         if (Violations.Count == 0) CompleteOperations(minOperations);
         if (minOperations > 0 && _world.Settings.Wiring == SimulationWiring.Production)
         {
+            _world.CheckEachDisk(); // the tail would give the disks more time
             _world.RunIdleTail();
             Converge();
         }

@@ -2,6 +2,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Serialization;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -27,6 +28,11 @@ internal sealed class SimulatedDisk
     /// <summary>The files of the state machines that keep their own.</summary>
     public IEnumerable<SimulatedFiles> StateFiles => _stateFiles.Values;
 
+    /// <summary>The contents of its <see cref="SimulatedAcknowledgements"/>. A copy of the disk has none.</summary>
+    public Dictionary<StoreKey, SequenceRange> Acknowledged { get; } = [];
+
+    public bool HasFailedOver { get; private set; }
+
     public SimulatedDisk() => (JournalTail, SnapshotTail) = (new DiskTail(this), new DiskTail(this));
 
     /// <summary>The persistent actors that have events, or had some.</summary>
@@ -51,6 +57,16 @@ internal sealed class SimulatedDisk
         foreach (var (group, files) in _stateFiles) copy._stateFiles.Add(group, files.Copy());
         foreach (var (id, snapshots) in _snapshots) copy._snapshots.Add(id, new SortedDictionary<long, StoredSnapshot>(snapshots));
         return copy;
+    }
+
+    /// <summary>Takes the events and snapshots of an older copy. The data directory and the writes in flight stay.</summary>
+    public void FailOverTo(SimulatedDisk standby)
+    {
+        HasFailedOver = true;
+        _journals.Clear();
+        _snapshots.Clear();
+        foreach (var (id, journal) in standby._journals) _journals.Add(id, journal);
+        foreach (var (id, snapshots) in standby._snapshots) _snapshots.Add(id, snapshots);
     }
 
     /// <summary>An actor's events, with the highest number that it ever used.</summary>

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -14,11 +15,12 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// </summary>
 internal sealed class SimulatedSystem
 {
-    private static readonly ConcurrentDictionary<(string Name, Config Config), ConcurrentStack<SimulatedSystem>> Spare = new();
+    private static readonly ConcurrentDictionary<(string Name, Config Config, bool IsGuarded), ConcurrentStack<SimulatedSystem>> Spare = [];
     [ThreadStatic] private static SimulatedSystem? _creating;
 
     private readonly bool _isKept;
     private readonly Config _config;
+    private bool _isGuarded;
 
     private SimulatedSystem(string name, Config config, bool isKept)
     {
@@ -63,10 +65,13 @@ internal sealed class SimulatedSystem
     /// <param name="life">The life.</param>
     /// <param name="config">The system's configuration. A spare system was created with this very object.</param>
     /// <param name="isKept">Whether it becomes a spare one when the life is over.</param>
-    public static SimulatedSystem Ready(Incarnation life, Config config, bool isKept)
+    /// <param name="isGuarded">Whether its roles reach the stores through a <see cref="StoreGuard"/>.</param>
+    public static SimulatedSystem Ready(Incarnation life, Config config, bool isKept, bool isGuarded = false)
     {
-        if (isKept && Spare.TryGetValue((life.Node.Name, config), out var spare) && spare.TryPop(out var system)) return system.Serve(life);
-        system = new SimulatedSystem(life.Node.Name, config, isKept);
+        if (isKept && Spare.TryGetValue((life.Node.Name, config, isGuarded), out var spare) && spare.TryPop(out var system))
+            return system.Serve(life);
+        system = new SimulatedSystem(life.Node.Name, config, isKept) { _isGuarded = isGuarded };
+        if (isGuarded) GuardedPlugin.Install(system.Actors);
         var persistence = Persistence.Instance.Apply(system.Actors);
         persistence.JournalFor(null);
         persistence.SnapshotStoreFor(null);
@@ -82,7 +87,7 @@ internal sealed class SimulatedSystem
         Life = null;
         foreach (var actor in Actors.Provider.Guardian.Children) Actors.Stop(actor);
         Dispatcher.RunAll();
-        if (Dispatcher.IsEmpty) Spare.GetOrAdd((Actors.Name, _config), _ => new ConcurrentStack<SimulatedSystem>()).Push(this);
+        if (Dispatcher.IsEmpty) Spare.GetOrAdd((Actors.Name, _config, _isGuarded), _ => new ConcurrentStack<SimulatedSystem>()).Push(this);
     }
 
     private SimulatedSystem Serve(Incarnation life)

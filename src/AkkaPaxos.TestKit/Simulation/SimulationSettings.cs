@@ -57,6 +57,17 @@ public sealed record SimulationSettings
     /// <summary>The mean time between pauses of a whole process; null for none.</summary>
     internal TimeSpan? Pauses { get; init; }
 
+    /// <summary>Whether each node's stores are in a database. It needs production wiring and <see cref="JournalModel.Sql"/>.</summary>
+    internal bool HasDatabase { get; init; }
+
+    /// <summary>The mean time between failovers of such a database to a lagging standby; null for none.</summary>
+    internal TimeSpan? Failovers { get; init; }
+
+    /// <summary>For a mutant: whether the roles use such a database like a local disk.</summary>
+    internal bool TrustsDatabase { get; init; }
+
+    internal bool HasStoreGuard => HasDatabase && !TrustsDatabase;
+
     /// <summary>When the built-in clients begin no operations, so that groups go idle; null if they never pause.</summary>
     internal Func<TimeSpan, bool>? AreClientsPaused { get; init; }
 
@@ -360,7 +371,7 @@ public sealed record SimulationSettings
             CorruptRecords: null, ClockJumps: null, ClockDrift: 0, Reconnects: null, RoleCrashes: null,
             Reconfigurations: null, LostDisks: null, LostPeers: null, Stalls: null, CleanStops: null, DamagedFiles: null, Poison: null,
             RolledBackDisks: null, ThrowingCode: null, StorageErrors: null, ChangedReleases: null, Injections: [], SlowTurns: 0,
-            Pauses: null,
+            Pauses: null, Failovers: null,
         };
 
     /// <summary>
@@ -545,6 +556,7 @@ public sealed record SimulationSettings
         LostPeers = null,
         Stalls = null,
         Pauses = null,
+        Failovers = null,
         CleanStops = null,
         DamagedFiles = null,
         Poison = null,

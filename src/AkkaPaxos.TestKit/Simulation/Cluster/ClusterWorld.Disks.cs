@@ -107,8 +107,9 @@ internal abstract partial class ClusterWorld
         _stalls.Where(stall => stall.Node == node).Select(stall => stall.Until).Append(Now).Max();
 
     // A role is notified of a failed write only when the sync would have been done, so its errors may come a little later.
-    private bool HasJustFailed(SimulatedNode node) => _full.Contains(node.Name) || (_failedAt.TryGetValue(node.Name, out var at)
-        && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero));
+    private bool HasJustFailed(SimulatedNode node) => _full.Contains(node.Name) || node.Disk.HasFailedOver
+        || (_failedAt.TryGetValue(node.Name, out var at)
+            && Now < at + TimeSpan.FromSeconds(1) + (HadStalls ? 2 * MaxStall : TimeSpan.Zero));
 
     private bool CorruptSomeRecord(SeededChance chance)
     {

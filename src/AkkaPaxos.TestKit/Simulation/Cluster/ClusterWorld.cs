@@ -69,7 +69,8 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     /// <summary>Whether a node that is down is meant to return.</summary>
     protected abstract bool MayStart(string node);
 
-    public override SimulatedSystem SystemFor(Incarnation life) => SimulatedSystem.Ready(life, Config, _keepsSystems);
+    public override SimulatedSystem SystemFor(Incarnation life) =>
+        SimulatedSystem.Ready(life, Config, _keepsSystems, Settings.HasStoreGuard && life.Node.Name != ClientNode);
 
     protected SimulatedNode AddMember(int id, Action<Incarnation> boot)
     {

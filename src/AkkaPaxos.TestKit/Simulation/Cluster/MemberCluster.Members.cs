@@ -30,6 +30,7 @@ internal sealed partial class MemberCluster
             return true;
         });
         Faults.Every("rolled-back-disk", s => s.RolledBackDisks, RollBackSomeDisk);
+        Faults.Every("database-failover", s => s.Failovers, DetachSomeStandby);
         if (Settings is { StateMachine: null, Clients: > 0 })
             Faults.Every("reconnect", s => s.Reconnects, chance => Always(() =>
             {

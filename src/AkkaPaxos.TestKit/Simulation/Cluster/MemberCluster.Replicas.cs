@@ -16,6 +16,7 @@ internal sealed partial class MemberCluster
     public override void OnTold(SimulatedNode node, ActorCell cell, Envelope envelope)
     {
         base.OnTold(node, cell, envelope);
+        if (Settings.HasDatabase) CheckJournalReply(node, cell, envelope);
         if (Settings.Injections.Count == 0) return;
         if (envelope.Message is Adopted) TellClientOf(node.Name, static replica => new SimulatedClient.WriteAt(replica));
         // Any of the variant's messages may make a stale replica believe that it is current.

@@ -16,10 +16,21 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
         foreach (var group in Settings.Groups)
             group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1, Settings.Groups.Count,
                 hasCustomRoles: !Cluster.HasStandardRoles);
+        if (World.Settings.HasStoreGuard) GuardStores();
         OpenGroups(PeersOf, group => Release.Of(group.NewStateMachine()));
         StartGroups();
         CompeteForMaster();
         World.Settings.NodeStarted?.Invoke(this);
+    }
+
+    // No second process claims the journal, and a new disk is a new database.
+    private void GuardStores()
+    {
+        StoreHealth = new StoreHealth();
+        StoreHealth.Lost.ContinueWith(lost => Cluster.OnLossReported(Life.Node, lost.Result), default,
+            TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        var claims = new Dictionary<string, long> { ["paxos-owner"] = 0 };
+        StoreGuard.Start(System, new(("", ""), Generation: 0, claims, new SimulatedAcknowledgements(Life), StoreHealth, Stop));
     }
 
     protected IStateMachine NewStateMachine(string group) =>

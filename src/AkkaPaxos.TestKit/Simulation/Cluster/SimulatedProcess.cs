@@ -48,7 +48,12 @@ internal abstract class SimulatedProcess : NodeRuntime
     public bool IsDiskLost { get; private set; }
 
     public override StoresSetup Stores => _stores ??= new(new Durability(DurabilityLevel.Full, "simulated"),
-        failure => failure is SerializationException && World.IsCorrupt(Name), Life.Node.HasReplacedDisk);
+        failure => failure is SerializationException && World.IsCorrupt(Name), Life.Node.HasReplacedDisk)
+    {
+        Health = StoreHealth,
+    };
+
+    protected StoreHealth? StoreHealth { get; set; }
 
     public GroupRuntime? FindHeld(string group) => States.ContainsKey(group) && this[group] is { IsHeld: true } held ? held : null;
 
