@@ -77,6 +77,18 @@ public sealed class PostgresTests : NodeTestBase, IAsyncLifetime
     }
 
     [FactWithPostgres]
+    public async Task A_node_exits_when_another_process_claims_its_journal()
+    {
+        var node = Run("node", "--config", ConfigWithPostgres());
+        await Eventually.Holds(async () => (await Run("put", "key", "value", "--endpoints", Endpoint)).Code == 0);
+        await Execute(ConnectionString, "UPDATE journal SET sequence_number = 2 WHERE persistence_id LIKE '%-owner'");
+
+        var outcome = await node.WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(2, outcome.Code);
+        Assert.Contains("another process has started as this node", Assert.Single(outcome.ErrorLines));
+    }
+
+    [FactWithPostgres]
     public async Task Commits_that_do_not_wait_for_the_disk_are_refused_and_relaxed_durability_takes_them()
     {
         var outcome = await Run("node", "--config", ConfigWithPostgres("-c synchronous_commit=off"));

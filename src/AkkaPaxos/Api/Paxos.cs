@@ -115,7 +115,7 @@ public sealed class Paxos : IExtension
 
     /// <summary>
     /// Completes, with the reason, when the node's disk is lost (corrupt, stale, foreign or diverged), a majority of the other nodes is
-    /// serving every group, and the node cannot replace the disk itself, for example because your own plugins store its data. Stop the
+    /// serving every group, and the node cannot replace the disk itself, for example because your host manages its stores. Stop the
     /// actor system then, move the journal and snapshots aside, and start again: the node rejoins, and votes once it has caught up.
     /// It never completes with <c>akkapaxos.recover = manual</c>.
     /// </summary>
