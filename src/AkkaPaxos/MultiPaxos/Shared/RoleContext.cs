@@ -29,6 +29,9 @@ public sealed record RoleContext(
     /// <summary>The disk that the role's journal is on; <see cref="DiskId.None"/> where the disk has no id.</summary>
     public DiskId Disk { get; init; }
 
+    /// <summary>Where a custom role declares what it has promised, accepted and decided.</summary>
+    public ProtocolReport Report { get; internal init; } = ProtocolReport.None;
+
     /// <summary>Whether no other node is expected to lead, because the cluster is new or this node is its only voter.</summary>
     internal bool ElectsAtStart { get; init; }
 
