@@ -119,13 +119,13 @@ internal static class DirectedFaults
             using var _ = world.Driver.Enter();
             cluster.RunFor(FromSeconds(1));
             cluster.Quiet();
-            cluster.Tell(cluster.Leader!, "leader", new Propose(world.Observer.Chosen + 1, value(world)));
+            cluster.Tell(cluster.Leader!, "leader", new Propose(world.Observer.Log.Count + 1, value(world)));
             cluster.RunFor(FromSeconds(1));
             cluster.Quiet();
         });
 
-    private static IReadOnlyList<Command> LastCommands(MemberCluster world) => Enumerable.Range(1, (int)world.Observer.Chosen)
-        .Select(slot => world.Observer.ChosenIn(slot)!.Commands).Last(commands => commands.Any(command => command.Client != 0));
+    private static IReadOnlyList<Command> LastCommands(MemberCluster world) => Enumerable.Range(1, (int)world.Observer.Log.Count)
+        .Select(slot => world.Observer.Log[slot]?.Value!.Commands).Last(commands => commands.Any(command => command.Client != 0));
 
     // No leader uses the promised ballot, so the next Accept has a lower one.
     private static void RestartAfterPromise(SimulatedCluster cluster)

@@ -51,6 +51,10 @@ internal sealed partial class SimulationReport(Terminal terminal)
     {
         if (run.Roles is not null && InvariantNames.Standard.Except(campaign.Checks.Keys).ToList() is [_, ..] standard)
             text.WriteLine($"not checked: {string.Join(", ", standard)}; they are exempt, do not apply to these roles, or need more seeds");
+        if (run.Roles is not null && EvidenceRules.HasOwnRole(run.Roles))
+            foreach (var invariant in EvidenceRules.Invariants.Except(campaign.Checks.Keys).Except(run.Exempt))
+                if (EvidenceRules.Missing(invariant, EvidenceRules.SuppliedBy(run.Roles) | Evidence.Commands) is { } missing)
+                    text.WriteLine($"  {invariant} {missing}");
         if (run.NeverChecked(campaign.Checks) is [_, ..] names)
             text.WriteLine($"warning: never checked: {string.Join(", ", names)}; run more seeds, or make sure that {run.Checker!.Name} "
                 + "calls Check with each name");

@@ -1,6 +1,7 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.TestKit.Scenarios;
+using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Exploration;
 
@@ -79,10 +80,18 @@ internal static class ClusterFacts
                     by.Add(m.From);
                     break;
             }
-        foreach (var vote in all.SelectMany(f => f.Told).Select(m => m.Message).OfType<Accepted>())
-            log.Add(new PValue(vote.Promised, vote.Slot, proposed[(vote.Slot, vote.Promised)]), vote.From);
-        foreach (var decision in decided) log.Decide(new PValue(decision.Ballot, decision.Slot, decision.Value!));
-        return WrongQuorum(all, log, adopted) ?? WrongChoice(log, proposed) ?? WrongDecision(all, log) ?? WrongState(names, all, log);
+        List<PValue> chosen = [.. decided.Select(decision => new PValue(decision.Ballot, decision.Slot, decision.Value!))];
+        chosen.ForEach(log.Choose);
+        // In the order of the slots, so that each vote is counted in the configuration that governs it.
+        foreach (var vote in all.SelectMany(f => f.Told).Select(m => m.Message).OfType<Accepted>().OrderBy(vote => vote.Slot))
+        {
+            var pvalue = new PValue(vote.Promised, vote.Slot, proposed[(vote.Slot, vote.Promised)]);
+            if (!log.AddVote(pvalue, vote.From, vote.Disk)) continue;
+            log.Choose(pvalue);
+            chosen.Add(pvalue);
+        }
+        return WrongQuorum(all, log, adopted) ?? WrongChoice(log, chosen, proposed)
+            ?? WrongDecision(all, log) ?? WrongState(names, all, log);
     }
 
     private static Breach? WrongQuorum(IReadOnlyList<NodeRoleFacts> all, ChosenLog log, Dictionary<Ballot, HashSet<NodeId>> adopted)
@@ -101,12 +110,12 @@ internal static class ClusterFacts
         return null;
     }
 
-    private static Breach? WrongChoice(ChosenLog log, Dictionary<(long Slot, Ballot Ballot), Value> proposed)
+    private static Breach? WrongChoice(ChosenLog log, List<PValue> chosen, Dictionary<(long Slot, Ballot Ballot), Value> proposed)
     {
         foreach (var slot in proposed.Keys.Select(p => p.Slot).Distinct())
-            if (log.Chosen(slot) is [var first, .. var others])
+            if (log[slot] is { } first)
             {
-                if (others.Find(o => !o.Value.Equals(first.Value)) is { } other)
+                if (chosen.Where(o => o.Slot == slot && !o.Value.Equals(first.Value)).MinBy(o => o.Ballot) is { } other)
                     return new Breach("R1", $"slot {slot}: {Text(first.Value)} is chosen under {first.Ballot}, and {Text(other.Value)} "
                         + $"under {other.Ballot}", slot, first.Ballot, other.Ballot);
                 foreach (var ((at, ballot), value) in proposed)
@@ -120,16 +129,16 @@ internal static class ClusterFacts
     private static Breach? WrongDecision(IReadOnlyList<NodeRoleFacts> all, ChosenLog log)
     {
         foreach (var told in all.SelectMany(f => f.Told))
-            if (told.Message is Decision decision && log.Chosen(decision.Slot) is var chosen)
+            if (told.Message is Decision decision && log[decision.Slot] is var chosen)
             {
-                var by = log.By(decision.Slot, decision.Ballot);
-                if (chosen.Count == 0)
+                var by = log.VotersOf(decision.Slot, decision.Ballot);
+                if (chosen is null)
                     return new Breach("M1", $"slot {decision.Slot} is decided under {decision.Ballot} by "
                         + $"{(by.Count == 0 ? "no node" : string.Join(", ", by.Order()))}: not a quorum of "
                         + $"{log.History.At(decision.Slot)}, which governs it", decision.Slot, decision.Ballot);
-                if (!chosen[0].Value.Equals(decision.Value))
+                if (!chosen.Value.Equals(decision.Value))
                     return new Breach("R1", $"slot {decision.Slot} is reported as decided with {Text(decision.Value!)}, but "
-                        + $"{Text(chosen[0].Value)} is chosen", decision.Slot, chosen[0].Ballot);
+                        + $"{Text(chosen.Value)} is chosen", decision.Slot, chosen.Ballot);
             }
         return null;
     }

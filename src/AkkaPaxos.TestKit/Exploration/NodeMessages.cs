@@ -37,6 +37,10 @@ internal sealed record NodeMessage(string From, string To, object Message)
         _ => false,
     };
 
+    /// <summary>Whether it goes to an acceptor, and the exploration could not match the reply with a scout or commander.</summary>
+    public bool IsUnknownRequest => Role.EndsWith("/acceptor", StringComparison.Ordinal)
+        && (Message is Prepare or Accept ? !IsOf(Ballot, From) : Simulation.Introspection.IsCustom(Message.GetType()));
+
     // The names of scouts and commanders have their round: n1/leader/scout-1, n1/leader/commander-1-2.
     private static bool IsOf(Ballot ballot, string child) =>
         child.Split('/') is [var node, _, var name]

@@ -36,6 +36,7 @@ internal sealed class NodeRoleTable
     private readonly NodeMessages _messages;
     private readonly Func<NodeMessage, bool> _isOfUse;
     private readonly long _window;
+    private readonly bool _hasOwnLeader;
     private readonly List<ActorState> _actors = [];
     private readonly Dictionary<string, int> _knownActors = [];
     private readonly Dictionary<long, ActorStep> _actorSteps = [];
@@ -57,6 +58,7 @@ internal sealed class NodeRoleTable
     {
         (_bench, _messages, _isOfUse, _window, Name) =
             (new NodeRoleBench(protocol, node, role), messages, isOfUse, protocol.Founding.Window, $"n{node}/{role}");
+        _hasOwnLeader = !protocol.IsStandard("leader");
         var actor = _bench.Take();
         if (actor.Failure is { } failure) throw new InvalidOperationException($"{Name} failed to start: {failure.Message}");
         Initial = Known(KnownActor(actor, []), []);
@@ -146,6 +148,9 @@ internal sealed class NodeRoleTable
         }
         var version = actor.Members.Latest.Version;
         int[] sent = [.. actor.Tell(_messages[message]).Select(Number)];
+        if (_hasOwnLeader && sent.Select(number => _messages[number]).FirstOrDefault(one => one.IsUnknownRequest) is { } unknown)
+            throw new InvalidOperationException($"the search of states cannot follow {unknown.Message.GetType().Name} from {unknown.From}; "
+                + "use --depth instead of budgets, or ViolationSearch");
         var next = KnownActor(actor, [.. before.History, message]);
         var members = _bench.Role == "replica" && actor.Members.Latest.Version > version
             ? _messages.Of(new NodeMessage("", Name, new MembersChanged(actor.Members))) : -1;

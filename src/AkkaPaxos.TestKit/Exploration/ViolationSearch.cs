@@ -34,7 +34,8 @@ public sealed class ViolationSearch
     private Finding Run(ScenarioDraft draft, bool isExhaustive)
     {
         var protocol = draft.Protocol;
-        if (protocol is MultiPaxosProtocol && (_limits.Depth is not null || Explorer.WhyUnsupported(protocol) is not null))
+        if (protocol is MultiPaxosProtocol cluster
+            && (_limits.Depth is not null || !cluster.IsStandard("leader") || Explorer.WhyUnsupported(protocol) is not null))
             return SearchSchedules(draft, _limits, search => search.Run(), _cancellationToken);
         if (_limits.Depth is not null) return new Finding(Verdict.NotSupported, "No search: a depth applies only to protocol multipaxos.");
         var sampled = SampleSchedules(draft, _limits, _cancellationToken);

@@ -35,7 +35,7 @@ internal static class Convergence
             : nodes.Exists(node => node.IsDraining || cluster[node.Id].IsDead) ? "a drained or dead node holds a group"
             : !group.Departures.IsEmpty ? "a former member has not erased its replica"
             : log.Members.Version != group.Configuration ? $"the map lacks {log.Members}"
-            : !log.IsWhole ? "a new disk has not been admitted"
+            : !log.Disks.IsWhole ? "a new disk has not been admitted"
             : null;
     }
 

@@ -135,7 +135,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     {
         cluster.Note($"{machine} erases {group}");
         if (LogOn(machine, group) is { } log && log == LogOf(group))
-            log.Check("erasure", log.IsDispensable(machine.Node.Name), () => $"{machine} erases its replica, but " + (
+            log.Check("erasure", log.Disks.IsDispensable(machine.Node.Name), () => $"{machine} erases its replica, but " + (
                 log.IsMember(machine.Node.Name) ? "is a member" : "no majority of the new voters has saved what it voted for"));
     }
 
@@ -165,7 +165,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     {
         var informed = log.Members.Voters.Where(node => node != machine.Id && DiskOf(cluster[node], group) is { IsMember: true } disk
             && (disk.Configurations?.Latest.Version ?? 0) >= log.Members.Version);
-        return (log.IsDispensable(machine.Node.Name) || log.ToleratesLoss(machine.Node.Name)) && log.Members.IsKeptBy(informed.ToHashSet())
+        return (log.Disks.IsDispensable(machine.Node.Name) || log.Disks.ToleratesLoss(machine.Node.Name)) && log.Members.IsKeptBy(informed.ToHashSet())
             && !(_lastLoss.TryGetValue(group, out var at) && cluster.Now - at < TimeBetweenLosses);
     }
 }

@@ -133,9 +133,13 @@ public sealed record ChosenValue(long Slot, string Value, string Ballot, IReadOn
 /// <summary>Something that must always hold.</summary>
 /// <param name="Name">Its name in docs/lab/simulation.md.</param>
 /// <param name="Rule">What must hold.</param>
-/// <param name="Problem">What broke it first; null: it holds.</param>
+/// <param name="Problem">What broke it first; null if it holds or is not checked.</param>
 /// <param name="Lines">The lines that did it: the one that broke it, and before that the one that it contradicts, if there is one.</param>
-public sealed record InvariantLamp(string Name, string Rule, string? Problem, IReadOnlyList<int> Lines);
+public sealed record InvariantLamp(string Name, string Rule, string? Problem, IReadOnlyList<int> Lines)
+{
+    /// <summary>What it needs in order to be checked; null if it is checked.</summary>
+    public string? NotChecked { get; init; }
+}
 
 /// <summary>A part of a task.</summary>
 /// <param name="Line">An <c>expect</c> of the scenario language.</param>

@@ -12,7 +12,7 @@ namespace AkkaPaxos.TestKit.Playground;
 public sealed partial class Stage
 {
     private ScenarioRun? _run;
-    private Judge? _judge;
+    private InvariantPanel? _panel;
     private ChildTracker _children = new();
     private readonly HashSet<(string From, string To)> _cut = [];
 
@@ -38,11 +38,11 @@ public sealed partial class Stage
     internal ScenarioRun Open(ScenarioFile file)
     {
         ScenarioRun? run = null;
-        (_judge, _children) = (null, new ChildTracker());
+        (_panel, _children) = (null, new ChildTracker());
         _cut.Clear();
         run = ScenarioRun.Open(file, what =>
         {
-            JudgeOf(run!).See(what, run!.Line);
+            PanelOf(run!).See(what, run!.Line);
             _children.Observe(what);
             if (what is LinkCut cut) _cut.Add((cut.From, cut.To));
             if (what is LinkHealed healed) _cut.Remove((healed.From, healed.To));
@@ -54,11 +54,11 @@ public sealed partial class Stage
     internal bool Step(ScenarioRun run)
     {
         if (!run.Step()) return false;
-        if (run.HasBegun) JudgeOf(run).Settle(run);
+        if (run.HasBegun) PanelOf(run).Settle(run);
         return true;
     }
 
-    private Judge JudgeOf(ScenarioRun run) => _judge ??= Judge.Of(run.Protocol);
+    private InvariantPanel PanelOf(ScenarioRun run) => _panel ??= InvariantPanel.Of(run);
 
     // ---- what there is to see ----
 
@@ -82,7 +82,7 @@ public sealed partial class Stage
         [.. _cut.Where(c => string.CompareOrdinal(c.From, c.To) < 0 || !_cut.Contains((c.To, c.From)))
             .Select(c => new NodePair(c.From, c.To))],
         [.. run.AllChosen.Select(c => new ChosenValue(c.Slot, c.Value, c.Ballot, c.By))],
-        JudgeOf(run).Lamps, [], Hands(run), TextDiagram.Draw(run.Diagram))
+        PanelOf(run).Lamps, [], Hands(run), TextDiagram.Draw(run.Diagram))
     {
         Logs = NodeLogs.Of(run),
     };
@@ -132,7 +132,8 @@ public sealed partial class Stage
         foreach (var timer in network.Timers.Where(t => run.Owner(t) == who.Name).DistinctBy(t => t.Key))
             hands.Add(new Hand($"{timer.Key} in {(timer.Due - network.Now).TotalMilliseconds:0} ms", $"fire {who.Name} {timer.Key}"));
         return new PlayedRole(who.Name, who.Role,
-            [.. Variables().Matches(protocol.State(network, who)).Select(m => new Variable(m.Groups[1].Value, m.Groups[2].Value))], hands);
+            [.. Variables().Matches(protocol.ShownState(network, who)).Select(m => new Variable(m.Groups[1].Value, m.Groups[2].Value))],
+            hands);
     }
 
     private IReadOnlyList<PlayedMessage> Messages(ScenarioRun run)
@@ -144,7 +145,7 @@ public sealed partial class Stage
             {
                 Hands = [.. alike.First().Hands, new Hand($"All {alike.Count()}", $"deliver {alike.Key}")],
             };
-        var rejections = run.Network.InFlight.Where(JudgeOf(run).IsRejection).Select(m => m.Id).ToHashSet();
+        var rejections = run.Network.InFlight.Where(PanelOf(run).IsRejection).Select(m => m.Id).ToHashSet();
         return [.. all.Select(m => rejections.Contains(m.Id) ? m with { Text = $"Rejection: {m.Text}" } : m)];
     }
 

@@ -18,7 +18,7 @@ namespace AkkaPaxos.TestKit.Scenarios;
 internal sealed class MultiPaxosProtocol : Protocol
 {
     private readonly ProtocolSettings _settings;
-    private readonly ChosenLog _log;
+    private readonly WordExecutions _executions = new();
     private readonly Dictionary<string, IStateMachine> _applications = [];
     private readonly Dictionary<(string Node, string Role), ActorBase> _actors = [];
     private readonly Type _application;
@@ -51,7 +51,6 @@ internal sealed class MultiPaxosProtocol : Protocol
         if (quorums.Against([.. Enumerable.Range(1, nodes.Count).Select(id => new NodeId(id))]) is { } against)
             throw new FormatException(against);
         Founding = MultiPaxosNode.Founding(Enumerable.Range(1, nodes.Count), _settings.Window, quorums, id => DiskOf(id, 0));
-        _log = new ChosenLog(Founding);
 
         List<Participant> all = [.. clients.Select(c => new Participant(c, c, "client", [ClientLine(c)]))];
         for (var id = 1; id <= nodes.Count; id++)
@@ -88,15 +87,45 @@ internal sealed class MultiPaxosProtocol : Protocol
     public bool HasSlots => !ClassOf("replica").IsAssignableTo(typeof(ISlotlessReplica));
 
     // One class cannot do the work of both roles.
-    public override bool IsPlaceholder(Participant who) =>
-        who.Role is "leader" or "acceptor" && !HasSlots && ClassOf("leader") == ClassOf("acceptor");
+    public override bool IsPlaceholder(Participant who) => who.Role is "leader" or "acceptor"
+        && (ClassOf(who.Role) == typeof(AbsentRole) || (!HasSlots && ClassOf("leader") == ClassOf("acceptor")));
 
     public override bool IsQuorum(long slot, string ballot, IReadOnlySet<string> acceptors)
     {
-        var (governing, ids) = (_log.History.At(slot), acceptors.Select(a => new NodeId(Declarations.Number(a))).ToHashSet());
-        return Checker is null ? governing.Phase2.IsMetBy(ids)
-            : _observer!.IsChosen(_log.Accepted(slot).First(p => $"{p.Ballot}" == ballot), ids, governing);
+        var pvalue = _observer!.Values.ProposedIn(slot).First(proposed => $"{proposed.Ballot}" == ballot);
+        var voters = _observer.Log.VotersOf(slot, pvalue.Ballot).Where(voter => acceptors.Contains($"a{voter}"));
+        return _observer.Log.IsQuorum(pvalue, voters.ToHashSet());
     }
+
+    // Until its first vote, nothing shows whether an acceptor reports votes. But an answered request shows that it does not.
+    public override string? WhyChoicesAreUnknown(SteppingNetwork network)
+    {
+        var isAnswered = !_executions.IsEmpty || Declared.Of("clients").SelectMany(network.Received).OfType<Response>().Any();
+        var mayHaveHiddenVotes = isAnswered
+            || (_tokens > 0 && !_observer!.Sees(Evidence.ReportedPromises) && !_observer.Sees(Evidence.StoredPromises));
+        return _observer!.Sees(Evidence.Votes) || !mayHaveHiddenVotes ? null
+            : "cannot tell what is chosen, because no acceptor has called context.Report.Accepted; add that call, or expect what a "
+                + "replica has executed";
+    }
+
+    public override void FollowVotes(SteppingNetwork network, Action<Vote> voted) => _observer!.Values.Voted += (node, pvalue) =>
+        voted(new Vote(pvalue.Slot, $"{pvalue.Ballot}", Text(pvalue.Value), $"a{Declarations.Number(node)}"));
+
+    /// <summary>Lets the judge compare the replicas' states, which the standard roles exchange only as time passes.</summary>
+    public void CheckStates(SteppingNetwork network)
+    {
+        // A variant may have replicas without state, or without a total order.
+        if (Variant.Checker is not null || !HasSlots) return;
+        foreach (var (id, node) in Founding.Ids.Select(id => (id, Node: $"n{id}")).Where(member => network.IsUp(member.Node)))
+        {
+            if (network.Ask(node, "replica", GetReplicaStatus.Instance) is not [ReplicaStatus status]) continue;
+            if (status.Checksum != 0) _observer!.Replicas.OnState(node, id, status.SlotOut, status.Checksum);
+            if (Introspection.IsStandard(ClassOf("replica"))) _observer!.Replicas.OnExecuted(node, status.SlotOut);
+        }
+    }
+
+    /// <inheritdoc cref="EvidenceRules.IsStandard"/>
+    public bool IsStandard(string role) => EvidenceRules.IsStandard(Variant.Classes, role);
 
     public override SteppingNetwork NewNetwork() =>
         new(Declared.Sync, Variant.SystemConfig) { ThrowsOnViolation = false, Checker = Variant.Checker, Exempt = Variant.Exempt };
@@ -133,7 +162,9 @@ internal sealed class MultiPaxosProtocol : Protocol
                 $"n{id}", start => MultiPaxosNode.Contexts(start, id.Value, NewMembership(), _settings, () => Application(start.Name), 1,
                     Variant.Classes, DiskOf(id.Value, start.DisksLost)).Select(role => Observed(start.Name, role.Role)),
                 holdOwnMessages: true);
-        _observer = network.Checks.Observer;
+        _observer = network.Checks.Observer!;
+        network.Checks.Show = Text;
+        if (_application == typeof(Words)) _observer.Seen |= Evidence.States | Evidence.Commands;
         if (!ChecksReads) return;
         _history = new WordHistory(what => network.Checks.Observer!.Violated(WordHistory.Invariant, what));
         network.Happened += _history.Observe;
@@ -176,6 +207,7 @@ internal sealed class MultiPaxosProtocol : Protocol
             ? BinaryPrimitives.ReadInt64BigEndian(opened.Result.Span) : 0;
         var sequence = session == 0 ? ++_tokens : _sequences[client.Name] = _sequences.GetValueOrDefault(client.Name) + 1;
         var request = new Request([new Command(session, sequence, 1, Encoding.UTF8.GetBytes(value)) { Epoch = epoch }]);
+        _executions.OnSent(value);
         _history?.StartWrite(session, sequence, value);
         foreach (var node in nodes) network.Send(client.Node, node, "replica", request);
     }
@@ -199,13 +231,17 @@ internal sealed class MultiPaxosProtocol : Protocol
                 let address = change.Kind == MemberChangeKind.Add ? $"akka://{node}" : ""
                 select new MemberChange(change.Kind, new NodeId(Declarations.Number(node)), address)], Force: true));
 
-    public override bool MayElect(SteppingNetwork network, Participant who) =>
-        who.Role == "leader" && network.Timers.Any(t => t.Node == who.Node && t is { Role: "leader", Key: "Silence" });
+    // The standard leader has this timer while it is passive. Any other leader decides for itself.
+    public override bool MayElect(SteppingNetwork network, Participant who) => who.Role == "leader" && (IsStandard("leader")
+        ? network.Timers.Any(t => t.Node == who.Node && t is { Role: "leader", Key: "Silence" })
+        : network.IsUp(who.Node) && !IsPlaceholder(who));
 
     public override void Elect(SteppingNetwork network, Participant who)
     {
-        if (!MayElect(network, who))
-            throw new InvalidOperationException($"{who.Name} is already leading or trying to lead");
+        if (IsPlaceholder(who))
+            throw new InvalidOperationException("this variant has no leader role; use advance, fire or tell to start an election");
+        if (!network.IsUp(who.Node)) throw new InvalidOperationException($"{who.Node} is down");
+        if (!MayElect(network, who)) throw new InvalidOperationException($"{who.Name} is already leading or trying to lead");
         network.Ask(who.Node, who.Role, Lead.InsteadOfAnybody);
     }
 
@@ -222,19 +258,20 @@ internal sealed class MultiPaxosProtocol : Protocol
         : RoleLifelines.Of(role.Split('/')[0] is var name && Variant.Classes.ContainsKey(name) ? name : "replica",
             Declarations.Number(node), message);
 
-    // An acceptor tells the replica beside it what it has accepted.
-    public override Vote? VoteIn(MessageInFlight message)
-    {
-        if (message.Message is not Learned { PValue: var p }) return null;
-        _log.Add(p, new NodeId(Declarations.Number(message.From)));
-        return new Vote(p.Slot, $"{p.Ballot}", Text(p.Value), $"a{Declarations.Number(message.From)}");
-    }
-
     public override string State(SteppingNetwork network, Participant who)
     {
         if (who.Role.Length == 0) throw new InvalidOperationException($"{who.Name} has no state of its own: name one of its roles");
         var variables = CustomRoles.Variables(_actors.GetValueOrDefault((who.Node, who.Role)));
         return string.Join(' ', variables.Prepend(StandardState(network, who))).Trim();
+    }
+
+    public override string ShownState(SteppingNetwork network, Participant who)
+    {
+        var own = CustomRoles.Variables(_actors.GetValueOrDefault((who.Node, who.Role))).ToList();
+        if (IsStandard(who.Role) || (own.Count == 0 && who.Role == "replica")) return State(network, who);
+        if (who.Role == "replica" && _applications.TryGetValue(who.Node, out var application)) own.Add(Executed(application));
+        if (who.Role == "acceptor" && own.Count == 0 && _observer!.Sees(Evidence.StoredPromises)) return State(network, who);
+        return string.Join(' ', own);
     }
 
     private string StandardState(SteppingNetwork network, Participant who)
@@ -247,7 +284,8 @@ internal sealed class MultiPaxosProtocol : Protocol
                     ? List(Encoding.UTF8.GetString(last.Result.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries)) : "none";
                 return $"answered={received.OfType<Response>().Count()} read={read}";
             case "replica":
-                if (network.Ask(who.Node, who.Role, GetReplicaStatus.Instance) is not [ReplicaStatus s]) return "does not answer";
+                if (network.Ask(who.Node, who.Role, GetReplicaStatus.Instance) is not [ReplicaStatus s])
+                    return IsStandard("replica") || !_applications.TryGetValue(who.Node, out var own) ? "does not answer" : Executed(own);
                 // A role of one's own need not have them.
                 var sets = network.Ask(who.Node, who.Role, GetVariables.Instance) is [ReplicaVariables r]
                     ? $"requests={List(r.Requests.Select(c => Text([c])))} proposals={BySlot(r.Proposals)} decisions={BySlot(r.Decisions)}"
@@ -292,7 +330,12 @@ internal sealed class MultiPaxosProtocol : Protocol
 
     private static string BySlot(IEnumerable<KeyValuePair<long, Value>> values) => List(values.Select(v => $"{v.Key}:{Text(v.Value)}"));
 
-    private IStateMachine Application(string node) => _applications[node] = NewApplication();
+    private IStateMachine Application(string node)
+    {
+        var application = _applications[node] = NewApplication();
+        (application as Words)?.Applied = words => _executions.Check(_observer!, node, words);
+        return application;
+    }
 
     private IStateMachine NewApplication() => (IStateMachine)Activator.CreateInstance(_application)!;
 
@@ -306,36 +349,4 @@ internal sealed class MultiPaxosProtocol : Protocol
         string.Join('+', commands.Select(c => Encoding.UTF8.GetString(c.Operation.Span)));
 
     private static Lifeline ClientLine(string name) => new(LifelineGroup.Client, name.Length == 1 ? 0 : Declarations.Number(name));
-
-    /// <summary>An application that shows what was executed, in order.</summary>
-    private sealed class Words : IStateMachine
-    {
-        private readonly List<string> _executed = [];
-
-        public IReadOnlyList<string> Executed => _executed;
-
-        public ulong Checksum =>
-            _executed.Aggregate(17UL, (sum, word) => word.Aggregate(unchecked(sum * 31), (s, c) => unchecked(s * 31 + c)));
-
-        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
-        {
-            _executed.Add(Encoding.UTF8.GetString(operation.Span));
-            return operation;
-        }
-
-        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Encoded();
-
-        public Func<IEnumerable<ReadOnlyMemory<byte>>> Snapshot()
-        {
-            var encoded = Encoded();
-            return () => [encoded];
-        }
-
-        private byte[] Encoded() => Encoding.UTF8.GetBytes(string.Join('\n', _executed));
-
-        public void Restore(ReadOnlyMemory<byte> part)
-        {
-            if (!part.IsEmpty) _executed.AddRange(Encoding.UTF8.GetString(part.Span).Split('\n'));
-        }
-    }
 }

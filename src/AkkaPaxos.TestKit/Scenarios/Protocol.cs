@@ -134,8 +134,14 @@ internal abstract class Protocol(Declarations declared)
     /// <summary>The lifeline where a message starts or ends.</summary>
     public abstract Lifeline Line(string node, string role, string message);
 
-    /// <summary>What a message says about acceptance; null where it says nothing. Asked once of each that is sent.</summary>
-    public abstract Vote? VoteIn(MessageInFlight message);
+    /// <summary>Reports each vote of an acceptor, at least once. Call it after <see cref="Start"/>.</summary>
+    public abstract void FollowVotes(SteppingNetwork network, Action<Vote> voted);
+
+    /// <summary>Why the votes so far may not be all; null if they are.</summary>
+    public virtual string? WhyChoicesAreUnknown(SteppingNetwork network) => null;
+
+    /// <summary>The part of <see cref="State"/> that means something for the role's class.</summary>
+    public virtual string ShownState(SteppingNetwork network, Participant who) => State(network, who);
 
     /// <summary>A participant's state as <c>key=value</c>s.</summary>
     public abstract string State(SteppingNetwork network, Participant who);

@@ -38,9 +38,7 @@ internal sealed class ScenarioCommands(
                 network.Send(Who(line, s.From).Node, receiver.Node, receiver.Role, request);
                 break;
             case Heartbeats s: drawing.HidesHeartbeats = s.AreHidden; break;
-            case ExpectViolation s:
-                Cluster(line, "violation");
-                return Expect(s);
+            case ExpectViolation s: return Expect(Cluster(line, "violation"), s);
             case Ask s: protocol.Ask(network, Who(line, s.From), Who(line, s.To)); break;
             case ChangeMembers s: Reconfigure(line, s); break;
             case Handle s:
@@ -76,10 +74,10 @@ internal sealed class ScenarioCommands(
                 break;
             case ShowWaiting:
                 return network.InFlight.Count == 0 ? ["nothing"] : drawing.Print(byName => [.. drawing.Groups(network.InFlight, byName)]);
-            case ShowState s: return [.. s.Names.Select(n => $"{n}: {State(line, n)}")];
+            case ShowState s: return [.. s.Names.Select(n => $"{n}: {State(line, n, protocol.ShownState)}".TrimEnd())];
             case ExpectChosen s: return Expect(s);
             case ExpectNoDecision s:
-                var chosen = facts.Chosen(s.Slot);
+                var chosen = Chosen(s.Slot);
                 return chosen.Count == 0 ? ["ok"]
                     : throw new ScenarioFailure($"expected no decision, but {string.Join(", ", chosen)}", false);
             case ExpectState s: return Expect(line, s);
@@ -192,7 +190,7 @@ internal sealed class ScenarioCommands(
 
     private IReadOnlyList<string> Expect(ExpectChosen expected)
     {
-        var chosen = facts.Chosen(expected.Slot);
+        var chosen = Chosen(expected.Slot);
         var values = chosen.Select(c => c.Value).Distinct().Order(StringComparer.Ordinal);
         var happened = chosen.Count == 0 ? "there is no decision" : string.Join(", ", chosen);
         if (!values.SequenceEqual(expected.Values.Order(StringComparer.Ordinal)))
@@ -202,19 +200,32 @@ internal sealed class ScenarioCommands(
         return [.. chosen.Select(c => $"{c}")];
     }
 
-    private IReadOnlyList<string> Expect(ExpectViolation expected)
+    private List<ScenarioChoice> Chosen(long slot) =>
+        protocol.WhyChoicesAreUnknown(network) is { } why ? throw new ScenarioFailure(why, false) : facts.Chosen(slot);
+
+    private IReadOnlyList<string> Expect(MultiPaxosProtocol cluster, ExpectViolation expected)
     {
-        var violations = network.Violations;
-        if (expected.Invariant is null && violations.Count == 0) return ["ok"];
+        cluster.CheckStates(network);
+        var (violations, notChecked) = (network.Violations, network.NotChecked);
         if (violations.FirstOrDefault(v => v.Invariant == expected.Invariant) is { } found) return [ScenarioRun.FirstLine(found.What)];
-        var happened = violations.Select(v => $"{v.Invariant} is violated: {v.What}").DefaultIfEmpty("all invariants hold");
+        if (expected.Invariant is null && violations.Count == 0)
+        {
+            var gaps = notChecked.GroupBy(gap => gap.Value, gap => gap.Key).Select(same => $"{string.Join(", ", same)} {same.Key}");
+            if (cluster.Checker is null && EvidenceRules.Invariants.Except(network.Exempt).All(notChecked.ContainsKey))
+                throw new ScenarioFailure($"no invariant was checked: {string.Join("; ", gaps)}", false);
+            return EvidenceRules.HasOwnRole(cluster.Variant.Classes) ? ["ok", .. gaps.Select(gap => $"not checked: {gap}")] : ["ok"];
+        }
+        var happened = violations.Select(v => $"{v.Invariant} is violated: {v.What}");
+        if (expected.Invariant is { } name && network.Checks.Observer!.WhyNotChecked(name) is { } why)
+            happened = happened.Prepend($"{name} was not checked: it {why}");
         var wanted = expected.Invariant is null ? "no violation" : $"a violation of {expected.Invariant}";
-        throw new ScenarioFailure($"expected {wanted}, but {string.Join("; ", happened)}", false);
+        var otherwise = notChecked.Count == 0 ? "all invariants hold" : "all checked invariants hold";
+        throw new ScenarioFailure($"expected {wanted}, but {string.Join("; ", happened.DefaultIfEmpty(otherwise))}", false);
     }
 
     private IReadOnlyList<string> Expect(ScenarioLine line, ExpectState expected)
     {
-        var state = State(line, expected.Name);
+        var state = State(line, expected.Name, protocol.State);
         foreach (var (key, value) in expected.Parts)
             if (!Has(state, key, value)) throw new ScenarioFailure($"expected {key}={value}, but {expected.Name}: {state}", false);
         return ["ok"];
@@ -229,8 +240,15 @@ internal sealed class ScenarioCommands(
         return list.Success && value == $"{(list.Length == 0 ? 0 : list.Value.Split("; ").Length)}";
     }
 
-    /// <summary>Whether the expected output of <c>state</c> matches. Its lines may omit variables.</summary>
-    public static bool StatesMatch(IReadOnlyList<string> expected, IReadOnlyList<string> states) =>
+    /// <summary>Whether a command's recorded output only has other variables, or lacks the invariants that were not checked.</summary>
+    public bool IsEquivalent(ScenarioLine line, IReadOnlyList<string> output) => line.Statement switch
+    {
+        ShowState s => StatesMatch(line.Expected, [.. s.Names.Select(name => $"{name}: {State(line, name, protocol.State)}")]),
+        ExpectViolation => line.Expected is ["ok"] && output is ["ok", ..],
+        _ => false,
+    };
+
+    private static bool StatesMatch(IReadOnlyList<string> expected, IReadOnlyList<string> states) =>
         expected.Count == states.Count && expected.Zip(states).All(pair => pair.First == pair.Second || Matches(pair.First, pair.Second));
 
     private static bool Matches(string expected, string line)
@@ -241,9 +259,9 @@ internal sealed class ScenarioCommands(
         return parts.Success && keys.Zip(values).All(part => Has(state, part.First.Value, part.Second.Value));
     }
 
-    private string State(ScenarioLine line, string name)
+    private string State(ScenarioLine line, string name, Func<SteppingNetwork, Participant, string> read)
     {
         var who = Who(line, name);
-        return network.IsUp(who.Node) ? protocol.State(network, who) : "status=down";
+        return network.IsUp(who.Node) ? read(network, who) : "status=down";
     }
 }

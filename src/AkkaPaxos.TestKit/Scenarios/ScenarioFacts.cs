@@ -22,7 +22,6 @@ internal sealed class ScenarioFacts(Protocol protocol, ScenarioDrawing drawing, 
     public void Observe(SimulationEvent what)
     {
         if (facts is not null && FactOf(what) is { } fact) facts.Add(fact);
-        if (what is MessageLeft sent) CountVote(sent.Message);
     }
 
     public void Record(Fact fact) => facts?.Add(fact);
@@ -32,9 +31,8 @@ internal sealed class ScenarioFacts(Protocol protocol, ScenarioDrawing drawing, 
         if (facts?.Contains(fact) == false) facts.Add(fact);
     }
 
-    public void CountVote(MessageInFlight message)
+    public void CountVote(Vote vote)
     {
-        if (protocol.VoteIn(message) is not { } vote) return;
         var key = (vote.Slot, vote.Value, vote.Ballot);
         if (!_votes.TryGetValue(key, out var by)) _votes.Add(key, by = new SortedSet<string>(StringComparer.Ordinal));
         if (!by.Add(vote.Acceptor) || facts is null) return;

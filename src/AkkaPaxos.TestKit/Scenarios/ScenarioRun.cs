@@ -94,7 +94,7 @@ public sealed class ScenarioRun
         _outputs.Add(output);
         while (HasBegun && _violatedBy.Count < Network.Violations.Count) _violatedBy.Add(line);
         if (!output.SequenceEqual(line.Expected) && !(HasBegun && _drawing.OutputByName().SequenceEqual(line.Expected))
-            && !(line.Statement is ShowState && ScenarioCommands.StatesMatch(line.Expected, output)))
+            && !(HasBegun && _commands.IsEquivalent(line, output)))
             _problems.Add(new ScenarioProblem(line.Number, $"{line.Text}\n{Difference(line.Expected, output)}", true));
         return true;
     }
@@ -224,6 +224,7 @@ public sealed class ScenarioRun
         if (line.Statement is Declaration)
             throw _file.ErrorAt(line, line.Text.Trim().Split(' ')[0], "declarations must precede the first command");
         if (!HasBegun) Start(line);
+        Network.Checks.Observer?.Step = line.Number;
         _drawing.BeginCommand();
         try
         {
@@ -265,9 +266,9 @@ public sealed class ScenarioRun
     {
         StartNodes(_reader.CreateProtocol(line), reusesSystems: false);
         if (Network.Failures is [var failure, ..]) throw _reader.Invalid(line, $"{failure.Node} failed to start: {failure.Cause.Message}");
-        foreach (var message in Network.InFlight) _facts.CountVote(message);
         Network.Happened += _ => _events++;
         Network.Happened += _facts.Observe;
+        Protocol.FollowVotes(Network, _facts.CountVote);
         Network.Happened += _drawing.Observe;
         if (_followed is not null) Network.Happened += _followed;
         DeliverHeartbeats();

@@ -162,8 +162,16 @@ internal sealed class SynodProtocol : Protocol
 
     public override Lifeline Line(string node, string role, string message) => Participants.First(p => p.Node == node).Lines[0];
 
-    public override Vote? VoteIn(MessageInFlight message) =>
-        message.Message is Accepted m ? new Vote(0, $"{m.Ballot}", m.Value, message.From) : null;
+    public override void FollowVotes(SteppingNetwork network, Action<Vote> voted)
+    {
+        foreach (var message in network.InFlight) Count(message);
+        network.Happened += what => Count((what as MessageLeft)?.Message);
+
+        void Count(MessageInFlight? message)
+        {
+            if (message?.Message is Accepted m) voted(new Vote(0, $"{m.Ballot}", m.Value, message.From));
+        }
+    }
 
     public override string State(SteppingNetwork network, Participant who)
     {

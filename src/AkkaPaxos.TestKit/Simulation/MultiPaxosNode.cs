@@ -90,6 +90,7 @@ public static class MultiPaxosNode
                 ? direct : peers, settings, stateMachine, ownSeed)
             {
                 Disk = disk,
+                Report = node.ReportOf(name),
                 Master = master,
                 Ticks = ticks,
                 Health = health,

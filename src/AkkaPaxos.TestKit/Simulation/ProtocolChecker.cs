@@ -81,7 +81,8 @@ public abstract class ProtocolChecker
     /// commands before it can execute them needs this. Every command that starts later must be ordered after this one. The
     /// earliest report counts.
     /// </summary>
-    protected void ReportCommitted(string node, Command command) => Observer.Committed(node, command);
+    protected void ReportCommitted(string node, Command command) =>
+        Observer.Latencies.Committed(ClusterObserver.IdOf(node).Value, command);
 
     /// <summary>Counts a check of an invariant, and fails the run unless it holds.</summary>
     /// <param name="invariant">The invariant's name.</param>

@@ -88,7 +88,7 @@ public sealed class SimulatedCluster
     public long Steps => _world.Driver.Steps;
 
     /// <summary>The number of slots in which a value is chosen.</summary>
-    public long Chosen => _world.Groups.Sum(g => g.Observer.Chosen);
+    public long Chosen => _world.Groups.Sum(g => g.Observer.Log.Count);
 
     /// <summary>The number of operations that the built-in clients started.</summary>
     public long Operations => _world.Groups.Sum(g => g.Clients.Begun);
@@ -157,7 +157,7 @@ public sealed class SimulatedCluster
             Converge();
         }
         if (Violations.Count > 0) return;
-        _world.Observer.Count(_world.Groups.All(g => g.Observer.CanDecide) ? "liveness" : "no disks left");
+        _world.Observer.Count(_world.Groups.All(g => g.Observer.Disks.CanDecide) ? "liveness" : "no disks left");
         Recovery = recovery;
         _world.CheckWhole();
         if (minOperations == 0) return;

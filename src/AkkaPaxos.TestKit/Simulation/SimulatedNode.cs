@@ -29,6 +29,8 @@ public sealed class NodeStart
 
     internal SimulatedWorld World => _incarnation.Node.World;
 
+    internal ProtocolReport ReportOf(string role) => World.ReportOf(_incarnation, SimulatedGroup.First, role);
+
     internal TimeSpan SyncDelay => World.SyncDelay(_incarnation.Node);
 
     /// <summary>The node's actor system.</summary>

@@ -106,6 +106,9 @@ internal abstract class SimulatedWorld
     {
     }
 
+    /// <summary>Where a starting role declares its steps.</summary>
+    public virtual MultiPaxos.ProtocolReport ReportOf(Incarnation life, string group, string role) => MultiPaxos.ProtocolReport.None;
+
     /// <summary>An actor has set a timer.</summary>
     public virtual void OnTimerSet(ICanTell? receiver, object? message, TimeSpan delay)
     {

@@ -22,6 +22,19 @@ internal sealed class SteppingChecks(SteppingNetwork network)
 
     public IReadOnlyList<Violation> Violations => _violations;
 
+    /// <summary>How <see cref="Explanations"/> show a value; null for the way of the violations.</summary>
+    public Func<Value, string>? Show { get; set; }
+
+    /// <summary>For each violated invariant, its text and the earlier step that it contradicts, or 0.</summary>
+    public Dictionary<string, (string Text, int EarlierStep)> Explanations { get; } = [];
+
+    /// <inheritdoc cref="SteppingNetwork.NotChecked"/>
+    public OrderedDictionary<string, string> NotChecked => new(
+        from invariant in EvidenceRules.Invariants.Union(Observer?.Checker?.Invariants.Keys ?? []).Except(network.Exempt)
+        let why = Observer is null ? "needs the roles of MultiPaxosNode" : Observer.WhyNotChecked(invariant)
+        where why is not null && !Explanations.ContainsKey(invariant)
+        select KeyValuePair.Create(invariant, why));
+
     /// <summary>The observer of a node; null unless it is a Multi-Paxos node.</summary>
     public ClusterObserver? ObserverOf(string node) => _disks.ContainsKey(node) ? Observer : null;
 
@@ -33,6 +46,7 @@ internal sealed class SteppingChecks(SteppingNetwork network)
         IsProvoked |= !_founding.Equals(founding) || customRoles.Values.Any(role => role.Assembly == GetType().Assembly); // mutants
         Observer ??= new ClusterObserver(() => network.Now, founding, name => _disks.GetValueOrDefault(name), false, network.Checker)
         {
+            Roles = customRoles,
             Exempt = network.Exempt,
             RunsChangedRelease = _ => false,
             Report = Record,
@@ -44,6 +58,9 @@ internal sealed class SteppingChecks(SteppingNetwork network)
     {
         if (ObserverOf(frame.From.Name) is { } observer)
         {
+            // Scenarios of earlier releases count this as the vote of an acceptor that has its own journal events.
+            if (frame is { Message: Learned learned, FromRole: "acceptor" } && !observer.Sees(Evidence.StoredVotes))
+                observer.Acceptors.OnVoteReplied(frame.From.Name, learned.PValue);
             observer.Sent(frame);
             return;
         }
@@ -69,10 +86,15 @@ internal sealed class SteppingChecks(SteppingNetwork network)
         throw new InvariantViolationException(violation.Invariant, violation.What);
     }
 
-    private void Record(Violation violation)
+    private void Record(Violation violation, Func<string> describe, int earlierStep)
     {
         if (_violations.Exists(known => known.Invariant == violation.Invariant)) return;
         _violations.Add(violation);
+        // Scenario files record the text with command ids, and the playground shows the commands' words.
+        var usual = Observer!.Show;
+        Observer.Show = Show ?? usual;
+        Explanations[violation.Invariant] = (describe(), earlierStep);
+        Observer.Show = usual;
         if (network.ThrowsOnViolation && !IsProvoked && HoldsForEveryVariant(violation.Invariant)) _unreported ??= violation;
     }
 

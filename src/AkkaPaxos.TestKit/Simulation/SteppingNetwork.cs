@@ -45,6 +45,9 @@ public sealed class SteppingNetwork
     /// </summary>
     public IReadOnlyList<Violation> Violations => _world.Checks.Violations;
 
+    /// <summary>The invariants that cannot be checked with what the roles have shown so far, each with what it needs.</summary>
+    public IReadOnlyDictionary<string, string> NotChecked => _world.Checks.NotChecked;
+
     internal SteppingChecks Checks => _world.Checks;
 
     /// <summary>Whether a crashed node's actor system serves later nodes, which makes many short runs much faster.</summary>
@@ -405,7 +408,7 @@ public sealed class SteppingNetwork
             Up(name);
             var node = Node(name);
             node.Crash();
-            node.Disk.JournalTail.Crash(Math.Min(keepUnsynced, node.Disk.JournalTail.Unsynced));
+            node.Synced(node.Disk.JournalTail.Crash(Math.Min(keepUnsynced, node.Disk.JournalTail.Unsynced)));
             node.Disk.SnapshotTail.Crash(0);
             Tell(new NodeCrashed(Now, name));
         }
@@ -442,6 +445,9 @@ public sealed class SteppingNetwork
 
         public override void OnMultiPaxosRoles(string node, Configuration founding, DiskId disk, IEnumerable<(string, Type)> customRoles) =>
             Checks.Add(node, founding, disk, customRoles.ToDictionary());
+
+        public override MultiPaxos.ProtocolReport ReportOf(Incarnation life, string group, string role) =>
+            new ObservedReport(Checks.Observer!, life, role);
 
         public override void OnSynced(SimulatedNode node, IReadOnlyList<IDiskOperation> operations)
         {

@@ -58,7 +58,7 @@ internal sealed class StoreRun
         foreach (var step in steps.Concat(steps)) StartClient(client => client.Repeat(step));
         _cluster.RunFor(time);
         if (_cluster.Violations.Count == 0) _cluster.Quiet();
-        if (!World.Observer.CanDecide) return;
+        if (!World.Observer.Disks.CanDecide) return;
         Settle();
 
         // Maintenance sleeps in an idle store without leases, so the next lease must wake it.

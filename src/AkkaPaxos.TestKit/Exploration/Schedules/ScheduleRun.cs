@@ -78,7 +78,7 @@ internal sealed class ScheduleRun(ScheduleSpace space) : IDisposable
 
     public void Dispose()
     {
-        space.RecordChecks(Network.Checks.Observer!.Checks.Keys, ((MultiPaxosProtocol)_run.Protocol).HasCompletedOperations(Network));
+        space.RecordRun(Network.NotChecked, ((MultiPaxosProtocol)_run.Protocol).HasCompletedOperations(Network));
         foreach (var node in Network.Nodes.Where(Network.IsUp)) Network.Crash(node);
     }
 

@@ -6,8 +6,8 @@ namespace AkkaPaxos.TestKit.Exploration;
 internal sealed class ScheduleSpace
 {
     private readonly Dictionary<string, ScenarioLine> _parsed = [];
-    private readonly HashSet<string> _checked = [];
     private readonly IReadOnlyList<string> _without;
+    private List<KeyValuePair<string, string>>? _notChecked;
 
     /// <param name="draft">A Multi-Paxos scenario.</param>
     /// <param name="cancellationToken">Ends the search.</param>
@@ -30,6 +30,8 @@ internal sealed class ScheduleSpace
         Opening =
         [
             .. Protocol.Settings.ReadLease > TimeSpan.Zero ? [timeout] : isLed ? [] : (ScheduleStep[])[new(StepKind.Elect, leaders[0])],
+            // Another protocol may elect its leader only after a timeout.
+            .. Protocol.IsStandard("leader") || !Protocol.HasSlots ? [] : (ScheduleStep[])[ScheduleStep.Quiet, timeout],
             ScheduleStep.Quiet, Write(0), Write(1), ScheduleStep.Quiet,
         ];
         Workload = [Write(0), Read(1), timeout, Write(1), Read(0), new(StepKind.Heal), timeout, Read(2)];
@@ -73,12 +75,12 @@ internal sealed class ScheduleSpace
     /// <summary>Whether some run has completed a write and a read. Without that, no violation means little.</summary>
     public bool HasCompletedOperations { get; private set; }
 
-    /// <summary>The checker's invariants that no run has checked.</summary>
-    public IEnumerable<string> NeverChecked => (Protocol.Checker?.Invariants.Keys ?? []).Except(Protocol.Variant.Exempt).Except(_checked);
+    /// <summary>The invariants that no run has checked, each with what it needs.</summary>
+    public IEnumerable<string> NeverChecked => _notChecked?.Select(gap => $"{gap.Key} ({gap.Value})") ?? [];
 
-    public void RecordChecks(IEnumerable<string> invariants, bool hasCompletedOperations)
+    public void RecordRun(IReadOnlyDictionary<string, string> notChecked, bool hasCompletedOperations)
     {
-        _checked.UnionWith(invariants);
+        _notChecked = [.. notChecked.Where(gap => _notChecked?.Exists(earlier => earlier.Key == gap.Key) != false)];
         HasCompletedOperations |= hasCompletedOperations;
     }
 

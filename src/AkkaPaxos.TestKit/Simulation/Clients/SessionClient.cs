@@ -172,13 +172,13 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
     {
         switch (sent.Task.Exception?.InnerException)
         {
-            case null when !sent.WasSent: Observer.NotExecuted(write.Entry, "canceled before it was sent"); break;
-            case EpochOverException over: Observer.Refused(Name, write.Entry, write.Epoch, over.Present); break;
+            case null when !sent.WasSent: Observer.Epochs.NotExecuted(write.Entry, "canceled before it was sent"); break;
+            case EpochOverException over: Observer.Epochs.Refused(Name, write.Entry, write.Epoch, over.Present); break;
             case { Message: ClientSession.ResultDiscarded } when !Client.Group.Poison.Contains(write.Entry):
                 Observer.Violated("R5", $"the result of entry {write.Entry:x} was discarded while {Name} was waiting for it");
                 break;
             case null or OutcomeUnknownException: break;
-            case var refusal: Observer.NotExecuted(write.Entry, refusal.Message); break;
+            case var refusal: Observer.Epochs.NotExecuted(write.Entry, refusal.Message); break;
         }
     }
 

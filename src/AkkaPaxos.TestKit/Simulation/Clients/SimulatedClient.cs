@@ -140,7 +140,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
     private void BeginRead(byte[] query, int? replica = null)
     {
         var call = SimulatedCalls.DecodeRead(query);
-        Send(new Read(query, call, Observer.Executions.Floors(call), Observer.Epoch, Invoke(call), Observer.Now), replica);
+        Send(new Read(query, call, Observer.Executions.Floors(call), Observer.Epochs.Epoch, Invoke(call), Observer.Now), replica);
         ReportPending();
     }
 
@@ -150,7 +150,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
         var (entry, call) = SimulatedCalls.DecodeWrite(operation);
         Counts.Entries.Add(call, entry);
         var epoch = _written % EpochEvery == 0 ? _epoch : 0;
-        Observer.Named(entry, epoch);
+        Observer.Epochs.Named(entry, epoch);
         Observer.Latencies.WriteBegan(_site, entry);
         Send(new Write(entry, operation, call, Observer.Executions.Floors(call), Invoke(call), epoch, Observer.Now), replica);
         ReportPending();
@@ -179,7 +179,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
         Observer.Executions.Read(Name, responder, read.Call, state, read.Floors);
         if (isNew) ReadBack(read.Call);
         if (!Observer.Executions.IsTotal) return; // there are no epochs, and so no fenced writes
-        Observer.ReadIn(Name, epoch, read.Epoch);
+        Observer.Epochs.ReadIn(Name, epoch, read.Epoch);
         _epoch = Math.Max(_epoch, epoch);
     }
 

@@ -40,7 +40,7 @@ internal abstract partial class ClusterWorld
         {
             var (group, changesState) = (SomeGroup(ref chance), chance.Next(2) == 0);
             // A node can verify only what it has journaled. Later slots are new to it, like those that a new release executes first.
-            return Deploy(group, node => ObserverOf(node, group)?.LastDigestSlot(node) is > 0 and var slot
+            return Deploy(group, node => ObserverOf(node, group)?.Replicas.LastDigestSlot(node) is > 0 and var slot
                 ? new ApplicationFaults.Changed(slot, changesState) : null, chance);
         });
         if (Settings.HasFiles)

@@ -136,7 +136,7 @@ internal abstract partial class ClusterWorld
         var all = Members.Select(n => n.Name).ToList();
         switch (chance.Next(5))
         {
-            case var _ when Settings.IsolatesLeaders && Verdict.HighestAdopted.Leader is { Value: > 0 } leader:
+            case var _ when Settings.IsolatesLeaders && Verdict.Log.HighestBallot.Leader is { Value: > 0 } leader:
                 if (_cut.Count > 0) return false;
                 cuts = LinksOf([$"n{leader}"]);
                 if (ElectsEarly) ReportLost(Node($"n{leader}"), share: 1, ref chance);

@@ -69,6 +69,10 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     /// <summary>Whether a node that is down is meant to return.</summary>
     protected abstract bool MayStart(string node);
 
+    public override ProtocolReport ReportOf(Incarnation life, string group, string role) =>
+        Settings.Roles.Count > 0 && ObserverOf(life.Node.Name, group) is { } observer
+            ? new ObservedReport(observer, life, role) : ProtocolReport.None;
+
     public override SimulatedSystem SystemFor(Incarnation life) =>
         SimulatedSystem.Ready(life, Config, _keepsSystems, Settings.HasStoreGuard && life.Node.Name != ClientNode);
 
@@ -320,7 +324,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
                 Verdict.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
                 break;
             case DeadLetter { Message: Executed executed } m: // a replica's slotOut also counts while its leader is down
-                ObserverOf(node.Name, SimulatedNode.GroupOf(m.Recipient.Path))?.ExecutedAtLeast(node.Name, executed.SlotOut);
+                ObserverOf(node.Name, SimulatedNode.GroupOf(m.Recipient.Path))?.Steps.ExecutedAtLeast(node.Name, executed.SlotOut);
                 break;
             // These report failures that are checked where they happen, and disks or nodes that must not vote.
             case Error e when e.LogClass == typeof(GroupSupervisor) || e.LogClass == typeof(Introduction): break;

@@ -51,7 +51,7 @@ internal sealed partial class MemberCluster
     {
         Faults.Count("lost-commits");
         node.Disk.FailOverTo(standby);
-        foreach (var group in _groups) group.Observer.FailedOver(node.Name);
+        foreach (var group in _groups) group.Observer.Disks.FailedOver(node.Name);
         switch (chance.Next(3))
         {
             case 0:

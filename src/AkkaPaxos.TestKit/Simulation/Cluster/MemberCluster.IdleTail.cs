@@ -14,7 +14,7 @@ internal sealed partial class MemberCluster
     /// <summary>Call it after the replicas converged. They must converge again afterwards.</summary>
     public void RunIdleTail()
     {
-        if (!IsSound || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
+        if (!IsSound || !_groups.TrueForAll(group => group.Observer.Disks.CanDecide)) return;
         WaitUntilQuiescent();
         var chance = new SeededChance(Seed, "idle tail");
         var time = MaxStall * Math.Pow(chance.NextDouble(), 2);

@@ -23,15 +23,16 @@ internal sealed partial class MemberCluster
     /// <summary>Runs the seed's episode, if the run had stalls. Call it after the replicas converged.</summary>
     public void CheckLeadership()
     {
-        if (!IsSound || !HadStalls || !Observer.CanDecide) return;
+        if (!IsSound || !HadStalls || !Observer.Disks.CanDecide) return;
         // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
-        for (var until = Now + TimeToDecide; Observer.AreQuorumsChanging && Now < until && IsSound;) RunTo(Now + _protocol.LeaderTimeout);
+        for (var until = Now + TimeToDecide; Observer.Disks.AreQuorumsChanging && Now < until && IsSound;)
+            RunTo(Now + _protocol.LeaderTimeout);
         if (Leader() is not { } name) return;
         var (leader, chance) = (Node(name), new SeededChance(Seed, "episode"));
         var stall = new SeededChance(Seed, "stall").Next(2) == 0 ? HungDisk : BlockedReplica;
         if (!Faults.Has(stall)) return;
         // A node keeps a stale disk, and does not vote, while another of its groups has no majority.
-        var isWhole = _groups.TrueForAll(group => group.Observer.CanDecide);
+        var isWhole = _groups.TrueForAll(group => group.Observer.Disks.CanDecide);
         switch (HasStandardRoles && isWhole ? chance.Next(8) : 0)
         {
             case < 2: CheckStalledLeader(stall); break;
@@ -84,7 +85,7 @@ internal sealed partial class MemberCluster
 
         if (trouble == "restart") Redeploy(leader);
         else if (trouble == "stall") Stall(HungDisk, First.Name, leader, 2 * MaxStall / 3);
-        else if (faulty[0].Current is not null) Tell(faulty[0].Name, "leader", Lead.Planned(Observer.HighestAdopted));
+        else if (faulty[0].Current is not null) Tell(faulty[0].Name, "leader", Lead.Planned(Observer.Log.HighestBallot));
         for (var until = Now + MaxStall; isServed && Now < until; RunTo(Now + ResendAfter)) isServed = Write(healthy, 1, Now + TimeToServe);
         Check("L1", isServed && Write(healthy, writes, Now + TimeToServe), $"with {string.Join(" and ", faulty.Select(n => n.Name))} "
             + $"{fault}, and a {trouble} of leader {leader.Name}, the others do not serve within {TimeToServe.TotalSeconds} s");
@@ -107,7 +108,7 @@ internal sealed partial class MemberCluster
     private List<SimulatedNode>? HealthyMajority(List<SimulatedNode> faulty)
     {
         HashSet<NodeId> healthy =
-            [.. Observer.Members.Voters.Where(v => !faulty.Contains(Node($"n{v}")) && !Observer.IsRolledBack($"n{v}"))];
+            [.. Observer.Members.Voters.Where(v => !faulty.Contains(Node($"n{v}")) && !Observer.Disks.IsRolledBack($"n{v}"))];
         return Observer.Members.IsKeptBy(healthy) && healthy.Any(voter => PriorityOf(voter) > 0)
             ? [.. healthy.Order().Select(voter => Node($"n{voter}"))] : null;
     }
@@ -128,7 +129,7 @@ internal sealed partial class MemberCluster
     // Each new leader starts the same long query, as a master service would.
     public void CheckMasterWork(bool hasCallers)
     {
-        var settled = Observer.HighestAdopted;
+        var settled = Observer.Log.HighestBallot;
         RunTo(Now + ResendAfter); // so that no slot is in flight
         var (master, slot) = (Ballot.Bottom, LowestOpen(First));
         var moves = CountMoves(hasCallers, ballot =>
@@ -143,7 +144,7 @@ internal sealed partial class MemberCluster
             return Step;
         });
         // A client that has no operation pending may still be retrying its request for a session.
-        for (; Observer.ChosenIn(slot) is { } value; slot++) hasCallers |= value.Commands.Count > 0;
+        for (; Observer.Log[slot]?.Value is { } value; slot++) hasCallers |= value.Commands.Count > 0;
         // The third leader tolerates it. A node with a higher priority may start the circle once more.
         var allowed = !hasCallers ? 0 : Settings.LeaderPriorities is null && Settings.GroupSize is null ? 2 : 4;
         Check("L2", moves <= allowed,
@@ -153,10 +154,10 @@ internal sealed partial class MemberCluster
     // Counts the new leaders that have no higher priority. The cause gets the current ballot, and returns when to call it again.
     private int CountMoves(bool hasCallers, Func<Ballot, TimeSpan> cause)
     {
-        var (ballot, moves, causeAt, callAt) = (Observer.HighestAdopted, 0, Now, Now);
+        var (ballot, moves, causeAt, callAt) = (Observer.Log.HighestBallot, 0, Now, Now);
         for (var end = Now + SharedCauseTime; Now < end && IsSound; RunTo(Now + Step))
         {
-            var current = Observer.HighestAdopted;
+            var current = Observer.Log.HighestBallot;
             if (current.Leader != ballot.Leader && PriorityOf(current.Leader) <= PriorityOf(ballot.Leader)) moves++;
             ballot = current;
             if (Now >= causeAt) causeAt = Now + cause(ballot);

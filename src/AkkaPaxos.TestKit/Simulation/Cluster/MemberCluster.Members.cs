@@ -17,7 +17,7 @@ internal sealed partial class MemberCluster
         {
             var group = this[SomeGroup(ref chance)];
             Tell(ClientNode, $"{group.Prefix}operator", Operator.Change.Instance);
-            var gone = Members.Where(n => group.Observer.IsGone(n.Name) && AllGroupsTolerateLoss(n.Name)).ToList();
+            var gone = Members.Where(n => group.Observer.Disks.IsGone(n.Name) && AllGroupsTolerateLoss(n.Name)).ToList();
             if (gone.Count == 0) return;
             Faults.Count("decommission");
             LoseDisk(gone[chance.Next(gone.Count)], ref chance);
@@ -74,7 +74,8 @@ internal sealed partial class MemberCluster
     }
 
     // The groups of a node share its disk, so each of them must be able to do without it.
-    private bool AllGroupsTolerateLoss(string node) => !IsOtherDamaged(node) && _groups.TrueForAll(g => g.Observer.ToleratesLoss(node));
+    private bool AllGroupsTolerateLoss(string node) =>
+        !IsOtherDamaged(node) && _groups.TrueForAll(g => g.Observer.Disks.ToleratesLoss(node));
 
     protected override bool MayDamage(string node) => _groups.Exists(g => g.Observer.IsMember(node)) && AllGroupsTolerateLoss(node);
 
@@ -98,7 +99,7 @@ internal sealed partial class MemberCluster
     // operator to restart it without that group.
     private void DropFormerGroups() => Faults.After(TimeSpan.FromSeconds(5), () =>
     {
-        foreach (var node in Members.Where(n => _groups.Exists(g => g.Observer.IsMember(n.Name) && g.Observer.IsRolledBack(n.Name))))
+        foreach (var node in Members.Where(n => _groups.Exists(g => g.Observer.IsMember(n.Name) && g.Observer.Disks.IsRolledBack(n.Name))))
         {
             var former = GroupsRunBy(node.Name).Where(group => !group.Observer.IsMember(node.Name)).ToList();
             former.ForEach(group => Dismiss(group, node.Name));
@@ -135,7 +136,7 @@ internal sealed partial class MemberCluster
         var (node, chance) = (Node(name), new SeededChance(Seed, $"return of {name}", Now.Ticks));
         if (node.Current is not null) Crash(node, ref chance);
         // Otherwise this group would come to depend on a disk that another group needs replaced.
-        if (_groups.Exists(g => g != group && g.Observer.IsRolledBack(name))) MoveDiskAside(node);
+        if (_groups.Exists(g => g != group && g.Observer.Disks.IsRolledBack(name))) MoveDiskAside(node);
         group.Dismissed.Remove(name);
         Restart(name);
     });
@@ -152,7 +153,7 @@ internal sealed partial class MemberCluster
             copy.Log = LogOn(copy, node.Name);
             copy.Log.CopyFrom(log);
         }
-        copies.Add((copy, _groups.ToDictionary(g => g, g => g.Observer.MemoryOf(node.Name))));
+        copies.Add((copy, _groups.ToDictionary(g => g, g => g.Observer.Disks.MemoryOf(node.Name))));
         if (copies.Count > Copies) copies.RemoveAt(0);
     }
 
@@ -161,13 +162,14 @@ internal sealed partial class MemberCluster
         var node = Someone(ref chance);
         if (IsCorrupt(node.Name) || !MayDamage(node.Name) || !_copies.TryGetValue(node.Name, out var copies)) return false;
         var groups = _groups.FindAll(g => g.Observer.IsMember(node.Name));
-        var older = copies.FindAll(c => groups.TrueForAll(g => c.Memory[g].Own is { } own && own != g.Observer.MemoryOf(node.Name).Own));
+        var older = copies.FindAll(c =>
+            groups.TrueForAll(g => c.Memory[g].Own is { } own && own != g.Observer.Disks.MemoryOf(node.Name).Own));
         if (older.Count == 0) return false;
         var (disk, memory) = older[chance.Next(older.Count)];
         if (node.Current is not null) Crash(node, ref chance);
         node.Disk = disk;
         _copies.Remove(node.Name);
-        foreach (var group in _groups) group.Observer.RolledBack(node.Name, memory[group]);
+        foreach (var group in _groups) group.Observer.Disks.RolledBack(node.Name, memory[group]);
         RestartAsMember(node, ref chance);
         return true;
     }

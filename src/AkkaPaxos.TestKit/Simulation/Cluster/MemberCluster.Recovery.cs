@@ -16,10 +16,10 @@ internal sealed partial class MemberCluster
     /// <summary>Checks that each member's disk soon has all that its replica has executed. Call it after the replicas converged.</summary>
     public void CheckEachDisk()
     {
-        if (!IsSound || !HasStandardRoles || !_groups.TrueForAll(group => group.Observer.CanDecide)) return;
+        if (!IsSound || !HasStandardRoles || !_groups.TrueForAll(group => group.Observer.Disks.CanDecide)) return;
         var converged = Now;
         foreach (var group in _groups)
-            foreach (var node in Members.Where(n => group.Observer.IsMember(n.Name) && !group.Observer.IsRolledBack(n.Name)))
+            foreach (var node in Members.Where(n => group.Observer.IsMember(n.Name) && !group.Observer.Disks.IsRolledBack(n.Name)))
             {
                 if (StatusOf(group, node) is not { SlotOut: var executed }) continue;
                 var deadline = (RolesRestartedBy(node) is { } back && back > converged ? back : converged) + Moment;
@@ -39,9 +39,9 @@ internal sealed partial class MemberCluster
         var journal = new DurableAcceptorState(id);
         foreach (var (number, stored) in node.Disk.Journal(RoleContext.PersistenceId(group.Name, id, "acceptor")).Events)
             journal.Replay(stored.Object.Load(life.System), number);
-        var from = group.Observer.SnapshotSlotOf(node.Name);
+        var from = group.Observer.Disks.SnapshotSlotOf(node.Name);
         if (node.Disk.FilesOf(group.Name) is { IsDamaged: false, Latest: { } checkpoint })
             from = Math.Max(from, StateMachine.Proto.State.Parser.ParseFrom(checkpoint.Replica.Span).SlotOut);
-        return from + journal.ValuesFrom(from).TakeWhile(pvalue => pvalue.Value.Equals(group.Observer.ChosenIn(pvalue.Slot))).Count();
+        return from + journal.ValuesFrom(from).TakeWhile(pvalue => pvalue.Value.Equals(group.Observer.Log[pvalue.Slot]?.Value)).Count();
     }
 }

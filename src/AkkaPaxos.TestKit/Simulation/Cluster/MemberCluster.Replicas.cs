@@ -8,7 +8,7 @@ internal sealed partial class MemberCluster
 {
     protected override void OnInjected()
     {
-        var (chance, leader) = (new SeededChance(Seed, "burst", Now.Ticks), Observer.HighestAdopted.Leader.Value);
+        var (chance, leader) = (new SeededChance(Seed, "burst", Now.Ticks), Observer.Log.HighestBallot.Leader.Value);
         var node = leader > 0 && chance.Next(2) == 0 ? leader : First.Nodes[chance.Next(First.Nodes.Count)];
         TellClientOf($"n{node}", static replica => new SimulatedClient.WriteAt(replica));
     }
@@ -46,7 +46,7 @@ internal sealed partial class MemberCluster
     /// <summary>Checks that each voter that has served clients still serves an only caller. Call it after the replicas converged.</summary>
     public void CheckEachReplica()
     {
-        if (!Settings.PinsClients || !Observer.CanDecide) return;
+        if (!Settings.PinsClients || !Observer.Disks.CanDecide) return;
         foreach (var isRead in (bool[])[true, false])
             foreach (var node in Voters.Where(node => First.Clients.Served.Contains((node.Name, isRead))).ToList())
             {

@@ -38,6 +38,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         return new SimulatedGroup(number, founding, _size > size ? [.. initialIds.Union(Enumerable.Range(1, _size))] : initialIds,
             new ClusterObserver(() => Driver.Now, founding, Disk, HasHandshakes, Settings.Checker)
             {
+                Roles = Settings.Roles,
                 Exempt = Settings.Exempt,
                 ChecksLeases = HasStandardRoles,
                 Skips = Settings.Skips,
@@ -175,7 +176,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     }
 
     /// <summary>The groups whose built-in clients have completed fewer than that many operations, and may begin more.</summary>
-    public List<SimulatedGroup> GroupsWithFewerOperations(int count) => _groups.FindAll(g => g.Observer.CanDecide
+    public List<SimulatedGroup> GroupsWithFewerOperations(int count) => _groups.FindAll(g => g.Observer.Disks.CanDecide
         && Settings is { StateMachine: null, Clients: > 0 } && g.Clients.Begun < Settings.Operations
         && g.Clients.Written + g.Clients.Read < count && ClientSettings(g).Think < TickSource.IdleAfter);
 
@@ -185,9 +186,10 @@ internal sealed partial class MemberCluster : ClusterWorld
     private bool IsQuiet(SimulatedGroup group)
     {
         // A node keeps an outdated disk for as long as any of its groups lacks a majority without it.
-        if (!group.Observer.CanDecide
-            || (_groups.Exists(g => !g.Observer.CanDecide) && Members.Exists(n => group.Observer.IsRolledBack(n.Name)))) return true;
-        if (group.Clients.Open.Values.Any(open => open > 0) || !group.Observer.IsWhole) return false;
+        if (!group.Observer.Disks.CanDecide
+            || (_groups.Exists(g => !g.Observer.Disks.CanDecide) && Members.Exists(n => group.Observer.Disks.IsRolledBack(n.Name))))
+            return true;
+        if (group.Clients.Open.Values.Any(open => open > 0) || !group.Observer.Disks.IsWhole) return false;
         if (Processes.Any(process => process.AllGroups[0].IsStopping)) return false;
         var slots = SlotsOut(group);
         // Without a total order, equal counts do not imply that the replicas have executed the same commands.

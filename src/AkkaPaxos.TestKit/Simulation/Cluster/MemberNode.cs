@@ -49,7 +49,8 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
     private void CheckMaster(string group)
     {
         if (IsAlive && EpochAt(this) is > 0 and var epoch)
-            Cluster[group].Observer.IsMaster(Name, epoch, [.. World.Processes.Where(p => p != this && EpochAt(p) > 0).Select(p => p.Name)]);
+            Cluster[group].Observer.Epochs.IsMaster(Name, epoch,
+                [.. World.Processes.Where(p => p != this && EpochAt(p) > 0).Select(p => p.Name)]);
 
         long EpochAt(SimulatedProcess process) => process.FindHeld(group)?.MasterLease.By(process.System.Scheduler).Epoch ?? 0;
     }
@@ -66,7 +67,7 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
         var isId = false;
         return () =>
         {
-            isId = Cluster[group].Observer.MemoryOf(Name).Own is null && !isId;
+            isId = Cluster[group].Observer.Disks.MemoryOf(Name).Own is null && !isId;
             return isId ? Cluster.Disk(Name).Value : Draw();
         };
     }

@@ -28,7 +28,10 @@ internal class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) 
 
     // A typed simulation runs one class, whose nodes only pretend to have an older version before the deployment.
     protected override Props Role(string name, RoleContext context) =>
-        base.Role(name, process.World.Settings.Versions is { } versions ? context with { Versions = versions } : context);
+        base.Role(name, Observed(name, context) with { Versions = process.World.Settings.Versions ?? context.Versions });
+
+    protected RoleContext Observed(string name, RoleContext context) =>
+        context with { Report = process.World.ReportOf(process.Life, Settings.Group, name) };
 
     private sealed class ObservedLifecycle(SimulatedProcess process, GroupRuntime group, GroupState state, ILoggingAdapter log)
         : GroupLifecycle(group, state, log)

@@ -156,7 +156,7 @@ internal sealed class LegacyClient(ClientContext context) : SimulatedClient(cont
             case ReplyStatus.EpochOver:
                 _writes.Remove(reply.Sequence);
                 GiveUp(write.Lane);
-                Observer.Refused(Name, write.Entry, write.Epoch, BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span));
+                Observer.Epochs.Refused(Name, write.Entry, write.Epoch, BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span));
                 break;
             case ReplyStatus.Stale when Client.Group.Poison.Contains(write.Entry):
                 _writes.Remove(reply.Sequence);

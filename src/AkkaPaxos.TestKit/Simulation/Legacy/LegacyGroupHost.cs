@@ -11,7 +11,7 @@ internal sealed class LegacyGroupHost(SimulatedProcess process, GroupRuntime gro
 {
     private readonly ClusterWorld _world = process.World;
 
-    protected override Props Role(string name, RoleContext context) => Settings.Registry.Props(name, adapt(name, context));
+    protected override Props Role(string name, RoleContext context) => Settings.Registry.Props(name, adapt(name, Observed(name, context)));
 
     protected override Props Disk(RoleContext context, GroupState state) => _world.HasHandshakes ? base.Disk(context, state)
         : Assume(new DiskMemory { Own = new DiskStart(new DiskId(Group.Node.DiskNumbers(Settings.Group)()), 1, 1), IsWelcomed = true });

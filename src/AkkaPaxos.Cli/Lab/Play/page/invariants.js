@@ -7,12 +7,13 @@ const stepName = line => document.body.classList.contains('exported') ? 'A step'
 
 export function renderInvariants(moment, lines) {
   $('safety').hidden = moment.invariants.length === 0;
-  const lamps = moment.invariants.map(({ name, rule, problem }) => ({ name, rule, isViolated: problem !== null }));
+  const lamps = moment.invariants.map(({ name, rule, problem, notChecked }) => ({ name, rule, notChecked, isViolated: problem !== null }));
   fill($('lamps'), lamps, invariant => make('li', [
     invariant.rule || invariant.name,
     ...invariant.rule && /^[A-Z]+\d+$/.test(invariant.name) ? [' ', make('small', invariant.name)] : [],
-    make('span', invariant.isViolated ? ' Violated.' : ' Holds.', { class: 'for-screen-readers' }),
-  ], { class: invariant.isViolated ? 'bad' : 'good' }));
+    invariant.notChecked ? make('em', ` Not checked so far: ${invariant.notChecked}.`)
+      : make('span', invariant.isViolated ? ' Violated.' : ' Holds.', { class: 'for-screen-readers' }),
+  ], { class: invariant.isViolated ? 'bad' : invariant.notChecked ? 'unchecked' : 'good' }));
   const violations = moment.invariants.filter(invariant => invariant.problem).map(({ name, rule, problem, lines: numbers }) =>
     ({ rule: rule || name, problem, steps: numbers.map(number => `“${lines[number - 1].trim()}”`).join(' and then ') }));
   fill($('broken'), [
