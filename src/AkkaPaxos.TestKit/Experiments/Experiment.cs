@@ -270,7 +270,7 @@ public sealed partial class Experiment
         // A replica starts the other standard roles itself.
         if (((string[])["acceptor", "leader", "replica"]).Except(listed).FirstOrDefault() is { } removed)
             throw Invalid($"akkapaxos.roles: {removed} is missing, but simulated nodes always run it; to turn it off, set "
-                + $"akkapaxos.role.{removed} to an actor that ignores its messages");
+                + $"akkapaxos.role.{removed} to none");
         foreach (var (key, value) in settings.GetConfig("role")?.AsEnumerable() ?? [])
             if (key.Trim('"') is var role && !listed.Contains(role) && !settings.HasPath("groups")
                 && !(StandardRoles.Contains(role) && value.GetString() == usual.GetString(role, null)))
@@ -278,7 +278,7 @@ public sealed partial class Experiment
         try
         {
             return new RoleRegistry(settings.GetConfig("role"), settings.GetStringList("roles")).Classes
-                .Where(role => role.Value.Assembly != typeof(RoleRegistry).Assembly).ToDictionary();
+                .Where(role => RoleRegistry.IsCustom(role.Value)).ToDictionary();
         }
         catch (ConfigurationException e)
         {

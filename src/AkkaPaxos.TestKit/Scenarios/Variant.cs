@@ -37,7 +37,7 @@ internal sealed class Variant
         var named = declared.Settings.Select(KeyOf).Where(key => key.StartsWith("role.", StringComparison.Ordinal)).Select(key => key[5..]);
         var classes = new RoleRegistry(Section.GetConfig("role"), MultiPaxosNode.ProductRoles.Union(named)).Classes.ToDictionary();
         foreach (var (role, type) in experiment?.Roles.Where(r => !named.Contains(r.Key)) ?? []) classes[role] = type;
-        HasCustomRoles = classes.Values.Any(type => type.Assembly != typeof(RoleRegistry).Assembly);
+        HasCustomRoles = classes.Values.Any(RoleRegistry.IsCustom);
         foreach (var (role, type) in mutant?.Roles ?? new Dictionary<string, Type>()) classes[role] = type;
         (Classes, WithoutFaults) = (classes, experiment?.Without ?? []);
         SystemConfig = HasCustomRoles ? config : null;

@@ -20,7 +20,7 @@ internal sealed class GroupHost(PaxosNode node, GroupRuntime group) : IGroupHost
         if (!node.Settings.HasPlacement) node.System.EventStream.Subscribe(supervisor.Self, typeof(ThisActorSystemQuarantinedEvent));
         if (_settings.Warning is { } warning) log.Warning(warning);
         foreach (var role in _settings.Roles)
-            if (_settings.Registry.OtherClass(role) is { } other)
+            if (_settings.Registry.OtherClass(role) is { } other and not AbsentRole.Setting)
                 log.Info("node {0} runs {1} as its {2} (a custom class)", _settings.NodeId, other, role);
         supervisor.ActorOf(Props.Create(typeof(Tracer), _settings.Group, _settings.TraceSlots), "tracer");
         group.Peers.Links.Asker = supervisor.ActorOf(Props.Create(typeof(PeerLinkAnswers), group.Peers.Links, group.Ticks), "links");

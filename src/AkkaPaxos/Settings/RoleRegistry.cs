@@ -49,8 +49,13 @@ public sealed class RoleRegistry
     public IReadOnlyDictionary<string, Type> Classes => _classes;
 
     /// <summary>The class of a role as <c>akkapaxos.role</c> names it, where that is not AkkaPaxos' own; null where it is.</summary>
-    internal string? OtherClass(string name) => _classes[name] is var type && type.Assembly != typeof(RoleRegistry).Assembly
-        ? $"{type.FullName}, {type.Assembly.GetName().Name}" : null;
+    internal string? OtherClass(string name) => IsCustom(_classes[name]) ? SettingOf(_classes[name]) : null;
+
+    /// <summary>Whether a role's class departs from the standard protocol, as leaving the role out does.</summary>
+    internal static bool IsCustom(Type role) => role == typeof(AbsentRole) || role.Assembly != typeof(RoleRegistry).Assembly;
+
+    private static string SettingOf(Type role) =>
+        role == typeof(AbsentRole) ? AbsentRole.Setting : $"{role.FullName}, {role.Assembly.GetName().Name}";
 
     /// <summary>Why the node has no snapshots and no log of slots; null if it has them.</summary>
     internal string? WhySlotless => _classes.GetValueOrDefault("replica") is { } type && type.IsAssignableTo(typeof(ISlotlessReplica))
@@ -68,6 +73,7 @@ public sealed class RoleRegistry
     /// <exception cref="SettingException">The class is not found, or is not a role.</exception>
     internal static Type LoadRole(string name, string className, string key)
     {
+        if (className == AbsentRole.Setting) return typeof(AbsentRole);
         var type = Load(className, key, typeof(ActorBase));
         if (type.GetConstructor([typeof(RoleContext)]) is null)
             throw new SettingException(key, $"{key}: class {type.FullName} has no public constructor that takes a RoleContext");
