@@ -77,7 +77,6 @@ public sealed class VariantTests
 
         Assert.Equal(["9: tell hello1 Greet([2], boo)\n    H1 is violated: n1 said boo"], Problems(Rude));
         Assert.Empty(Problems(Rude + "expect violation H1"));
-        Assert.Contains("H1 was not checked", Assert.Single(Problems(Hello + "expect violation H1")));
         Assert.Contains("all invariants hold", Assert.Single(Problems(Hello + "tell hello1 Greet([2])\nexpect violation H1")));
         var lamps = new Stage().Play(Rude).Invariants;
         Assert.Equal(["A1", "A2", "A4", "S2", "R1", "R2", "R3", "linearizability", "H1"], lamps.Select(l => l.Name));

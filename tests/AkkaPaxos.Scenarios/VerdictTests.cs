@@ -54,7 +54,7 @@ public class VerdictTests
     public void An_acceptor_with_its_own_events_is_not_blamed_and_a_recorded_ok_still_matches()
     {
         var recorded = Run(With<SilentAcceptor>("acceptor") + Write + "expect no violation\n").Rewritten;
-        Assert.Contains("not checked: A2, A3, A4, A5, C2, R2 needs Report.Accepted", recorded);
+        Assert.Contains("A2, A3, A4, A5, C2, R2: not checked (needs Report.Accepted)", recorded);
         Assert.Empty(Run(recorded).Problems);
         Assert.Empty(Run(string.Join('\n', recorded.Split('\n').Where(line => !line.Contains("not checked")))).Problems);
     }

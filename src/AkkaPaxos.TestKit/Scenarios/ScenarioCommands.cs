@@ -210,10 +210,11 @@ internal sealed class ScenarioCommands(
         if (violations.FirstOrDefault(v => v.Invariant == expected.Invariant) is { } found) return [ScenarioRun.FirstLine(found.What)];
         if (expected.Invariant is null && violations.Count == 0)
         {
-            var gaps = notChecked.GroupBy(gap => gap.Value, gap => gap.Key).Select(same => $"{string.Join(", ", same)} {same.Key}");
+            var gaps = notChecked.GroupBy(gap => gap.Value, gap => gap.Key)
+                .Select(same => $"{string.Join(", ", same)}: not checked ({same.Key})");
             if (cluster.Checker is null && EvidenceRules.Invariants.Except(network.Exempt).All(notChecked.ContainsKey))
                 throw new ScenarioFailure($"no invariant was checked: {string.Join("; ", gaps)}", false);
-            return EvidenceRules.HasOwnRole(cluster.Variant.Classes) ? ["ok", .. gaps.Select(gap => $"not checked: {gap}")] : ["ok"];
+            return EvidenceRules.HasOwnRole(cluster.Variant.Classes) ? ["ok", .. gaps] : ["ok"];
         }
         var happened = violations.Select(v => $"{v.Invariant} is violated: {v.What}");
         if (expected.Invariant is { } name && network.Checks.Observer!.WhyNotChecked(name) is { } why)
