@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Akka.Actor;
+using Akka.Configuration;
 using AkkaPaxos.MultiPaxos;
 using Google.Protobuf;
 using PValue = AkkaPaxos.Consensus.PValue;
@@ -29,9 +30,9 @@ internal static partial class JournalDump
             chosen: a slot may be missing, or a majority may have another value. A
             command listed twice with the same client and sequence was applied at most
             once.
-            """, (place, contents, _, parsed) =>
+            """, (config, contents, _, parsed) =>
             {
-                foreach (var pvalue in Accepted(place, contents, AcceptorOf(contents, parsed.GetValue(group)), parsed.GetValue(from)))
+                foreach (var pvalue in Accepted(config, contents, AcceptorOf(contents, parsed.GetValue(group)), parsed.GetValue(from)))
                     terminal.Text.WriteLine(Line(pvalue, parsed.GetValue(kv)).ToJsonString(Plain));
             });
         foreach (var option in (Option[])[group, from, kv]) command.Add(option);
@@ -58,9 +59,9 @@ internal static partial class JournalDump
     private static bool IsErased(IJournalContents contents, string acceptor) =>
         $"{acceptor[..^"acceptor".Length]}disk" is var disk && contents.PersistenceIds.Contains(disk) && !contents.Entries(disk).Any();
 
-    private static IEnumerable<PValue> Accepted(JournalPlace place, IJournalContents contents, string acceptor, long from)
+    private static IEnumerable<PValue> Accepted(Config config, IJournalContents contents, string acceptor, long from)
     {
-        using var system = ActorSystem.Create("dump", NodeConfig.Quiet(place.Config));
+        using var system = ActorSystem.Create("dump", NodeConfig.Quiet(config));
         var accepted = new SortedDictionary<long, PValue>();
         foreach (var entry in contents.Entries(acceptor))
             switch (JournalReport.Read(system, entry))

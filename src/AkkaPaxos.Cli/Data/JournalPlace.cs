@@ -45,14 +45,18 @@ internal sealed class JournalPlace : IDisposable
 
     /// <summary>Takes the folder of the node that the options or the environment describe.</summary>
     /// <exception cref="CliException">The settings cannot be used, or the folder does not exist or is in use.</exception>
-    public static JournalPlace Of(NodeOptions options, ParseResult parsed)
+    public static JournalPlace Of(NodeOptions options, ParseResult parsed) =>
+        FindFolder(options, parsed) is { } folder ? Of(folder) : options.Read(parsed, Of);
+
+    /// <summary>The folder, if the options name only that; null if they describe a node's configuration.</summary>
+    public static string? FindFolder(NodeOptions options, ParseResult parsed)
     {
         options.LoadAssemblies(parsed);
-        return (options.FolderWithoutFile(parsed) ?? options.ReadEtcd(parsed)?.Folder) is { } folder
-            ? Of(folder) : options.Read(parsed, Of);
+        return options.FolderWithoutFile(parsed) ?? options.ReadEtcd(parsed)?.Folder;
     }
 
-    private static JournalPlace Of(Config config, bool isAlone)
+    /// <summary>Takes the folder of a configured node.</summary>
+    public static JournalPlace Of(Config config, bool isAlone)
     {
         var settings = new PaxosSettings(config);
         var folder = settings.DataDirectory;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Data.Common;
 using System.Globalization;
 using Akka.Actor;
+using Akka.Configuration;
 using AkkaPaxos.Journal;
 using Spectre.Console;
 
@@ -16,7 +17,7 @@ internal static class JournalReport
         For each actor: the number of entries, the first and last sequence numbers,
         the size in bytes and the entry types. The node must be stopped.
         """,
-        (place, contents, what, _) =>
+        (config, contents, what, _) =>
         {
             terminal.Text.WriteLine(what);
             var table = new Table { Border = TableBorder.Ascii }.AddColumns("actor", "entries", "first", "last", "bytes", "kinds");
@@ -47,10 +48,19 @@ internal static class JournalReport
         and looks for gaps. The node must be stopped. Exits with 0 if the journal is
         intact; otherwise exits with 1 and reports the first missing or unreadable
         entry.
+
+        A journal in a database needs --config. The command then also checks the
+        snapshots, reports a loss that the node has recorded, and prints the next
+        slot of each group. It writes nothing.
         """,
-        (place, contents, what, _) =>
+        (config, contents, what, _) =>
         {
-            using var system = ActorSystem.Create("verify", NodeConfig.Quiet(place.Config));
+            if (contents is PluginJournal external)
+            {
+                new PluginJournalCheck(external, terminal.Text).Run();
+                return;
+            }
+            using var system = ActorSystem.Create("verify", NodeConfig.Quiet(config));
             var all = 0L;
             foreach (var id in contents.PersistenceIds)
             {
@@ -92,14 +102,20 @@ internal static class JournalReport
 
     /// <summary>A command that reads a journal. Its report is given the journal, a line about it, and the command line.</summary>
     public static Command Create(Terminal terminal, string name, string description,
-        Action<JournalPlace, IJournalContents, string, ParseResult> report)
+        Action<Config, IJournalContents, string, ParseResult> report)
     {
         var where = new NodeOptions(terminal);
         var command = new Command(name, description);
         where.AddTo(command);
         command.SetAction(parsed =>
         {
-            using var place = JournalPlace.Of(where, parsed);
+            var folder = JournalPlace.FindFolder(where, parsed);
+            if (folder is null && PluginJournal.FindConfig(where, parsed) is { } config)
+            {
+                PluginJournal.Read(config, journal => report(config, journal, journal.Description, parsed));
+                return 0;
+            }
+            using var place = folder is null ? where.Read(parsed, JournalPlace.Of) : JournalPlace.Of(folder);
             var isLog = place.IsLog();
             var path = place.Files.PathOf(isLog);
             try
@@ -108,14 +124,14 @@ internal static class JournalReport
                 {
                     using var log = JournalPlace.OpenLog(path, place.SegmentBytes);
                     var (first, last) = log.Segments;
-                    report(place, new LogContents(log),
+                    report(place.Config, new LogContents(log),
                         $"{path}: log journal, segments {Number(first)} to {Number(last)}, {Number(Size(path))} bytes on disk", parsed);
                 }
                 else
                 {
                     using var sql = SqlJournalFile.Open(path);
                     sql.Check();
-                    report(place, sql, $"{path}: SQLite journal, {Number(new FileInfo(path).Length)} bytes on disk", parsed);
+                    report(place.Config, sql, $"{path}: SQLite journal, {Number(new FileInfo(path).Length)} bytes on disk", parsed);
                 }
                 return 0;
             }

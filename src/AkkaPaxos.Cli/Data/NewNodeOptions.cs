@@ -79,7 +79,7 @@ internal sealed class NewNodeOptions
                 terminal.Text.WriteLine(members.Members.Count > 1 ? $"in the new cluster, {members.Numbering}"
                     : "the restored cluster has only this member, because --initial-cluster lists no others; add them with "
                         + "`etcdctl member add`, or empty the directory and repeat the command with the whole list");
-            else if (isAlone)
+            else if (isAlone && !result.IsInPlace)
                 terminal.Text.WriteLine("the restored cluster has only this node, because neither --config nor AKKAPAXOS__MEMBERS lists "
                     + "others; for a larger cluster, empty the directory and repeat the command with the node's settings");
             foreach (var warning in result.Warnings) terminal.Error.WriteLine($"warning: {warning}");

@@ -11,7 +11,7 @@ internal static class RecoverCommand
         var from = new Option<string[]>("--from")
         {
             Description = "The data directory of a stopped node of the lost cluster. It is only read, via a copy in TMPDIR. "
-                + "Repeat it if several disks survive.",
+                + "Repeat it if several disks survive. For a journal in a database: the node's own data directory, which need not exist.",
             HelpName = "DATA",
             Required = true
         };
@@ -24,6 +24,10 @@ internal static class RecoverCommand
             others with empty data directories. All options except --from describe the
             new node, and its members setting defines the new cluster. Never start a
             node on an old data directory again.
+
+            A journal in a database is recovered in place. Run the command on one node,
+            with its usual settings, and its own data directory as --from. It reads and
+            replaces all old nodes in that database, and keeps their rows.
 
             Acknowledged writes that are on none of the disks are lost. Writes that a
             disk had accepted are kept, even those that were never acknowledged.

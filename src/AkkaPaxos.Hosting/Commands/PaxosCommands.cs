@@ -23,6 +23,8 @@ public static class PaxosCommands
                               permanent loss of a majority. Stop all old nodes, run it as the node that
                               owned DIR, and start the others with empty directories. DIR is only read.
                               Repeat --from to use everything that several surviving disks have.
+                              A journal in a database is recovered in place: run it on one node, with
+                              its own data directory as DIR. It replaces all old nodes in that database.
           inspect FILE        Verifies a backup, and lists its groups.
 
         Options of restore and recover:
@@ -126,7 +128,7 @@ public static class PaxosCommands
             }
             var result = await FillAsync(services, command, cancellationToken).ConfigureAwait(false);
             foreach (var line in BackupText.Describe(result)) output.WriteLine(line);
-            if (result.Members is [_])
+            if (result is { Members: [_], IsInPlace: false })
                 output.WriteLine("the new cluster has only this node; for a larger one, empty the directory, and repeat the command with "
                     + "AkkaPaxos:NodeId and AkkaPaxos:Members");
             foreach (var warning in result.Warnings) error.WriteLine($"warning: {warning}");

@@ -107,7 +107,13 @@ public static class PaxosBackup
     /// join, unless <see cref="RestoreResult.RequiredNodes"/> names them. No node of the old cluster may be running. Entities with
     /// <c>replicas</c> need a replica of every group, so name the other surviving disks in <see cref="RestoreOptions.OtherDirectories"/>.
     /// </summary>
-    /// <param name="fromDirectory">The data directory of a stopped node. It is only read.</param>
+    /// <remarks>
+    /// A journal in a database is recovered in place, by one node. The call stops and reads all old nodes that the configured stores have,
+    /// writes the new cluster next to their rows, and leaves the other nodes empty.
+    /// </remarks>
+    /// <param name="fromDirectory">
+    /// The data directory of a stopped node. It is only read. For a journal in a database, pass the configured one, which need not exist.
+    /// </param>
     /// <param name="config">The configuration that the node will start with. Its members need not be those of the old cluster.</param>
     /// <param name="options">Null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the recovery.</param>
@@ -118,8 +124,7 @@ public static class PaxosBackup
         CancellationToken cancellationToken = default) => OnOwnThread(() =>
     {
         var restorer = new Restorer(config, options ?? new RestoreOptions(), cancellationToken);
-        using var disks = new SurvivingDisks([fromDirectory, .. options?.OtherDirectories ?? []], restorer.Node, cancellationToken);
-        return restorer.Run(disks);
+        return restorer.Recover([fromDirectory, .. options?.OtherDirectories ?? []]);
     }, cancellationToken);
 
     // State machines and their files are synchronous, so a restore blocks its thread from start to end.

@@ -54,6 +54,8 @@ internal sealed class OfflineStores : IDisposable
     /// <summary>The plugins to use instead of those of the system's roles.</summary>
     public (string Journal, string Snapshots)? Plugins { get; init; }
 
+    public Akka.Serialization.Serialization Serialization => _system.Serialization;
+
     private long Generation { get; init; }
 
     private string JournalPlugin => Plugins?.Journal ?? PersistencePlugins.Of(_system).Journal;
@@ -67,20 +69,46 @@ internal sealed class OfflineStores : IDisposable
     /// <summary>Passes each entry of a journal, with its sequence number, to an action.</summary>
     public void Replay(string persistenceId, Action<object, long> replayed) => Run(persistenceId, replayed, []);
 
+    /// <summary>Replays a whole journal, and describes the first gap in its sequence numbers; null if there is none.</summary>
+    public string? ReplayAndFindGap(string persistenceId, Action<object, long> replayed)
+    {
+        string? gap = null;
+        var last = 0L;
+        var highest = Run(persistenceId, (record, sequenceNr) =>
+        {
+            Advance(sequenceNr);
+            replayed(record, sequenceNr);
+        }, []);
+        Advance(highest + 1);
+        return gap;
+
+        void Advance(long next)
+        {
+            if (last > 0 && next > last + 1) gap ??= $"entries {last + 1} to {next - 1} of {IdOf(persistenceId)} are missing";
+            last = next;
+        }
+    }
+
+    /// <summary>The highest sequence number that a journal has ever had.</summary>
+    public long ReadHighest(string persistenceId) => Run(persistenceId, null, []);
+
     /// <summary>Whether a journal has ever had an entry.</summary>
-    public bool HasEntries(string persistenceId) => Run(persistenceId, null, []) > 0;
+    public bool HasEntries(string persistenceId) => ReadHighest(persistenceId) > 0;
 
     /// <summary>Whether a group has ever journaled anything on its node.</summary>
     public bool HasEntries(PaxosSettings group) =>
         ((string[])["disk", "acceptor", "leader"]).Any(role => HasEntries(RoleContext.PersistenceId(group.Group, group.NodeId, role)));
 
-    /// <summary>Appends records to a journal in one write.</summary>
-    public void Append(string persistenceId, params object[] records) => Run(persistenceId, null, records);
+    /// <summary>Appends records to a journal in one write, and returns the last one's sequence number.</summary>
+    public long Append(string persistenceId, params object[] records) => Run(persistenceId, null, records);
 
     /// <summary>The record that describes a replica's latest snapshot.</summary>
     public SavedSnapshot FindSnapshot(string replica) => Load(replica, long.MaxValue) is not { } found ? SavedSnapshot.None
         : ReplicaSnapshot.InTodaysForm(found.Snapshot, found.Metadata.SequenceNr) as SavedSnapshot
             ?? throw new IOException($"the snapshot store has an unknown record for {replica}");
+
+    /// <summary>The start that a group's <see cref="DiskMark"/> records; null if there is none.</summary>
+    public DiskStart? FindMark(string markId) => (Load(markId, long.MaxValue)?.Snapshot as DiskMark)?.Start;
 
     /// <summary>Reads the parts of a snapshot, and verifies its checksum at the end.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> ReadParts(string replica, SavedSnapshot snapshot)

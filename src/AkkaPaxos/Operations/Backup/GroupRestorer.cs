@@ -130,7 +130,8 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     private ReplicatedState RequireNoGap(ReplicatedState state, string damage)
     {
         var end = state.SlotOut + saved.Acceptor.ValuesFrom(state.SlotOut).Count();
-        var executed = Math.Max(saved.SnapshotSlot, saved.Acceptor.TruncatedBelow);
+        var acceptsOlderSnapshot = saved.HasGoneBack && !group.Protocol.VerifyReplay;
+        var executed = acceptsOlderSnapshot ? saved.SnapshotSlot : Math.Max(saved.SnapshotSlot, saved.Acceptor.TruncatedBelow);
         if (end < executed)
             throw Failure(saved.StateFolder is not null && !state.HasFiles
                 ? $"its state is in files that {state.Application.GetType()} does not read; {options.WrongClassAdvice}"
@@ -144,12 +145,13 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     // them. That disk may be the last one, so the operator can accept the loss.
     private void RequireExecutedSlots(long end, string damage)
     {
-        if (end >= saved.ExecutedBelow) return;
-        var loss = $"the node had executed up to slot {saved.ExecutedBelow - 1}, but slot {end} is missing from its snapshot, state "
+        var executedBelow = Math.Max(saved.ExecutedBelow, saved.Acceptor.TruncatedBelow);
+        if (end >= executedBelow) return;
+        var loss = $"the node had executed up to slot {executedBelow - 1}, but slot {end} is missing from its snapshot, state "
             + $"files and journal{damage}";
         if (saved.Owner is { } node && saved.Members is { } members && members.Find(node) is null)
             loss = $"node {node} had been removed or had not finished joining; {loss}";
-        if (group.Protocol.VerifyReplay)
+        if (group.Protocol.VerifyReplay && !saved.HasGoneBack)
             throw Failure($"{loss}; use a complete copy of the directory, another disk or a backup (akkapaxos.verify-replay = off would "
                 + $"accept the loss of all writes from slot {end} on)");
         warnings.Add($"{Subject}: {loss}, so all writes from that slot on are lost");

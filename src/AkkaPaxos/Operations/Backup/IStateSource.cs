@@ -71,6 +71,9 @@ internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory
     /// <summary>The journal shows that the node had executed every lower slot, even those that its acceptor lacks.</summary>
     public long ExecutedBelow { get; init; }
 
+    /// <summary>Whether its database is known to have lost writes, which explains missing slots.</summary>
+    public bool HasGoneBack { get; init; }
+
     /// <summary>Reads the snapshot's first part, unless later slots tell the position.</summary>
     public SourcePosition Position
     {

@@ -32,8 +32,7 @@ internal sealed class NewCluster
         Promised = Above(highest, options);
 
         var configured = group.Membership.Latest;
-        var mayJoin = group.Recovers && group.Roles.Contains("admission") && configured.Quorums.Equals(QuorumSystem.Majority);
-        var seed = survivor is { } node && mayJoin ? configured.Find(node) ?? configured.Members[0] : null;
+        var seed = survivor is { } node && AdmitsEmptyDisks(group) ? configured.Find(node) ?? configured.Members[0] : null;
         if (seed?.Id == group.NodeId && group.Protocol.LeaderPriority == 0)
             throw BackupException.Usage($"node {group.NodeId} must lead group {group.Group} until the others have joined: set "
                 + "akkapaxos.leader.priority above 0 for now");
@@ -60,6 +59,10 @@ internal sealed class NewCluster
             : throw BackupException.Usage(
                 $"--bump-epoch {options.EpochIncrement} leaves too few epochs for later leaders: use at most {max}");
     }
+
+    /// <summary>Whether a single recovered node suffices, because the others can join it.</summary>
+    public static bool AdmitsEmptyDisks(PaxosSettings group) =>
+        group.Recovers && group.Roles.Contains("admission") && group.Membership.Latest.Quorums.Equals(QuorumSystem.Majority);
 
     public Configuration Members { get; }
 

@@ -60,6 +60,9 @@ public sealed record RestoreResult(string DataDirectory, NodeId Node, IReadOnlyL
     /// <summary>Whether the source is a surviving directory.</summary>
     internal bool IsRecovery { get; init; }
 
+    /// <summary>Whether it has replaced earlier data in the node's external stores.</summary>
+    internal bool IsInPlace { get; init; }
+
     /// <summary>The members of all restored groups.</summary>
     internal IReadOnlyList<NodeId> Members { get; init; } = [];
 

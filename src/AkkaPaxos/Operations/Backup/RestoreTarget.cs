@@ -1,4 +1,4 @@
-using Akka.Actor.Setup;
+using System.Text;
 using Akka.Configuration;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Storage;
@@ -20,7 +20,8 @@ internal interface IRestoreTarget
 /// <summary>The data directory and the stores that a restore fills. Nothing is written before the first state has proved to load.</summary>
 /// <remarks>
 /// Invariant: from before the first write until <see cref="Commit"/>, the directory has a mark that keeps every node from starting on it.
-/// Only an empty directory is marked, so the next restore may delete what it finds in a marked one.
+/// Only an empty directory gets an empty mark, so the next restore may delete what it finds there. A restore in place deletes nothing, and
+/// its mark has the generation that it writes.
 /// </remarks>
 internal sealed class RestoreTarget : IRestoreTarget, IDisposable
 {
@@ -31,14 +32,20 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     private readonly FolderOwner _owner;
     private readonly string _mark;
     private readonly bool _bypassesHostJournal;
+    private readonly bool _isExternal;
+    private ConfiguredStores? _external;
+    private GenerationChange? _change;
     private DataFolder? _lock;
     private OfflineStores? _stores;
 
     /// <exception cref="BackupException">The node has no disk, or its directory is not empty.</exception>
-    public RestoreTarget(Config config, NodeSettings node, RestoreOptions options, bool hadOwnStorage, CancellationToken cancellationToken)
+    public RestoreTarget(Config config, NodeSettings node, RestoreOptions options, IStateSource source, CancellationToken cancellationToken)
     {
         Folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(node.DataDirectory));
-        var isOwn = options.OpenStores is null && new StorageChoice(config, node).IsOwnAtRestore(hadOwnStorage);
+        _change = (source as SurvivingDisks)?.Change;
+        var hadOwnStorage = source is not BackupFile { HadOwnStorage: false };
+        var isOwn = !IsInPlace && options.OpenStores is null && new StorageChoice(config, node).IsOwnAtRestore(hadOwnStorage);
+        _isExternal = !isOwn && ConfiguredStores.AreExternal(config, node, options);
         _bypassesHostJournal = isOwn && !Durability.IsAkkasDefault(config);
         _config = isOwn ? NodeStorage.WithOwnStores(config, Folder) : config;
         (_node, _options, _cancellationToken) = (node, options, cancellationToken);
@@ -51,12 +58,43 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     public string Folder { get; }
 
     /// <summary>The stores. The first use marks the directory.</summary>
-    public OfflineStores Stores => _stores ?? Begin();
+    public OfflineStores Stores => _stores ??= _change is null ? Begin() : BeginInPlace(_change);
 
-    /// <exception cref="BackupException">The directory has contents other than those of an unfinished restore.</exception>
-    public void RequireEmpty()
+    /// <summary>Whether it writes a new generation of external stores, next to the node's earlier data.</summary>
+    public bool IsInPlace => _change is not null;
+
+    /// <summary>Whether a restore in place was interrupted in a directory while it wrote a generation.</summary>
+    public static bool WasWriting(string folder, long generation) =>
+        Path.Combine(folder, DataFolder.RestoreMarkName) is var mark && File.Exists(mark) && File.ReadAllText(mark) == $"{generation}";
+
+    /// <summary>Decides whether to restore in place, and if so, fences the node.</summary>
+    /// <exception cref="BackupException">The directory is in use, or has contents that may be needed.</exception>
+    public void Prepare()
     {
-        if (!File.Exists(_mark) && Contents().Count > 0) throw NotEmpty();
+        if (_isExternal && !IsInPlace) _change = FenceIfReplaceable();
+        if (!IsInPlace) RequireEmpty();
+    }
+
+    private GenerationChange? FenceIfReplaceable()
+    {
+        GenerationChange.RequireStopped(Folder);
+        // Opening such a store would create files in a directory that has no mark yet.
+        var hasLocalStore = ((string[])["journal", "snapshot-store"]).Any(store => NodeStorage.IsInDataDirectory(_config, _node, store));
+        if (hasLocalStore && IsEmpty()) return null;
+        var records = OpenExternal().ReadRecords(_node.NodeId);
+        var isReplaceable = records.Loss is not null || WasWriting(Folder, records.Generation)
+            || (records.Generation > 0 && FindUsed(OpenExternal().Open(_node.NodeId, records.Generation)) is null);
+        return isReplaceable ? new GenerationChange(OpenExternal(), [], _cancellationToken) : null;
+    }
+
+    private ConfiguredStores OpenExternal() =>
+        _external ??= new ConfiguredStores(_config, _node, ConfiguredStores.Verify(_config, _node, _options), _cancellationToken);
+
+    private bool IsEmpty() => new FileInfo(_mark) is { Exists: true, Length: 0 } || Contents().Count == 0;
+
+    private void RequireEmpty()
+    {
+        if (!IsEmpty()) throw NotEmpty();
     }
 
     private BackupException NotEmpty() =>
@@ -70,6 +108,18 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         return folder.Path;
     }
 
+    private OfflineStores BeginInPlace(GenerationChange change)
+    {
+        _lock ??= DataFolder.Take(Folder, null, isRestoring: true);
+        using (var file = File.Create($"{_mark}.new"))
+        {
+            file.Write(Encoding.ASCII.GetBytes($"{change.To}"));
+            DiskSync.SyncFile(file);
+        }
+        DiskSync.Replace($"{_mark}.new", _mark);
+        return change.OpenTarget();
+    }
+
     private OfflineStores Begin()
     {
         var wasMarked = MarkAndLock();
@@ -78,8 +128,11 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
             if (entry is DirectoryInfo directory) directory.Delete(recursive: true);
             else entry.Delete();
         }
-        _stores = new OfflineStores(_config, _options.OpenStores?.Invoke(_config, _node) ?? VerifyStores(), _cancellationToken);
-        if (_node.Groups.FirstOrDefault(HasData) is not { } used) return _stores;
+        var records = _isExternal ? OpenExternal().ReadRecords(_node.NodeId) : null;
+        if (records?.Loss is not null) return BeginInPlace(_change = new GenerationChange(OpenExternal(), [], _cancellationToken));
+        _stores = records is not null ? OpenExternal().Open(_node.NodeId, records.Generation)
+            : new OfflineStores(_config, ConfiguredStores.Verify(_config, _node, _options), _cancellationToken);
+        if (FindUsed(_stores) is not { } used) return _stores;
         // These stores are outside the directory, and their node must still be able to start.
         _stores.Dispose();
         if (!wasMarked) File.Delete(_mark);
@@ -111,14 +164,8 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         return wasMarked;
     }
 
-    private ActorSystemSetup VerifyStores()
-    {
-        new NodeStorage(_config, _node, _ => { }).Open();
-        return ActorSystemSetup.Empty;
-    }
-
-    private bool HasData(PaxosSettings group) => Stores.HasEntries(group)
-        || Stores.FindSnapshot(RoleContext.PersistenceId(group.Group, group.NodeId, "replica")) != SavedSnapshot.None;
+    private PaxosSettings? FindUsed(OfflineStores stores) => _node.Groups.FirstOrDefault(group => stores.HasEntries(group)
+        || stores.FindSnapshot(RoleContext.PersistenceId(group.Group, group.NodeId, "replica")) != SavedSnapshot.None);
 
     // The root of a new ext4 volume has lost+found. The lock's files hold no data.
     private List<FileSystemInfo> Contents() => !Directory.Exists(Folder) ? []
@@ -130,23 +177,36 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     public IReadOnlyList<string> Commit(IReadOnlyList<string> groups, Placement.Proto.Origin? origin)
     {
         Stores.Dispose();
+        if (_change is not null) MovePlacementTo(GenerationChange.AsideFolder(Folder, _change.From));
         if (origin is not null) new MapFile(Folder).Save(origin);
         _lock!.Assign(_node.NodeId, groups);
         if (_bypassesHostJournal) _lock.RecordOwnStorage();
-        var ownership = _owner.HandOver();
         _cancellationToken.ThrowIfCancellationRequested();
+        _change?.Commit();
+        _external?.Dispose();
+        var ownership = _owner.HandOver();
         File.Delete(_mark);
         DiskSync.SyncDirectory(Folder);
         var setting = _node.DataDirectory;
         var location = Path.IsPathFullyQualified(setting) ? $"start the node with akkapaxos.data-directory = {Folder}"
             : $"warning: the data directory {setting} is relative, so the node finds this data only if it starts in "
                 + $"{Environment.CurrentDirectory}; otherwise (under systemd, for example) set akkapaxos.data-directory = {Folder}";
-        return ownership is null ? [location] : [location, ownership];
+        return [.. new[] { _change?.Summary, location, ownership }.OfType<string>()];
+    }
+
+    private void MovePlacementTo(string aside)
+    {
+        foreach (var file in new DirectoryInfo(Folder).GetFiles($"{MapFile.Name}*"))
+        {
+            PrivateFiles.CreateDirectory(aside);
+            DiskSync.Replace(file.FullName, Path.Combine(aside, file.Name));
+        }
     }
 
     public void Dispose()
     {
         using var held = _lock;
         _stores?.Dispose();
+        _external?.Dispose();
     }
 }

@@ -37,6 +37,15 @@ internal sealed class Restorer
     /// <summary>The new node.</summary>
     public NodeSettings Node { get; }
 
+    /// <summary>Recovers from data directories, or from the configured stores if the directories have no journal.</summary>
+    public RestoreResult Recover(IReadOnlyList<string> folders)
+    {
+        if (SurvivingStores.AreSource(folders, _config, Node, _options))
+            return SurvivingStores.Use(folders, _config, Node, _options, Run, _cancellationToken);
+        using var disks = SurvivingDisks.Open(folders, Node, _cancellationToken);
+        return Run(disks);
+    }
+
     public RestoreResult Run(IStateSource source)
     {
         if (_options.Backup is null) return Fill(source, source, []);
@@ -76,13 +85,13 @@ internal sealed class Restorer
         var members = plan.SelectMany(step => step.Group.Membership.Latest.Ids).Distinct().Order().ToList();
         var required = placed.Values.SelectMany(holders => source.Survivor is null ? holders : holders.Take(1)).Select(m => m.Id).ToList();
         var share = plan.FindAll(step => placed.GetValueOrDefault(step.Group)?.Any(member => member.Id == Node.NodeId) != false);
-        using var target = new RestoreTarget(_config, Node, _options, main is not BackupFile { HadOwnStorage: false }, _cancellationToken);
+        using var target = new RestoreTarget(_config, Node, _options, main, _cancellationToken);
         try
         {
-            target.RequireEmpty();
+            target.Prepare();
             var restored = share.ConvertAll(step => Restore(source, step.Name, step.Group, placed.GetValueOrDefault(step.Group), target));
             _warnings.InsertRange(0, source.Warnings); // reading a group can add to them
-            _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null)));
+            _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null), target.IsInPlace));
             _warnings.AddRange(CutWarnings(main as BackupFile, [.. plan.Select(step => step.Name)], earlier));
             var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)],
                 origin);
@@ -91,6 +100,7 @@ internal sealed class Restorer
             {
                 Source = source.Location,
                 IsRecovery = source.Survivor is not null,
+                IsInPlace = target.IsInPlace,
                 Members = members,
                 Notes = [.. placed.Keys.GroupBy(group => group.PartOf).Select(set =>
                     $"this node has {restored.Count(group => set.Contains(group.Settings))} of the {set.Count()} groups of {set.Key}"),
@@ -130,9 +140,9 @@ internal sealed class Restorer
         select MessageGraph.NoCut(set, why);
 
     // The groups of one set may have been placed on different nodes, so their members are compared together.
-    private static IEnumerable<string> MemberWarnings(IStateSource source, List<Restored> restored) => restored
+    private static IEnumerable<string> MemberWarnings(IStateSource source, List<Restored> restored, bool isInPlace) => restored
         .GroupBy(group => group.Settings.PartOf ?? group.Settings.Group)
-        .SelectMany(set => CompareMembers(source, [.. set.Select(group => group.OldMembers)], set.First().Members)
+        .SelectMany(set => CompareMembers(source, [.. set.Select(group => group.OldMembers)], set.First().Members, isInPlace)
             .SelectMany(_ => set, (text, group) => (text, group.Result.Name)))
         .GroupBy(warning => warning.text, warning => warning.Name)
         .Select(same => same.Count() == restored.Count ? same.Key : $"{Plural([.. same])}: {same.Key}");
@@ -150,18 +160,19 @@ internal sealed class Restorer
     }
 
     /// <returns>Warnings of stale or missing settings, and of a stale disk.</returns>
-    private static IEnumerable<string> CompareMembers(IStateSource source, List<Configuration> old, Configuration configured)
+    private static IEnumerable<string> CompareMembers(IStateSource source, List<Configuration> old, Configuration configured,
+        bool isInPlace)
     {
         var (before, now) = (string.Join(", ", old.SelectMany(c => c.Ids).Distinct().Order()), string.Join(", ", configured.Ids.Order()));
-        if (source.Survivor is { } node && old.Exists(members => members.Find(node) is null))
+        if (!isInPlace && source.Survivor is { } node && old.Exists(members => members.Find(node) is null))
             yield return $"{source.Location} is the disk of node {node}, which had been removed or had not finished joining (members: "
                 + $"{before}), so it lacks the cluster's later writes; use a member's disk or a newer backup if there is one";
         if (before == now) yield break;
         yield return (configured.Members.Count == 1
                 ? $"node {now} will be a cluster of one, which never joins other nodes, but the old cluster's members were {before}"
                 : $"the new cluster's members are {now}, as configured, but the old cluster's were {before}")
-            + "; if that is not intended, start no node: empty the new data directory, correct the node id and members in the "
-            + "settings, and run the command again";
+            + "; if that is not intended, start no node: " + (isInPlace ? "correct the members in the settings, and run recover"
+                : "empty the new data directory, correct the node id and members in the settings, and run the command again");
     }
 
     /// <returns>Each group to restore, with its name in the source.</returns>

@@ -6,11 +6,21 @@ namespace AkkaPaxos.Node;
 /// <summary>Reads what a node has stored of its groups, for a recovery. It changes nothing.</summary>
 /// <param name="stores">The node's journal and snapshots.</param>
 /// <param name="owner">The node.</param>
-/// <param name="location">The full path of its data directory.</param>
+/// <param name="location">The full path of its data directory, or the name of its external stores.</param>
 /// <param name="storesFolder">Where the stores are, which may be a temporary copy.</param>
 internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string location, string storesFolder)
 {
     private readonly List<string> _warnings = [];
+
+    public NodeId Owner => owner;
+
+    public string Location => location;
+
+    /// <summary>For external stores, the directories that may have the state machines' own files; otherwise null.</summary>
+    public IReadOnlyList<string>? Folders { get; init; }
+
+    /// <inheritdoc cref="StorageRecords.Loss"/>
+    public string? Loss { get; init; }
 
     public IEnumerable<string> Warnings => _warnings.Distinct();
 
@@ -19,6 +29,23 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
     /// <summary>Whether the disk votes in the latest configuration that it knows. Any other replica may be incomplete.</summary>
     public bool IsVoter(string group) => ReadDisk(group) is { IsMember: true, Own: { } own } disk
         && (disk.Configurations?.Latest ?? disk.Founding)?.Counts(owner, own.Disk) != false;
+
+    /// <summary>Whether the disk is still waiting to bootstrap or join a cluster.</summary>
+    public bool IsBlank(string group) => !stores.HasEntries(IdOf(group, "acceptor")) && !ReadDisk(group).IsMember;
+
+    /// <summary>The latest members that the disk knows.</summary>
+    public IEnumerable<NodeId> ReadMembers(string group)
+    {
+        try
+        {
+            var disk = ReadDisk(group);
+            return (disk.Configurations?.Latest ?? disk.Founding)?.Ids ?? [];
+        }
+        catch (IOException)
+        {
+            return []; // Read reports it
+        }
+    }
 
     private DiskMemory ReadDisk(string group)
     {
@@ -37,7 +64,7 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
                 throw new BackupException($"group {group} of {location} was written by the protocol variant {disk.Variant}, whose "
                     + "acknowledged writes recovery could lose; keep the directory, and restore a backup instead");
             var (executedBelow, hasStandard, custom) = (0L, false, (Type?)null);
-            stores.Replay(IdOf(group, "acceptor"), (record, sequenceNr) =>
+            var gap = stores.ReplayAndFindGap(IdOf(group, "acceptor"), (record, sequenceNr) =>
             {
                 acceptor.Replay(record, sequenceNr);
                 hasStandard |= record is AcceptorAccepted or SlotsExecuted or AcceptorTruncated;
@@ -53,7 +80,9 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
                 _warnings.Add($"group {group} of {location}: a custom acceptor's events ({custom.Name}) are not carried over");
             else if (!hasStandard && snapshot.SlotOut <= 1)
                 _warnings.Add($"group {group} of {location} has no snapshot and no accepted value, so no write is recovered");
-            var files = Path.Combine(location, $"{DataFolder.StateName}{disk.Own?.Disk}");
+            if (Loss is not null) _warnings.Add($"{location} has lost writes that it had acknowledged: {Loss}");
+            if (gap is not null) _warnings.Add($"{location} has a gap in its journal: {gap}");
+            var files = (Folders ?? [location]).Select(folder => Path.Combine(folder, $"{DataFolder.StateName}{disk.Own?.Disk}"));
             return new SourceGroup(snapshot.SlotOut, snapshot.Size > 0 ? ReadParts(replica, snapshot) : null)
             {
                 Location = location,
@@ -62,7 +91,8 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
                 Acceptor = acceptor,
                 ExecutedBelow = Math.Max(executedBelow, acceptor.Executions.Digests.Keys.LastOrDefault()),
                 Members = disk.Configurations?.Latest,
-                StateFolder = Directory.Exists(files) ? files : null,
+                StateFolder = files.FirstOrDefault(Directory.Exists),
+                HasGoneBack = Folders is not null && (Loss ?? gap) is not null,
                 Founding = disk.Founding ?? disk.Configurations?.Entries.Select(e => e.Configuration).FirstOrDefault(c => c.Version == 0),
             };
         }

@@ -9,10 +9,10 @@ using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>The data directory of a node whose cluster has lost its majority. It is locked while it is read, and never changed.</summary>
+/// <summary>The data of a node whose cluster has lost its majority. It is never changed.</summary>
 /// <remarks>
-/// The journal and the snapshots are read from a temporary copy. Opening them repairs the log's tail and checkpoints SQLite, which must not
-/// happen to the last surviving disk, and cannot happen on a read-only mount.
+/// A data directory is locked, and its stores are read from a temporary copy. Opening them repairs the log's tail and checkpoints SQLite,
+/// which must not happen to the last surviving disk, and cannot happen on a read-only mount.
 /// </remarks>
 internal sealed class SurvivingDisk : IDisposable
 {
@@ -63,8 +63,9 @@ internal sealed class SurvivingDisk : IDisposable
             var listed = disk.ReadOwner();
             var candidates = listed.Union(node.Groups.Select(group => group.Group)).ToList();
             disk.RequireOutside(node.DataDirectory);
-            disk.OpenJournal(candidates);
-            if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup)) disk.KeepCurrentReplicas(listed);
+            disk.OpenJournal(candidates, node);
+            if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup))
+                disk.KeepCurrentReplicas(listed, ReadPlacement(disk._copy!, folder, disk._warnings));
             return disk;
         }
         catch (Exception e)
@@ -74,6 +75,23 @@ internal sealed class SurvivingDisk : IDisposable
                 throw StoredReplicas.Unreadable(e, folder, disk._copy ?? folder);
             throw;
         }
+    }
+
+    /// <summary>A disk in external stores, which the caller keeps open.</summary>
+    /// <param name="replicas">Its data.</param>
+    /// <param name="candidates">The groups that it may have.</param>
+    /// <param name="placed">The configured groups with replicas.</param>
+    /// <param name="map">The old cluster's placement; null if no directory has it.</param>
+    public static SurvivingDisk InStores(StoredReplicas replicas, List<string> candidates, List<string> placed, ClusterMap? map)
+    {
+        var disk = new SurvivingDisk(replicas.Location, CancellationToken.None)
+        {
+            _replicas = replicas,
+            Owner = replicas.Owner,
+            Groups = candidates.FindAll(group => !replicas.IsBlank(group)),
+        };
+        if (map is not null || placed.Count > 0) disk.KeepCurrentReplicas(placed, map);
+        return disk;
     }
 
     /// <summary>Copies a file or a directory. The copy is writable and synced, whatever the original's mode.</summary>
@@ -136,6 +154,9 @@ internal sealed class SurvivingDisk : IDisposable
     {
         using var folder = DataFolder.Take(_copy!, null);
         if ((Owner = folder.Owner) != NodeId.None) return folder.Groups;
+        if (Directory.GetFiles(Location, "node.claim-*") is [_, ..])
+            throw BackupException.Usage($"--from: the journal of {Location} is in a database; run the command with the settings of that "
+                + "database, and without directories that have their own journal");
         throw Directory.GetDirectories(Location, "node-*") is [var inner, ..]
             ? BackupException.Usage($"--from: {Location} is not a node's data directory; did you mean {inner}?")
             : Directory.GetFileSystemEntries(Location) is [] ? new BackupException($"--from: {Location} is empty; check its path and mount")
@@ -151,7 +172,7 @@ internal sealed class SurvivingDisk : IDisposable
                 + "the new name to --from");
     }
 
-    private void OpenJournal(List<string> candidates)
+    private void OpenJournal(List<string> candidates, NodeSettings node)
     {
         var (log, sql) = (StoreFiles.LogIn(_copy!), Path.Combine(_copy!, SqlJournal));
         // A conversion was interrupted after it had moved the old journal away.
@@ -162,18 +183,19 @@ internal sealed class SurvivingDisk : IDisposable
                 _warnings.Add($"{Path.Combine(Location, database)}-wal is corrupt at offset {offset}, so its later commits are missing");
 
         var stores = NodeStorage.WithOwnStores(PaxosSettings.DefaultConfig(), _copy!);
-        if (DiskFolder.HasSegments(log)) UseIfNotEmpty(stores, candidates);
-        if (File.Exists(sql)) UseIfNotEmpty(SqlJournalIn(_copy!).WithFallback(stores), candidates);
+        if (DiskFolder.HasSegments(log)) UseIfNotEmpty(stores, candidates, node);
+        if (File.Exists(sql)) UseIfNotEmpty(SqlJournalIn(_copy!).WithFallback(stores), candidates, node);
         if (Groups.Count == 0)
-            throw new BackupException($"{Location} has no journal with data of node {Owner}; a journal in a database server or in your "
-                + "own plugin cannot be recovered, so restore a backup instead");
+            throw new BackupException($"{Location} has no journal with data of node {Owner}; if its journal is in a database, run the "
+                + "command with the settings of that database");
     }
 
-    private void UseIfNotEmpty(Config config, List<string> candidates)
+    private void UseIfNotEmpty(Config config, List<string> candidates, NodeSettings node)
     {
         var stores = new OfflineStores(config, ActorSystemSetup.Empty, _cancellationToken);
         _opened.Add(stores);
-        var replicas = new StoredReplicas(stores, Owner, Location, _copy!);
+        var records = new StorageRecords(stores, Owner, StorageRecords.GroupsOf(node));
+        var replicas = new StoredReplicas(stores.In(records.Generation), Owner, Location, _copy!) { Loss = records.Loss };
         var found = candidates.FindAll(replicas.Contains);
         if (found.Count == 0) return;
         if (Groups.Count > 0)
@@ -183,9 +205,9 @@ internal sealed class SurvivingDisk : IDisposable
     }
 
     // The disk of a placed node may have groups that it has erased, is about to erase, or has not finished receiving.
-    private void KeepCurrentReplicas(IReadOnlyList<string> listed)
+    private void KeepCurrentReplicas(IReadOnlyList<string> listed, ClusterMap? map)
     {
-        var map = Map = ReadPlacement();
+        Map = map;
         var placed = (map?.Groups.Keys ?? []).Union(listed.Union(Groups).Where(MayBePlaced)).Except([ClusterMap.PlacementGroup]).ToList();
         GroupsElsewhere = placed.FindAll(group => !Groups.Contains(group) || !_replicas.IsVoter(group)
             || (map?.Groups.GetValueOrDefault(group) is { } record && record.Departures.ContainsKey(Owner)
@@ -196,15 +218,16 @@ internal sealed class SurvivingDisk : IDisposable
         static bool MayBePlaced(string group) => group.LastIndexOf('-') is > 0 and var dash && int.TryParse(group.AsSpan(dash + 1), out _);
     }
 
-    private ClusterMap? ReadPlacement()
+    /// <summary>The placement in a directory, which may be a copy of <paramref name="location"/>; null if there is none.</summary>
+    public static ClusterMap? ReadPlacement(string folder, string location, List<string> warnings)
     {
         try
         {
-            return new MapFile(_copy!).Load();
+            return new MapFile(folder).Load();
         }
         catch (IOException)
         {
-            _warnings.Add($"{Path.Combine(Location, MapFile.Name)} is damaged, so a group that had just moved away may lack later writes");
+            warnings.Add($"{Path.Combine(location, MapFile.Name)} is damaged, so a group that had just moved away may lack later writes");
             return null;
         }
     }

@@ -4,43 +4,56 @@ using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>The data directories that have survived the loss of a majority. A group gets one snapshot, and the logs of all.</summary>
+/// <summary>The disks that have survived the loss of a majority. A group gets one snapshot, and the logs of all.</summary>
 internal sealed class SurvivingDisks : IStateSource, IDisposable
 {
-    private readonly List<SurvivingDisk> _disks = [];
-    private readonly List<string> _choices = [];
+    private readonly List<SurvivingDisk> _disks;
+    private readonly List<string> _choices;
 
-    /// <inheritdoc cref="SurvivingDisk.Open" path="/exception"/>
-    public SurvivingDisks(IEnumerable<string> folders, NodeSettings node, CancellationToken cancellationToken)
+    public SurvivingDisks(List<SurvivingDisk> disks, IEnumerable<string> warnings)
     {
-        try
-        {
-            foreach (var folder in folders.DistinctBy(path => path == "" ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))))
-                _disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
-            if (_disks.Where(disk => disk.Map is not null).DistinctBy(disk => disk.Map!.Cluster).ToList() is [var first, var second, ..])
-                throw BackupException.Usage($"{first.Location} and {second.Location} are from different clusters, "
-                    + $"{ClusterInfo.Of(first.Map!)} and {ClusterInfo.Of(second.Map!)}; leave one out");
-        }
-        catch
-        {
-            Dispose();
-            throw;
-        }
+        _disks = disks;
+        _choices = [.. warnings];
         // The order of the arguments must not matter, because every node has to derive the same cluster.
         _disks.Sort((one, other) => one.Owner.CompareTo(other.Owner));
         Map = _disks.Select(disk => disk.Map).MaxBy(map => map?.Version);
         Groups = [.. _disks.SelectMany(disk => disk.Groups.Where(group => !HasMovedAway(group, disk) || IsKept(group, disk)))
             .Distinct()];
         GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups)];
+        Location = string.Join(" + ", _disks.Select(disk => disk.Location));
+        Survivor = _disks[0].Owner;
     }
 
-    public string Location => string.Join(" + ", _disks.Select(disk => disk.Location));
+    /// <inheritdoc cref="SurvivingDisk.Open" path="/exception"/>
+    public static SurvivingDisks Open(IEnumerable<string> folders, NodeSettings node, CancellationToken cancellationToken)
+    {
+        var disks = new List<SurvivingDisk>();
+        try
+        {
+            foreach (var folder in folders.DistinctBy(path => path == "" ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))))
+                disks.Add(SurvivingDisk.Open(folder, node, cancellationToken));
+            if (disks.Where(disk => disk.Map is not null).DistinctBy(disk => disk.Map!.Cluster).ToList() is [var first, var second, ..])
+                throw BackupException.Usage($"{first.Location} and {second.Location} are from different clusters, "
+                    + $"{ClusterInfo.Of(first.Map!)} and {ClusterInfo.Of(second.Map!)}; leave one out");
+            return new SurvivingDisks(disks, []);
+        }
+        catch
+        {
+            foreach (var disk in disks) disk.Dispose();
+            throw;
+        }
+    }
+
+    public string Location { get; init; }
+
+    /// <summary>For a recovery in place, what replaces these disks; otherwise null.</summary>
+    public GenerationChange? Change { get; init; }
 
     public IReadOnlyList<string> Groups { get; }
 
     public IReadOnlyList<string> GroupsElsewhere { get; }
 
-    public NodeId? Survivor => _disks[0].Owner;
+    public NodeId? Survivor { get; init; }
 
     /// <summary>The latest placement on any of the disks; null if there is none.</summary>
     public ClusterMap? Map { get; }
@@ -49,7 +62,7 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
 
     public IEnumerable<NodeId> Owners => _disks.Select(disk => disk.Owner).Distinct();
 
-    public IReadOnlyList<string> Warnings => [.. _disks.SelectMany(disk => disk.Warnings), .. _choices];
+    public IReadOnlyList<string> Warnings => [.. _disks.SelectMany(disk => disk.Warnings), .. _choices.Distinct()];
 
     // A node that was down does not know that its groups have been rebuilt elsewhere.
     private bool HasMovedAway(string group, SurvivingDisk disk) =>
@@ -77,21 +90,61 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
     private (SourceGroup Data, int Nodes) Merge(string group)
     {
         if (_disks is [var only]) return (only.Read(group), 1);
-        var replicas = _disks.Where(disk => disk.Groups.Contains(group) && HasMovedAway(group, disk) != HasCurrent(group))
-            .Select(disk => (disk.Location, Data: disk.Read(group))).ToList();
-        // Replicas from before an online recovery of the group have another history.
-        if (Map?.Groups.GetValueOrDefault(group)?.Recovery is not null && replicas.Max(replica => replica.Data.FoundingEpoch) is var latest)
+        var holders = _disks.FindAll(disk => disk.Groups.Contains(group) && HasMovedAway(group, disk) != HasCurrent(group));
+        if (Change is not null) RemoveDamaged(holders, group);
+        var replicas = holders.ConvertAll(disk => (disk.Location, Data: disk.Read(group)));
+        // Replicas from before a recovery of the group, online or in place, have another history.
+        var mayBeReplaced = Change is not null || Map?.Groups.GetValueOrDefault(group)?.Recovery is not null;
+        if (mayBeReplaced && replicas.Max(replica => replica.Data.FoundingEpoch) is var latest)
             replicas.RemoveAll(replica => replica.Data.FoundingEpoch < latest);
         if (replicas.DistinctBy(replica => PlacedGroup.IdentityOf(replica.Data.Founding)).ToList() is [var one, var other, ..])
             throw BackupException.Usage($"{one.Location} and {other.Location} have group {group} from different clusters; leave one out");
         var logs = new DurableAcceptorState(NodeId.None);
         foreach (var replica in replicas) logs.Merge(replica.Data.Acceptor);
         var (_, best) = replicas.MaxBy(replica =>
-            (replica.Data.SnapshotSlot + logs.ValuesFrom(replica.Data.SnapshotSlot).Count(), ProgressOf(replica.Data)));
+            (ReachOf(replica.Data, logs), replica.Data.StateFolder is not null, ProgressOf(replica.Data)));
         var nodes = replicas.DistinctBy(replica => replica.Data.Owner).Count(); // copies of one disk are one replica
         best.Acceptor.Merge(logs);
-        return (best with { ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed) }, nodes);
+        // A loss in the database does not explain slots that are in the state files of another node.
+        var hasLatestSnapshot = replicas.TrueForAll(replica => replica.Data.SnapshotSlot <= ReachOf(best, logs));
+        return (best with
+        {
+            ExecutedBelow = replicas.Max(replica => ProgressOf(replica.Data).Executed),
+            HasGoneBack = hasLatestSnapshot && replicas.Exists(replica => replica.Data.HasGoneBack),
+        }, nodes);
     }
+
+    // The operator cannot leave out one node of a shared database. If all are damaged, they stay, and reading them fails.
+    private void RemoveDamaged(List<SurvivingDisk> holders, string group)
+    {
+        // The second attempt rules out a brief failure of the database.
+        var damaged = holders.Where(disk => FindDamage(disk, group) is not null)
+            .Select(disk => (Disk: disk, Why: FindDamage(disk, group))).Where(found => found.Why is not null).ToList();
+        if (damaged.Count == holders.Count) return;
+        foreach (var (disk, why) in damaged)
+        {
+            holders.Remove(disk);
+            _choices.Add($"group {group} is recovered without node {disk.Owner}: {why}");
+        }
+    }
+
+    private static string? FindDamage(SurvivingDisk disk, string group)
+    {
+        try
+        {
+            _ = disk.Read(group).Parts?.Count();
+            return null;
+        }
+        catch (BackupException e)
+        {
+            return e.Message.Split(';')[0];
+        }
+    }
+
+    // The state files of a node in a shared database may be on another machine.
+    private static long ReachOf(SourceGroup replica, DurableAcceptorState logs) =>
+        replica is { Parts: null, StateFolder: null, SnapshotSlot: > 1 } ? 0
+            : replica.SnapshotSlot + logs.ValuesFrom(replica.SnapshotSlot).Count();
 
     // Executed slots are certain. Beyond them, the values of a later leader replace those of an earlier one.
     private static (long Executed, Ballot Ballot, long LastSlot) ProgressOf(SourceGroup replica)
