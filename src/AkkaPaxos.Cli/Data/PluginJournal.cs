@@ -71,7 +71,7 @@ internal sealed class PluginJournal : IJournalContents
         var entries = new List<LogEntry>();
         Current.Replay(persistenceId, (record, sequenceNr) =>
         {
-            var serializer = Current.Serialization.FindSerializerFor(record);
+            var serializer = Current.System.Serialization.FindSerializerFor(record);
             entries.Add(new LogEntry(persistenceId, sequenceNr, Timestamp: 0, serializer.Identifier,
                 Serialization.ManifestFor(serializer, record), EventManifest: "", Writer: "", serializer.ToBinary(record)));
         });

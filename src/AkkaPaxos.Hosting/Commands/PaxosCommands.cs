@@ -154,7 +154,7 @@ public static class PaxosCommands
             services.GetRequiredService<IConfiguration>()[key] = value;
         }
         var (config, factory) = HostedNode.Describe(services);
-        var options = command.Options with { StateMachines = factory };
+        var options = command.Options with { StateMachines = factory, Service = HostedNode.HostOf(services).DefaultName?.Text };
         return command.Name == "restore" ? PaxosBackup.RestoreAsync(command.Source, config, options, cancellationToken)
             : PaxosBackup.RecoverAsync(command.Source, config, options, cancellationToken);
     }

@@ -54,7 +54,7 @@ internal sealed class OfflineStores : IDisposable
     /// <summary>The plugins to use instead of those of the system's roles.</summary>
     public (string Journal, string Snapshots)? Plugins { get; init; }
 
-    public Akka.Serialization.Serialization Serialization => _system.Serialization;
+    public ExtendedActorSystem System => (ExtendedActorSystem)_system;
 
     private long Generation { get; init; }
 

@@ -21,7 +21,7 @@ internal sealed class GenerationChange
         _nodes = [.. others.Prepend(stores.Node.NodeId).Distinct()];
         _fences = Fence();
         var wasClaimed = _fences.Exists(fence => fence.SequenceNr > 1);
-        if (wasClaimed) Task.Delay(FencedJournal.Lease, cancellationToken).GetAwaiter().GetResult();
+        if (wasClaimed) Task.Delay(ClaimFence.Lease, cancellationToken).GetAwaiter().GetResult();
         var generations = _nodes.ConvertAll(node => stores.ReadRecords(node).Generation);
         From = generations[0];
         To = StorageRecords.GenerationAfter(generations.Max());

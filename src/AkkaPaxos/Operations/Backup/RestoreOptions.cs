@@ -39,6 +39,9 @@ public sealed record RestoreOptions
     /// <summary>Verifies the node's stores, and returns the setup that their plugins need; null if they need none.</summary>
     internal Func<Config, NodeSettings, ActorSystemSetup>? OpenStores { get; init; }
 
+    /// <summary>The host's name in a <see cref="JournalClaim"/>; null if it is unknown, and the stores count as the node's.</summary>
+    internal string? Service { get; init; }
+
     /// <summary>What to do if a state does not fit the configured class, as the end of a message.</summary>
     internal string WrongClassAdvice { get; init; } = "use the classes, release and settings that the old cluster ran with";
 }

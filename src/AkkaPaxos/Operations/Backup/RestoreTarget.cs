@@ -84,7 +84,13 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         var records = OpenExternal().ReadRecords(_node.NodeId);
         var isReplaceable = records.Loss is not null || WasWriting(Folder, records.Generation)
             || (records.Generation > 0 && FindUsed(OpenExternal().Open(_node.NodeId, records.Generation)) is null);
-        return isReplaceable ? new GenerationChange(OpenExternal(), [], _cancellationToken) : null;
+        return isReplaceable ? Fence() : null;
+    }
+
+    private GenerationChange Fence()
+    {
+        OpenExternal().RequireOwner(_options.Service);
+        return new GenerationChange(OpenExternal(), [], _cancellationToken);
     }
 
     private ConfiguredStores OpenExternal() =>
@@ -129,7 +135,7 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
             else entry.Delete();
         }
         var records = _isExternal ? OpenExternal().ReadRecords(_node.NodeId) : null;
-        if (records?.Loss is not null) return BeginInPlace(_change = new GenerationChange(OpenExternal(), [], _cancellationToken));
+        if (records?.Loss is not null) return BeginInPlace(_change = Fence());
         _stores = records is not null ? OpenExternal().Open(_node.NodeId, records.Generation)
             : new OfflineStores(_config, ConfiguredStores.Verify(_config, _node, _options), _cancellationToken);
         if (FindUsed(_stores) is not { } used) return _stores;

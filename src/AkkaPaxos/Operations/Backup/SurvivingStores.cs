@@ -49,6 +49,7 @@ internal sealed class SurvivingStores
         {
             all.ForEach(GenerationChange.RequireStopped);
             using var stores = new ConfiguredStores(config, node, ConfiguredStores.Verify(config, node, options), cancellationToken);
+            stores.RequireOwner(options.Service);
             using var disks = new SurvivingStores(stores, all).OpenDisks(cancellationToken);
             return recover(disks);
         }
@@ -72,6 +73,7 @@ internal sealed class SurvivingStores
             throw new BackupException($"neither {string.Join(", ", _folders)} nor {_stores.Name} has a journal of node {_node.NodeId}; "
                 + "check --from, the connection string, the node id and the group names");
         var change = new GenerationChange(_stores, owners, cancellationToken);
+        if (change.From == 0) _stores.ImportSnapshotFiles(_folders, _warnings.Add);
         var replicas = owners.ConvertAll(OpenReplicas);
         var groups = FindGroups(replicas).Union(map?.Groups.Keys ?? []).ToList();
         List<string> placed = [.. _node.Groups.Except(_node.FixedGroups).Select(group => group.Group)];
