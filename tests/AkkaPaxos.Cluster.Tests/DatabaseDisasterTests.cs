@@ -23,7 +23,7 @@ public sealed class DatabaseDisasterTests : RealProcesses
         using var database = new PostgresPair();
         using var cluster = await StartOn(database, size: 3);
         var (one, two, three) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
-        await LoseWrites(database, cluster);
+        await LoseWrites(database, cluster.Nodes);
         for (var end = DateTime.UtcNow + Observation; DateTime.UtcNow < end; await Task.Delay(200))
             foreach (var node in cluster.Nodes) Assert.False(await Kv.TryPut(node.Http, "refused", "1"));
         Assert.Equal("0", await database.QueryAsync("SELECT count(*) FROM journal WHERE persistence_id ~ '~'"));
@@ -46,6 +46,27 @@ public sealed class DatabaseDisasterTests : RealProcesses
     }
 
     [FactWithPostgresPrograms]
+    public async Task A_majority_that_went_back_rejoins_a_node_that_is_recovered_in_another_database()
+    {
+        using PostgresPair failing = new(), intact = new();
+        using var cluster = Cluster(3, [.. LocalCluster.Sql, "akkapaxos.gateway.request-timeout=1s"]);
+        var (one, two, three) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        await failing.CreateForAsync(one, two);
+        await intact.CreateForAsync(three);
+        cluster.StartAll();
+        foreach (var node in cluster.Nodes) await IsReady(node);
+        await LoseWrites(failing, [one, two]);
+
+        cluster.StopAll(Patience);
+        await Run(0, three, "recover", "--from", DataOf(three));
+        cluster.StartAll();
+        await IsHealthy(three);
+        await Votes(one, by: three);
+        await Votes(two, by: three);
+        Assert.Equal("lost 19", await Kv.Get(one.Http, "key"));
+    }
+
+    [FactWithPostgresPrograms]
     public async Task A_backup_replaces_only_data_that_has_gone_back()
     {
         using var database = new PostgresPair();
@@ -53,7 +74,7 @@ public sealed class DatabaseDisasterTests : RealProcesses
         var (node, backup) = (cluster.Nodes[0], Path.Combine(Folder, "backup"));
         File.WriteAllBytes(backup, await node.Http.GetByteArrayAsync("/backup"));
         await Put(node, "key", "later");
-        await LoseWrites(database, cluster);
+        await LoseWrites(database, cluster.Nodes);
         cluster.StopAll(Patience);
 
         await Run(0, node, "snapshot", "restore", backup);
@@ -115,13 +136,13 @@ public sealed class DatabaseDisasterTests : RealProcesses
         }
     }
 
-    private static async Task LoseWrites(PostgresPair database, LocalCluster cluster)
+    private static async Task LoseWrites(PostgresPair database, IReadOnlyList<LocalNode> nodes)
     {
         await database.StopStandbyAsync();
-        for (var i = 0; i < 20; i++) await Put(cluster.Nodes[0], "key", $"lost {i}");
+        for (var i = 0; i < 20; i++) await Put(nodes[0], "key", $"lost {i}");
         database.CrashPrimary();
         await database.PromoteAsync();
-        foreach (var node in cluster.Nodes)
+        foreach (var node in nodes)
             await Until(() => $"the loss was not noticed: {LogTail(node)}", async () =>
                 !await Kv.TryPut(node.Http, "probe", "1") && File.ReadAllText(node.LogFile).Contains(GoneBack));
     }

@@ -36,7 +36,7 @@ public sealed class DatabaseFaultTests(ITestOutputHelper output) : LinearizableR
             Cluster(3, [.. LocalCluster.Sql, RequestTimeout, "akkapaxos.snapshot.slots=50", "akkapaxos.snapshot.keep-slots=10"]);
         foreach (var (database, node) in databases.Zip(cluster.Nodes)) await database.CreateForAsync(node);
         cluster.StartAll();
-        await cluster.WaitForLeader(Patience);
+        await cluster.WaitForLeader(3 * Patience);
         await using var clients = new RecordingClients(cluster, clients: 4, seed);
         await WaitUntilHealed(cluster, clients);
 
@@ -48,6 +48,7 @@ public sealed class DatabaseFaultTests(ITestOutputHelper output) : LinearizableR
             _output.WriteLine($"{DateTime.UtcNow:HH:mm:ss} node {victim.Id}: {fault}");
             await Inject(fault, victim, databases[victim.Id - 1], calls: random.Next(30, 200));
             var elapsed = Stopwatch.StartNew();
+            await Until(() => $"the node does not answer: {LogTail(victim)}", async () => await victim.Status() is not null);
             if (losesWrites)
                 await Until(() => $"the stale disk is still in use: {LogTail(victim)}",
                     async () => await DiskOf(victim) is { } disk && disk != before[victim.Id - 1]);

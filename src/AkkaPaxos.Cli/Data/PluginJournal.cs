@@ -32,14 +32,14 @@ internal sealed class PluginJournal : IJournalContents
 
     /// <summary>The configuration of the node that the options describe; null unless its stores are external.</summary>
     public static Config? FindConfig(NodeOptions options, ParseResult parsed) =>
-        options.Read(parsed, (config, _) => NodeStorage.IsExternal(config, NodeOf(config)) ? config : null);
+        options.Read(parsed, (config, _) => NodeStorage.IsExternal(config, new NodeSettings([new PaxosSettings(config)])) ? config : null);
 
     /// <summary>Opens the journal for the duration of a report.</summary>
     /// <exception cref="CliException">The node is running, or the journal cannot be read or has none of its data.</exception>
     public static void Read(Config config, Action<PluginJournal> report)
     {
         JitBuild.RequireForStores(config);
-        var node = NodeOf(config);
+        var node = new NodeSettings(PaxosSettings.OfGroups(config));
         var readOnly = ConfigurationFactory.ParseString($"""
             {Durability.PluginOf(config, "journal")}.auto-initialize = off
             {Durability.PluginOf(config, "snapshot-store")}.auto-initialize = off
@@ -77,8 +77,6 @@ internal sealed class PluginJournal : IJournalContents
         });
         return entries;
     }
-
-    private static NodeSettings NodeOf(Config config) => new(PaxosSettings.OfGroups(config));
 
     private static IEnumerable<string> IdsOf(PaxosSettings group) =>
         group.Roles.Union(["disk", "acceptor", "leader"]).Select(role => RoleContext.PersistenceId(group.Group, group.NodeId, role));
