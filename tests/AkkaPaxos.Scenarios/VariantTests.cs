@@ -77,7 +77,7 @@ public sealed class VariantTests
 
         Assert.Equal(["9: tell hello1 Greet([2], boo)\n    H1 is violated: n1 said boo"], Problems(Rude));
         Assert.Empty(Problems(Rude + "expect violation H1"));
-        Assert.Contains("all invariants hold", Assert.Single(Problems(Hello + "tell hello1 Greet([2])\nexpect violation H1")));
+        Assert.Contains("all invariants hold", Assert.Single(Problems(Hello + "expect violation H1")));
         var lamps = new Stage().Play(Rude).Invariants;
         Assert.Equal(["A1", "A2", "A4", "S2", "R1", "R2", "R3", "linearizability", "H1"], lamps.Select(l => l.Name));
         Assert.Equal(("No node says boo.", "n1 said boo", 9), (lamps[^1].Rule, lamps[^1].Problem, lamps[^1].Lines.Single()));

@@ -44,7 +44,7 @@ public class DependencyTests
         ["Loading"] = [.. Protocol],
         ["Placement"] = ["Session", "Timing", .. Protocol],
         ["Settings"] = ["Placement", "Loading", .. Network, .. Protocol],
-        ["Disks"] = ["Settings", "Placement", "Journal", "Storage", .. Protocol],
+        ["Disks"] = ["Settings", "Placement", "Session", "Journal", "Storage", .. Protocol],
         ["Peers"] = ["Disks", "Settings", "Placement", "Session", .. Network, .. Protocol],
         ["Placement/Storage"] = ["Disks", "Settings", "Placement", "Storage", .. Network, .. Protocol],
         ["Group"] = [.. BelowGroup],

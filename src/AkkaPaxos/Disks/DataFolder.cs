@@ -19,13 +19,15 @@ namespace AkkaPaxos.Node;
 internal sealed partial class DataFolder : IDisposable
 {
     private const string LockName = FolderLock.Name;
-    private const string OwnStorageName = "node.own-storage";
     private const string GroupsName = "node.groups";
     private const string SharedName = "log.shared";
     private const string AsideName = "set-aside-";
 
     /// <summary>The name of a file that exists while a restore writes the folder, and after one has failed.</summary>
     public const string RestoreMarkName = "restore.unfinished";
+
+    /// <summary>The name of the file of <see cref="RecordOwnStorage"/>.</summary>
+    public const string OwnStorageName = "node.own-storage";
 
     /// <summary>The prefix of the directories in which state machines keep their own files.</summary>
     public const string StateName = "state-";

@@ -4,6 +4,17 @@ using AkkaPaxos.Journal;
 
 namespace AkkaPaxos.Node;
 
+/// <summary>What an external journal has under a node's persistence ids.</summary>
+internal enum JournalUse
+{
+    None,
+
+    /// <summary>Data that an earlier release or a restore has written.</summary>
+    Unclaimed,
+    Ours,
+    Foreign,
+}
+
 /// <summary>Decides whether an embedded node uses its data directory or the application's Akka.Persistence plugins.</summary>
 /// <remarks>Invariant: a node never starts empty in one place while its data directory shows that its data is in the other.</remarks>
 internal sealed class StorageChoice(Config config, NodeSettings node)
@@ -19,8 +30,8 @@ internal sealed class StorageChoice(Config config, NodeSettings node)
 
     // The node's own stores would be the same plugin or the same files.
     private bool Overlaps => Journal == LogJournal.PluginId
-        || NodeStorage.IsInDataDirectory(config, node, "journal", "journal.db")
-        || NodeStorage.IsInDataDirectory(config, node, "snapshot-store", "snapshots.db");
+        || StoreCheck.IsInDataDirectory(config, node, "journal", "journal.db")
+        || StoreCheck.IsInDataDirectory(config, node, "snapshot-store", "snapshots.db");
 
     // It expects to start empty, and may share its working directory with other tests.
     private bool IsTest => Durability.IsVolatile(config, "journal") && Durability.IsVolatile(config, "snapshot-store");

@@ -56,9 +56,19 @@ internal sealed class StoreCheck(Config config, NodeSettings settings, IDatabase
         }
         catch (Exception e) when (e is LogCorruptException or InvalidDataException or LogInUseException or DbException or ArgumentException)
         {
-            var key = NodeStorage.IsInDataDirectory(config, settings, store) ? "akkapaxos.data-directory" : LocationKey(plugin);
+            var key = IsInDataDirectory(config, settings, store) ? "akkapaxos.data-directory" : LocationKey(plugin);
             throw new SettingException(key, $"{key}: the {name} cannot be opened: {e.OneLine()}", e);
         }
+    }
+
+    /// <summary>Whether the configuration puts a store in the node's data directory, or in one file there.</summary>
+    public static bool IsInDataDirectory(Config config, NodeSettings settings, string store, string file = "")
+    {
+        var location = config.GetString(LocationKey(Durability.PluginOf(config, store))) ?? "";
+        var directory = settings.DataDirectory;
+        return Has(directory) || Has(Path.GetFullPath(directory));
+
+        bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1] + file, StringComparison.Ordinal);
     }
 
     /// <summary>The key that sets where a plugin stores its data.</summary>

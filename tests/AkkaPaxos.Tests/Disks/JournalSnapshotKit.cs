@@ -100,19 +100,20 @@ internal sealed class JournalSnapshotKit : IAsyncDisposable
                     _journal.Tell(new ReplayMessages(m.FromSequenceNr, m.ToSequenceNr, m.Max, m.PersistenceId, counter));
                     break;
                 case WriteMessages m when fails:
-                    Fail(to => new WriteMessages(m.Messages, to, 0), new WriteMessageFailure(new Persistent(""), cause, 0));
+                    Fail(to => new WriteMessages(m.Messages, to, 0), m, cause);
                     break;
                 case DeleteMessagesTo m when fails:
-                    Fail(to => new DeleteMessagesTo(m.PersistenceId, m.ToSequenceNr, to), new DeleteMessagesFailure(cause, m.ToSequenceNr));
+                    Fail(to => new DeleteMessagesTo(m.PersistenceId, m.ToSequenceNr, to), m, cause);
                     break;
                 default: _journal.Forward(message); break;
             }
         }
 
-        private void Fail(Func<IActorRef, object> request, object failure)
+        private void Fail(Func<IActorRef, object> request, object original, Exception cause)
         {
-            if (_kit.FailureTakesEffect) _journal.Ask<object>(request, null, default).PipeTo(Sender, success: _ => failure);
-            else Sender.Tell(failure);
+            var failing = StoreRequest.Of(original, Sender);
+            if (!_kit.FailureTakesEffect) failing.Fail(cause);
+            else _journal.Ask<object>(request, null, default).ContinueWith(_ => failing.Fail(cause), TaskScheduler.Default);
         }
     }
 

@@ -89,7 +89,7 @@ public sealed class StoreGuardTests : IAsyncLifetime
         Roles.Append("role", "a", "b");
         _kit.FailureTakesEffect = takesEffect;
         _kit.ChangesUntilFailure = 0;
-        Assert.Throws<IOException>(() => Roles.Append("role", "c"));
+        Assert.Contains("connection was lost", Assert.Throws<IOException>(() => Roles.Append("role", "c")).Message);
         _kit.ChangesUntilFailure = 0;
         await PersistencePlugins.Of(_kit.System).Guard
             .Ask<DeleteMessagesFailure>(caller => new DeleteMessagesTo("role", 1, caller), InTime, default);

@@ -6,17 +6,6 @@ using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>What an external journal has under a node's persistence ids.</summary>
-internal enum JournalUse
-{
-    None,
-
-    /// <summary>Data that an earlier release or a restore has written.</summary>
-    Unclaimed,
-    Ours,
-    Foreign,
-}
-
 /// <summary>
 /// Records in an external journal which process and which service own a node's persistence ids. They contain only the group and the node
 /// id, so two services on one table would otherwise share their state.
@@ -130,10 +119,13 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     // Tests often get a new database for each run, and keep the default directory.
     private void RequireEarlierData()
     {
-        if (service is not null && _use == JournalUse.None && _node.HasExplicitDirectory
-            && FolderLock.FindClaims(_node).FirstOrDefault(file => new FileInfo(file).Length > 0) is { } earlier)
-            throw StorageChoice.Refuse($"node {_node.NodeId} has used the application's journal before, but that has none of its data; "
-                + $"check the connection string and the group names, or delete {Path.GetFullPath(earlier)} to start without the data");
+        if (_use != JournalUse.None || !_node.HasExplicitDirectory
+            || FolderLock.FindClaims(_node).FirstOrDefault(file => new FileInfo(file).Length > 0) is not { } earlier) return;
+        var problem = $"node {_node.NodeId} has used an external journal before, but this one has none of its data; check the connection "
+            + "string and the group names";
+        // Operators of earlier releases reset such a node by emptying its database.
+        if (service is null) journal.Warn(problem);
+        else throw StorageChoice.Refuse($"{problem}, or delete {Path.GetFullPath(earlier)} to start without the data");
     }
 
     private bool IsForeign(Claim claim)

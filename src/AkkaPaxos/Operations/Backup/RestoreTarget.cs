@@ -79,7 +79,7 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     {
         GenerationChange.RequireStopped(Folder);
         // Opening such a store would create files in a directory that has no mark yet.
-        var hasLocalStore = ((string[])["journal", "snapshot-store"]).Any(store => NodeStorage.IsInDataDirectory(_config, _node, store));
+        var hasLocalStore = ((string[])["journal", "snapshot-store"]).Any(store => StoreCheck.IsInDataDirectory(_config, _node, store));
         if (hasLocalStore && IsEmpty()) return null;
         var records = OpenExternal().ReadRecords(_node.NodeId);
         var isReplaceable = records.Loss is not null || WasWriting(Folder, records.Generation)

@@ -27,7 +27,7 @@ internal sealed class SurvivingStores
     {
         if (folders.Contains("") || !ConfiguredStores.AreExternal(config, node, options)) return false;
         var own = FullPath(node.DataDirectory);
-        var hasLeftStores = HasJournal(own) && !NodeStorage.IsInDataDirectory(config, node, "journal");
+        var hasLeftStores = HasJournal(own) && !StoreCheck.IsInDataDirectory(config, node, "journal");
         return !hasLeftStores && !folders.Select(FullPath).Except([own]).Any(HasJournal);
     }
 
@@ -40,7 +40,7 @@ internal sealed class SurvivingStores
         List<string> all = [.. folders.Select(FullPath).Prepend(own).Distinct()];
         if (all.Find(folder => folder != own && !Directory.Exists(folder)) is { } missing)
             throw BackupException.Usage($"--from: directory {missing} does not exist; if the node has none, use --from {own}");
-        if (NodeStorage.IsInDataDirectory(config, node, "snapshot-store") && !folders.Select(FullPath).Contains(own))
+        if (StoreCheck.IsInDataDirectory(config, node, "snapshot-store") && !folders.Select(FullPath).Contains(own))
             throw BackupException.Usage($"the snapshot store is configured in {own}: leave the old files there, and use --from {own}");
         if (node.Groups.FirstOrDefault(group => group.Membership.Members.Count > 1 && !NewCluster.AdmitsEmptyDisks(group)) is { } closed)
             throw BackupException.Usage($"the other nodes could not join group {closed.Group} after a recovery in place: use "

@@ -46,7 +46,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     public bool HasLostDirectory { get; private set; }
 
     /// <summary>Whether both stores are files in the data directory.</summary>
-    public bool IsAllInDataDirectory => BothStores.All(store => IsInDataDirectory(config, settings, store));
+    public bool IsAllInDataDirectory => BothStores.All(store => StoreCheck.IsInDataDirectory(config, settings, store));
 
     /// <summary>Whether <see cref="ReopenAsync"/> works. Otherwise a new disk needs a new actor system.</summary>
     public bool CanReplaceInPlace => CanReopen || _external is not null;
@@ -164,22 +164,13 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         {StoreFiles.SnapshotsIn(SnapshotPlugin, folder)}
         """);
 
-    /// <summary>Whether the configuration puts a store in the node's data directory, or in one file there.</summary>
-    public static bool IsInDataDirectory(Config config, NodeSettings settings, string store, string file = "")
-    {
-        var location = config.GetString(StoreCheck.LocationKey(Durability.PluginOf(config, store))) ?? "";
-        var directory = settings.DataDirectory;
-        return Has(directory) || Has(Path.GetFullPath(directory));
-
-        bool Has(string folder) => location.Contains(Path.Combine(folder, "x")[..^1] + file, StringComparison.Ordinal);
-    }
-
     /// <summary>Whether another process can open a store, or a server can replace it with an older copy, while the node runs.</summary>
     public static bool IsExternal(Config config, NodeSettings settings)
     {
         if (Durability.IsVolatile(config, "journal")) return false;
         var snapshots = Durability.PluginOf(config, "snapshot-store");
-        var isLocal = Durability.PluginOf(config, "journal") == LogJournal.PluginId || IsInDataDirectory(config, settings, "journal");
+        var isLocal = Durability.PluginOf(config, "journal") == LogJournal.PluginId
+            || StoreCheck.IsInDataDirectory(config, settings, "journal");
         return !isLocal
             || (StoreCheck.SqlProvider(config, snapshots) is not null && StoreCheck.SqliteDatabase(config, snapshots) is null);
     }
@@ -188,7 +179,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// <exception cref="ConfigurationException">The directory cannot be written, is in use, or belongs to another node.</exception>
     public void Lock()
     {
-        if (BothStores.Any(store => IsInDataDirectory(config, settings, store))) _folder = TakeFolder();
+        if (BothStores.Any(store => StoreCheck.IsInDataDirectory(config, settings, store))) _folder = TakeFolder();
         else if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
     }
 

@@ -8,6 +8,8 @@ namespace AkkaPaxos.Node;
 /// </summary>
 internal sealed class OwnStorageRecord(JournalAccess journal, JournalClaim claim, string service)
 {
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(15);
+
     private readonly NodeSettings _node = journal.Node;
     private readonly string _folder = Path.GetFullPath(journal.Node.DataDirectory);
 
@@ -26,7 +28,7 @@ internal sealed class OwnStorageRecord(JournalAccess journal, JournalClaim claim
         }
         folder.RecordOwnStorage();
         if (isNew) journal.Update(records => records.RecordOwnStorage(service));
-        else Task.Factory.StartNew(TryRecord, journal.Stopping, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        TryRecord();
         journal.Warn($"node {_node.NodeId} stores its data in {_folder}, not in the application's journal, and warns until "
             + $"{StorageChoice.Key} is set: set own if that directory outlives a deployment; otherwise restore a backup with host");
     }
@@ -50,15 +52,19 @@ internal sealed class OwnStorageRecord(JournalAccess journal, JournalClaim claim
             + $"empty directories and {StorageChoice.Key} = own");
     }
 
-    // Release 0efa1ac4 and restores record nothing. A node that has its data does not wait for the journal.
+    // Release 0efa1ac4 and restores record nothing. A node that has its data starts even if the journal is unavailable, and its file
+    // names the recorded service so that later starts do not wait for it.
     private void TryRecord()
     {
+        var file = Path.Combine(_folder, DataFolder.OwnStorageName);
         try
         {
-            using var stores = journal.Open();
+            if (File.ReadAllText(file) == service) return;
+            using var stores = (journal with { Timeout = MaxStartDelay }).Open();
             journal.RecordsIn(stores).RecordOwnStorage(service);
+            File.WriteAllText(file, service);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             journal.Warn($"node {_node.NodeId} cannot record in the application's journal where its data is ({e.Message}); its next "
                 + "start retries");
