@@ -165,7 +165,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     {
         var informed = log.Members.Voters.Where(node => node != machine.Id && DiskOf(cluster[node], group) is { IsMember: true } disk
             && (disk.Configurations?.Latest.Version ?? 0) >= log.Members.Version);
-        return (log.Disks.IsDispensable(machine.Node.Name) || log.Disks.ToleratesLoss(machine.Node.Name)) && log.Members.IsKeptBy(informed.ToHashSet())
+        return (log.Disks.IsDispensable(machine.Node.Name) || log.Disks.ToleratesLoss(machine.Node.Name))
+            && log.Members.IsKeptBy(informed.ToHashSet())
             && !(_lastLoss.TryGetValue(group, out var at) && cluster.Now - at < TimeBetweenLosses);
     }
 }
