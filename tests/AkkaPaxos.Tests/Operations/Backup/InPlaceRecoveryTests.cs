@@ -84,7 +84,7 @@ public sealed class InPlaceRecoveryTests : PlacedTestBase
         var result = await PaxosBackup.RecoverAsync(Data("node-1"), configs[0]);
         Assert.Contains(result.Warnings, warning => warning.Contains("is recovered without node 1"));
         Assert.True(result.Groups[0].ReplayedSlots < result.Groups[0].SlotOut - 1, "the snapshot was not used");
-        Assert.Equal("kept", await Words(Array.ConvertAll(configs, Start)[1], "words"));
+        Assert.Equal("kept", await Words(Array.ConvertAll(configs, Start)[0], "words"));
     }
 
     [Fact]
