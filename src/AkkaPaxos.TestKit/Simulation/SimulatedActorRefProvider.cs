@@ -44,7 +44,17 @@ internal sealed class SimulatedActorRefProvider(string systemName, Settings sett
 
     public void UnregisterTempActor(ActorPath path) => _local.UnregisterTempActor(path);
 
-    public FutureActorRef<T> CreateFutureRef<T>(TaskCompletionSource<T> tcs) => _local.CreateFutureRef(tcs);
+    public FutureActorRef<T> CreateFutureRef<T>(TaskCompletionSource<T> tcs) => System.Life is { IsAlive: true } life
+        ? new VirtualAsk<T>(life, tcs, new TaskCompletionSource<T>(), NewAskPath(life), this)
+        : _local.CreateFutureRef(tcs);
+
+    // Akka.NET numbers its paths by system. A system may serve many lives, and a late reply must not match an Ask of the next one.
+    private ActorPath NewAskPath(Incarnation life)
+    {
+        var path = TempContainer.Path / $"ask-{life.Number}-{++life.Asks}";
+        if (!TempContainer.GetChild([path.Name]).IsNobody()) UnregisterTempActor(path); // pending at the end of an earlier run
+        return path;
+    }
 
     public IInternalActorRef ActorOf(
         ActorSystemImpl system, Props props, IInternalActorRef supervisor, ActorPath path, bool systemService,

@@ -43,7 +43,14 @@ internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider pr
     {
         if (provider.System.Life is not { IsAlive: true } life) return;
         life.Driver.CheckThread();
-        life.Node.World.Send(Frame.Of(life, path, message, sender));
+        var target = path;
+        if (message is ActorSelectionMessage selection)
+        {
+            target = Selections.TargetOf(path, selection);
+            message = selection.Message;
+            Selections.RequireSimulatedPath(life, target);
+        }
+        life.Node.World.Send(Frame.Of(life, target, message, sender));
     }
 }
 

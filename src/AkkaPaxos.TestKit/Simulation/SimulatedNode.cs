@@ -112,6 +112,9 @@ internal sealed class Incarnation(SimulatedNode node, int number)
 
     public bool IsAlive { get; private set; } = true;
 
+    /// <summary>How many times its actors have called Akka.NET's <c>Ask</c>.</summary>
+    public long Asks { get; set; }
+
     public ExtendedActorSystem System => _system.Actors;
 
     /// <summary>Hands one of the node's actors a system message of Akka.NET; returns false where there is no such actor.</summary>

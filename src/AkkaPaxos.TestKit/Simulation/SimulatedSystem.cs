@@ -35,6 +35,7 @@ internal sealed class SimulatedSystem
         {
             _creating = before;
         }
+        Actors.RegisterExtension(new ClusterRefusal());
         var log = new LogListener(this);
         foreach (var type in new[] { typeof(Error), typeof(Warning), typeof(DeadLetter), typeof(UnhandledMessage), typeof(MessageSent) })
             Actors.EventStream.Subscribe(log, type);
@@ -108,7 +109,9 @@ internal sealed class SimulatedSystem
 
         protected override void TellInternal(object message, IActorRef sender)
         {
-            if (system.Life is { IsAlive: true } life) life.Node.World.OnPublished(life.Node, message);
+            if (system.Life is not { IsAlive: true } life) return;
+            if (message is DeadLetter { Recipient: EmptyLocalActorRef missing }) Selections.RequireSimulatedPath(life, missing.Path);
+            life.Node.World.OnPublished(life.Node, message);
         }
     }
 }

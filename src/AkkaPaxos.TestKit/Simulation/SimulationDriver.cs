@@ -63,8 +63,8 @@ internal sealed class SimulationDriver
     {
         if (Volatile.Read(ref _thread) == Environment.CurrentManagedThreadId) return;
         var leak = new InvalidOperationException(
-            "a simulated actor was reached from outside the simulation's thread: a task that hopped to the thread pool, or a Tell "
-            + "from a test (send through the simulated network instead)");
+            "a simulated actor was reached from outside the simulation's thread: in a role, replace Task.Run, Task.Delay and "
+            + "ContinueWith by messages and timers; in a test, send through the simulated network");
         _leak ??= leak;
         throw leak;
     }
