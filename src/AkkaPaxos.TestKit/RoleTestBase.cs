@@ -8,13 +8,14 @@ using Akka.TestKit;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Simulation;
 using Xunit;
 
 namespace AkkaPaxos.TestKit;
 
 /// <summary>
-/// Base class for testing one role: an actor system with AkkaPaxos' serializer, nodes of probes, and a role context. With
+/// Base class for testing roles: an actor system with AkkaPaxos' serializer, nodes of probes, and a role context. With
 /// <c>virtualTime</c>, timers fire only during <see cref="Pass"/>, so the test controls timeouts.
 /// </summary>
 public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
@@ -28,6 +29,8 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
     protected static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);
 
     private static readonly Config Defaults = PaxosSettings.DefaultConfig(); // to read it takes as long as to start a system
+
+    private Dictionary<int, RoleContext> _cluster = [];
 
     /// <summary>Three nodes. The system's configuration is <paramref name="hocon"/>, then reference.conf, then the test kit's.</summary>
     protected RoleTestBase(string hocon = "", bool virtualTime = false)
@@ -50,6 +53,11 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>The protocol settings; a test may change them before it creates a context.</summary>
     protected ProtocolSettings Settings { get; set; }
+
+    /// <summary>
+    /// Creates a replica's state machine. In the default one, a command appends its text and returns it, and a query returns all lines.
+    /// </summary>
+    protected Func<IStateMachine> NewStateMachine { get; set; } = () => new Words();
 
     /// <summary>The nodes, numbered from 1.</summary>
     protected Membership Membership { get; }
@@ -92,8 +100,7 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>The role context of node <paramref name="self"/>.</summary>
     protected RoleContext Node(int self = 1) =>
-        new(new NodeId(self), "default", Membership, Peers, Settings, () => throw new InvalidOperationException("no state machine is set"),
-            self);
+        _cluster.GetValueOrDefault(self) ?? new(new NodeId(self), "default", Membership, Peers, Settings, NewStateMachine, self);
 
     /// <summary>Advances virtual time, and returns when each role has handled its due tick and scheduled the next.</summary>
     protected void Pass(TimeSpan time)
@@ -149,15 +156,65 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>
     /// Starts a role in place of its node's probe. A custom role gets probes on the other nodes, and has read its journal on return.
+    /// The standard replica loads its state from a snapshotter, so that starts too if it is still a probe.
     /// </summary>
     protected IActorRef Start(string role, Type type, int node = 1)
     {
+        CreateProbes(role);
+        var isReplica = type.IsAssignableTo(typeof(Replica));
+        if (isReplica && IsProbe("snapshotter", node)) Start("snapshotter", typeof(Snapshotter), node);
+        var actor = Spawn(Props.Create(type, Node(node)), NewName(role, node), created => Peers.Put(role, node, created));
+        // A probe has no journal to replay, and a test cannot send this internal reply.
+        if (isReplica && IsProbe("acceptor", node)) actor.Tell(new Recalled(1, []), ActorRefs.NoSender);
+        return actor;
+    }
+
+    /// <summary>
+    /// Starts an acceptor, a replica and a leader with its scouts and commanders on every node, and the helpers of standard replicas.
+    /// The leaders hold an election by themselves.
+    /// </summary>
+    /// <param name="replacements">Probes and custom classes. If two apply to the same role and node, the later one wins.</param>
+    /// <exception cref="ArgumentException">A replacement cannot be applied.</exception>
+    /// <exception cref="InvalidOperationException">The cluster is already running.</exception>
+    protected RoleClient StartCluster(params RoleReplacement[] replacements)
+    {
+        if (_cluster.Count > 0) throw new InvalidOperationException("the cluster is already running; restart a single role with Start");
+        // Each node learns of reconfigurations by itself.
+        var nodes = Membership.Members.Select(member => member.Id.Value)
+            .ToDictionary(node => node, node => Node(node) with { Membership = new Membership(Membership.Founding.Latest) });
+        foreach (var replacement in replacements)
+        {
+            if (replacement.Node is { } node && !nodes.ContainsKey(node))
+                throw new ArgumentException($"there is no node {node}; use 1 to {nodes.Count}, or pass a node count to the constructor");
+            CreateProbes(replacement.Role);
+        }
+        var roles = (
+            from node in nodes
+            from role in NodeRoles.Of(node.Value with { ElectsAtStart = true }, Peers, replacements)
+            let path = ((ExtendedActorSystem)Sys).Guardian.Path / NewName(role.Key, node.Key)
+            select (Name: role.Key, Node: node.Key, Props: role.Value, Starting: new StartingRole(path))).ToList();
+        _cluster = nodes;
+        foreach (var role in roles) Peers.Put(role.Name, role.Node, role.Starting);
+        foreach (var role in roles) Peers.Put(role.Name, role.Node, Spawn(role.Props, role.Starting.Path.Name, role.Starting.ForwardTo));
+        return new RoleClient(CreateTestProbe(), Peers, Sys.Scheduler is TestScheduler ? Pass : null);
+    }
+
+    private static string NewName(string role, int node) => $"{role}-of-{node}-{Guid.NewGuid():N}";
+
+    private bool IsProbe(string role, int node) => Peers.Probe(role, node).Ref.Equals(Peers.Find(new NodeId(node), role));
+
+    private void CreateProbes(string role)
+    {
         foreach (var member in Membership.Members) Peers.Probe(role, member.Id.Value);
+    }
+
+    private IActorRef Spawn(Props props, string name, Action<IActorRef> install)
+    {
         ActorBase? instance = null;
-        var producer = new ObservingProducer(Props.Create(type, Node(node)), created => Volatile.Write(ref instance, created));
-        var actor = Sys.ActorOf(Props.CreateBy(producer), $"{role}-of-{node}-{Guid.NewGuid():N}");
-        Peers.Put(role, node, actor);
-        if (type.IsAssignableTo(typeof(Eventsourced)) && type.Assembly != typeof(JournaledRole).Assembly)
+        var producer = new ObservingProducer(props, created => Volatile.Write(ref instance, created));
+        var actor = Sys.ActorOf(Props.CreateBy(producer), name);
+        install(actor);
+        if (props.Type.IsAssignableTo(typeof(Eventsourced)) && props.Type.Assembly != typeof(JournaledRole).Assembly)
             AwaitRecovery(actor, () => Volatile.Read(ref instance));
         return actor;
     }

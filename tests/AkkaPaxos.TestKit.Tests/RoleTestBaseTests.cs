@@ -12,6 +12,15 @@ public sealed class RoleTestBaseTests() : RoleTestBase("akka.test.default-timeou
     }
 
     [Fact]
+    public void A_cluster_serves_in_virtual_time()
+    {
+        var client = StartCluster();
+        client.Timeout = InTime;
+        client.Submit("x");
+        Assert.Equal("x", client.Read(node: 2));
+    }
+
+    [Fact]
     public void Probes_have_the_configured_timeouts_and_leave_the_configuration_alone()
     {
         var before = Sys.Settings.Config;
