@@ -21,7 +21,9 @@ internal sealed class RoleOption : Option<string[]>
         if (Given(parsed) is not { Count: > 0 } given) return null;
         try
         {
-            return given.ToDictionary(role => role.Key, role => RoleRegistry.LoadRole(role.Key, role.Value, $"{Name} {role.Key}"));
+            var classes = given.ToDictionary(role => role.Key, role => RoleRegistry.LoadRole(role.Key, role.Value, $"{Name} {role.Key}"));
+            RoleRegistry.RequireSnapshotter(classes);
+            return classes;
         }
         catch (SettingException e)
         {

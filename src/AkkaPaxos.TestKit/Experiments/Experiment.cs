@@ -66,7 +66,7 @@ public sealed partial class Experiment
         Protocol = SimulationCase.ProtocolKeys.Where(config.HasPath).ToDictionary(key => key, key => config.GetString(key));
         // The explorer has its own rules, so the text is only a description there.
         Exempt = IsSingleDecree ? [] : AllBut("invariants", Invariants, "C1").ToHashSet();
-        Without = AllBut("faults", Faults, "lost-disk");
+        Without = [.. AllBut("faults", Faults, "lost-disk").Union(FixedMembers.FaultsExcludedBy(Roles))];
         if (Without.FirstOrDefault(fault => !SimulationCase.IsFault(fault)) is { } unknown)
             throw Invalid($"experiment.faults: unknown fault {unknown}; expected one of {string.Join(", ", SimulationCase.FaultKinds)}");
         Checker = _about.HasPath("checker") ? LoadClass("experiment.checker", _about.GetString("checker"), typeof(ProtocolChecker)) : null;
@@ -102,7 +102,8 @@ public sealed partial class Experiment
     public IReadOnlySet<string> Exempt { get; }
 
     /// <summary>The faults that it tolerates, and why not others: <c>all</c>, or <c>all but lost-disk: reason</c>.</summary>
-    public string Faults => _about.GetString("faults", "all");
+    public string Faults => _about.GetString("faults", FixedMembers.FaultsExcludedBy(Roles) is [_, ..] excluded
+        ? $"all but {string.Join(", ", excluded)}: the members and their disks are fixed" : "all");
 
     /// <summary>The kinds of fault that it does not tolerate.</summary>
     public IReadOnlyList<string> Without { get; }
@@ -277,8 +278,9 @@ public sealed partial class Experiment
                 throw Invalid($"akkapaxos.role.{role} is set, but would not run; add {role} to akkapaxos.roles");
         try
         {
-            return new RoleRegistry(settings.GetConfig("role"), settings.GetStringList("roles")).Classes
-                .Where(role => RoleRegistry.IsCustom(role.Value)).ToDictionary();
+            var classes = new RoleRegistry(settings.GetConfig("role"), settings.GetStringList("roles")).Classes;
+            RoleRegistry.RequireSnapshotter(classes);
+            return classes.Where(role => RoleRegistry.IsCustom(role.Value)).ToDictionary();
         }
         catch (ConfigurationException e)
         {

@@ -22,7 +22,7 @@ internal static class ReplayOptions
         return
         [
             .. Each("--load", files.Order(StringComparer.Ordinal)),
-            .. Each("--role", roles?.OrderBy(role => role.Key, StringComparer.Ordinal).Select(r => $"{r.Key}={NameOf(r.Value)}") ?? []),
+            .. Each("--role", roles?.OrderBy(role => role.Key, StringComparer.Ordinal).Select(r => $"{r.Key}={RoleOf(r.Value)}") ?? []),
             .. Each("--checker", run.Checker is { } checker ? [NameOf(checker)] : []),
             .. Each("--exempt", run.Exempt.Count > 0 ? [string.Join(',', run.Exempt.Order(StringComparer.Ordinal))] : []),
             .. Each("--set", SettingsOf(run.Config).Where(setting => !run.Protocol.ContainsKey(setting.Split('=')[0]))),
@@ -61,6 +61,8 @@ internal static class ReplayOptions
 
     private static bool IsOfPlatform(Assembly assembly) =>
         assembly.GetName().Name is "Akka" or "Akka.Persistence" || assembly.GetName().Name!.StartsWith("System.", StringComparison.Ordinal);
+
+    private static string RoleOf(Type type) => type == typeof(AbsentRole) ? AbsentRole.Setting : NameOf(type);
 
     // Without a space, the name needs no quotes.
     private static string NameOf(Type type) => type.IsConstructedGenericType

@@ -39,7 +39,9 @@ internal sealed class Variant
         foreach (var (role, type) in experiment?.Roles.Where(r => !named.Contains(r.Key)) ?? []) classes[role] = type;
         HasCustomRoles = classes.Values.Any(RoleRegistry.IsCustom);
         foreach (var (role, type) in mutant?.Roles ?? new Dictionary<string, Type>()) classes[role] = type;
-        (Classes, WithoutFaults) = (classes, experiment?.Without ?? []);
+        RoleRegistry.RequireSnapshotter(classes);
+        Classes = classes;
+        WithoutFaults = experiment?.Without ?? [];
         SystemConfig = HasCustomRoles ? config : null;
         foreach (var key in declared.Settings.Select(KeyOf)) RequireReader(key, defaults);
 

@@ -44,7 +44,7 @@ public sealed class SimulatedCluster
         if (settings.Clients > 0) settings.Workload?.Validate(settings.Clients, settings.Topology?.Regions.Count ?? 1);
         if (settings is { OldRelease: true, Wiring: SimulationWiring.Production })
             throw new ArgumentException("OldRelease replaces the handshake, so it needs SimulationWiring.Legacy", nameof(settings));
-        var world = new MemberCluster(seed, nodes, settings, keepsSystems);
+        var world = new MemberCluster(seed, nodes, FixedMembers.Adapt(settings), keepsSystems);
         world.Start();
         return new SimulatedCluster(world);
     }

@@ -64,6 +64,12 @@ internal sealed class GroupRuntime
 
     public IActorRef Replica => this["replica"];
 
+    /// <summary>Whether the running replica neither derives from the standard one nor wraps it.</summary>
+    public bool HasOwnReplica => Settings.Registry.IsFromScratch("replica") && !Replica.IsNobody() && !Health.HasStandardReplica;
+
+    /// <summary>How long a role that was written from scratch may ignore a request before that counts as unsupported.</summary>
+    public static TimeSpan CustomRoleTimeout { get; } = TimeSpan.FromSeconds(5);
+
     /// <inheritdoc cref="RoleContext.IsNodeStopping"/>
     public bool IsStopping { get => _isStopping; set => _isStopping = value; }
 

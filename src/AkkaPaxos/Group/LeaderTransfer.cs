@@ -15,7 +15,9 @@ internal static class LeaderTransfer
     /// <inheritdoc cref="Paxos.MoveLeader"/>
     public static async Task MoveLeader(this GroupRuntime group, NodeId node, CancellationToken cancellation = default)
     {
-        if (group.Settings.Registry.Variant.IsSlotless) throw new ArgumentException("this protocol variant has no leader to move");
+        var roles = group.Settings.Registry;
+        if (roles.Is<ISlotlessReplica>("replica") || roles.Is<AbsentRole>("leader"))
+            throw new ArgumentException("this protocol variant has no leader to move");
         var members = group.Settings.Membership.Latest;
         if (members.Find(node) is not { } member)
             throw new ArgumentException($"node {node} is not a member; the members are {string.Join(", ", members.Ids)}");
@@ -24,11 +26,15 @@ internal static class LeaderTransfer
                 $"node {node} is a learner, and only a voter can lead; the voters are {string.Join(", ", members.Voters)}");
         if (group.Settings.Membership.PriorityOf(node) == 0)
             throw new ArgumentException($"node {node} never leads: its akkapaxos.leader.priority is 0");
+        var deadline = group.Node.Waiter.Now + GroupRuntime.CustomRoleTimeout;
         for (var poll = 0; ; poll++)
         {
             group.ThrowIfStopped();
             var replica = await group.AskReplica(cancellation).ConfigureAwait(false);
             if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
+            if ((roles.IsFromScratch("leader") || group.HasOwnReplica) && group.Node.Waiter.Now > deadline)
+                throw new ArgumentException($"node {node} did not take over: a custom leader must campaign on {nameof(Lead)}, "
+                    + "and the replica's status must name the leader");
             if (poll % PollsUntilResend == 0 && replica is not null)
                 group.Peers.Leader(node).Tell(Lead.Planned(replica.Ballot), ActorRefs.NoSender);
             await group.Node.Waiter.Delay(MovePollInterval, cancellation).ConfigureAwait(false);
@@ -51,7 +57,7 @@ internal static class LeaderTransfer
     /// </summary>
     public static async Task HandOver(this GroupRuntime group)
     {
-        if (group.Settings.Registry.WhySlotless is not null || !group.IsHeld) return;
+        if (group.Settings.Registry.WhySlotless is not null || group.Settings.Registry.Is<AbsentRole>("leader") || !group.IsHeld) return;
         using var timeout = group.Node.Waiter.CancelAfter(HandOverTimeout);
         try
         {

@@ -62,7 +62,7 @@ internal static class PaxosSnapshots
         using var deadline = group.Node.Waiter.CancelAfter(timeout);
         try
         {
-            if (group.Replica.IsNobody() || group.Settings.Registry.WhySlotless is not null) return;
+            if (group.Replica.IsNobody() || group.HasOwnReplica || group.Settings.Registry.WhySlotless is not null) return;
             if ((await AwaitReplica(group, deadline.Token).ConfigureAwait(false)).Doubt is not null) return;
             await ExecuteAccepted(group, deadline.Token).ConfigureAwait(false);
             group["snapshotter"].Tell(new StopExecuting(), ActorRefs.NoSender);
@@ -100,12 +100,21 @@ internal static class PaxosSnapshots
         if (group.Settings.Registry.WhySlotless is { } why) throw new SnapshotFailedException(why);
     }
 
+    private static void ThrowIfIgnored(GroupRuntime group, TimeSpan askedAt)
+    {
+        if (group.HasOwnReplica && group.Node.Waiter.Now - askedAt > GroupRuntime.CustomRoleTimeout)
+            throw new SnapshotFailedException($"the replica {group.Settings.Registry.Classes["replica"].Name} does not answer requests "
+                + "for snapshots; derive it from the standard replica if you need them");
+    }
+
     // A replica that is loading its state may drop the question.
     private static async Task<ReplicaStatus> AwaitReplica(GroupRuntime group, CancellationToken cancellation)
     {
+        var askedAt = group.Node.Waiter.Now;
         while (true)
         {
             group.ThrowIfStopped();
+            ThrowIfIgnored(group, askedAt);
             if (await group.AskReplica(cancellation).ConfigureAwait(false) is { } status) return status;
             await group.Node.Waiter.Delay(Pause, cancellation).ConfigureAwait(false);
         }
@@ -118,6 +127,7 @@ internal static class PaxosSnapshots
         {
             using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var asked = group[role];
+            var askedAt = group.Node.Waiter.Now;
             var answer = asked.IsNobody() ? null : group.Node.Waiter.Ask<T>(asked, question, Timeout.InfiniteTimeSpan, asking.Token);
             try
             {
@@ -125,6 +135,7 @@ internal static class PaxosSnapshots
                 {
                     cancellation.ThrowIfCancellationRequested();
                     group.ThrowIfStopped();
+                    ThrowIfIgnored(group, askedAt);
                     var pause = group.Node.Waiter.Delay(Pause, asking.Token);
                     if (await Task.WhenAny(answer ?? pause, pause).ConfigureAwait(false) == answer)
                         return await answer.ConfigureAwait(false);

@@ -79,6 +79,7 @@ public sealed class PaxosSettings
         Roles = RetiredKeys.RolesInTodays(Roles);
         UserAssemblies.Load(config);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
+        RoleRegistry.RequireSnapshotter(Registry.Classes);
         HasCustomRoles = Roles.Any(role => Registry.OtherClass(role) is not null);
         ChooseIdleMode(() => groups ?? Declared(config).Count);
         foreach (var (role, type) in Registry.Classes)
@@ -94,7 +95,7 @@ public sealed class PaxosSettings
         JoinCluster = section.Switch("join-cluster");
         Recovers = section.Text("recover") switch
         {
-            "automatic" => true,
+            "automatic" => !Registry.HasLogReplica, // it could not rejoin with an empty disk
             "manual" => false,
             _ => throw section.Wrong("recover", "automatic or manual"),
         };
@@ -120,6 +121,8 @@ public sealed class PaxosSettings
             "takeover" => StorageMode.TakeOver,
             _ => throw section.Wrong("storage", "auto, own, host or take-over"),
         };
+        if (isPlaced && Registry.HasLogReplica)
+            throw Wrong("role.replica", " is an ILogReplica, whose members are fixed, so its group cannot be placed; list its members");
         if (isPlaced && !Recovers)
             throw Wrong("recover", " is manual, but nodes join groups with replicas by themselves; remove the setting");
         // Inherited settings are reported once, not for each group.

@@ -39,11 +39,16 @@ public sealed class RoleRegistry
             var key = HoconText.Key(name);
             _classes[name] = LoadRole(name, section.Text(key), section.KeyOf(key));
         }
+        LeaveOutUnusedHelpers();
     }
 
     internal static IEnumerable<string> StandardNames => Standard.Select(role => role.Name);
 
-    internal RoleRegistry(IEnumerable<(string Name, Type Class)> roles) => _classes = new(roles.ToDictionary(), StringComparer.Ordinal);
+    internal RoleRegistry(IEnumerable<(string Name, Type Class)> roles)
+    {
+        _classes = new(roles.ToDictionary(), StringComparer.Ordinal);
+        LeaveOutUnusedHelpers();
+    }
 
     /// <summary>The class of each role, by its name.</summary>
     public IReadOnlyDictionary<string, Type> Classes => _classes;
@@ -57,14 +62,43 @@ public sealed class RoleRegistry
     private static string SettingOf(Type role) =>
         role == typeof(AbsentRole) ? AbsentRole.Setting : $"{role.FullName}, {role.Assembly.GetName().Name}";
 
+    /// <summary>Whether the node has this role, with a class that derives from <typeparamref name="T"/>.</summary>
+    internal bool Is<T>(string name) => _classes.GetValueOrDefault(name)?.IsAssignableTo(typeof(T)) == true;
+
+    /// <summary>Whether the node has this role, with a class that does not derive from the standard one.</summary>
+    internal bool IsFromScratch(string name) => _classes.TryGetValue(name, out var type) && IsFromScratch(type);
+
+    /// <summary>Whether a class derives from none of the standard roles.</summary>
+    internal static bool IsFromScratch(Type role) => !Standard.Any(standard => role.IsAssignableTo(standard.Class));
+
+    internal bool HasLogReplica => Is<ILogReplica>("replica");
+
     /// <summary>Why the node has no snapshots and no log of slots; null if it has them.</summary>
-    internal string? WhySlotless => _classes.GetValueOrDefault("replica") is { } type && type.IsAssignableTo(typeof(ISlotlessReplica))
-        ? $"the replica {type.Name} has no snapshots and no log of slots; use the standard replica if you need them" : null;
+    internal string? WhySlotless => Is<ISlotlessReplica>("replica") || HasLogReplica
+        ? $"the replica {_classes["replica"].Name} has no snapshots and no {(HasLogReplica ? "readable log" : "log of slots")}; "
+            + "use the standard replica if you need them"
+        : null;
 
     /// <summary>The protocol that the roles run.</summary>
     internal ProtocolVariant Variant => field ??= new(string.Join('+', _classes.Values
         .Select(type => type.GetCustomAttribute<ProtocolVariantAttribute>()?.Name).OfType<string>().Distinct()
-        .Order(StringComparer.Ordinal)), WhySlotless is not null);
+        .Order(StringComparer.Ordinal).DefaultIfEmpty(HasLogReplica ? "custom" : "")), WhySlotless is not null);
+
+    /// <exception cref="SettingException">A standard replica would wait forever for its state.</exception>
+    internal static void RequireSnapshotter(IReadOnlyDictionary<string, Type> roles)
+    {
+        const string Key = "akkapaxos.role.snapshotter";
+        var replica = roles.GetValueOrDefault("replica", typeof(Replica));
+        if (roles.GetValueOrDefault("snapshotter") == typeof(AbsentRole) && !IsFromScratch(replica))
+            throw new SettingException(Key, $"{Key} is none, but the standard replica needs a snapshotter to load its state");
+    }
+
+    private void LeaveOutUnusedHelpers()
+    {
+        if (!HasLogReplica) return;
+        foreach (var helper in (string[])["snapshotter", "fetcher", "admission"])
+            if (_classes.TryGetValue(helper, out var type) && !IsCustom(type)) _classes[helper] = typeof(AbsentRole);
+    }
 
     /// <summary>How to create the role.</summary>
     /// <exception cref="KeyNotFoundException">The role was not loaded by this registry.</exception>

@@ -74,7 +74,9 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
         SendReplies(0);
     }
 
-    private void Add(IActorRef client, Command command, Answer answer)
+    private void Add(IActorRef client, Command command, Answer answer) => Add(client, ReplyTo(command, answer));
+
+    public static Reply ReplyTo(Command command, Answer answer)
     {
         var status = answer.Outcome switch
         {
@@ -84,7 +86,7 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
             Outcome.EpochOver => ReplyStatus.EpochOver,
             _ => ReplyStatus.SessionUnknown,
         };
-        Add(client, new Reply(command.Client, command.Sequence, status, answer.Result) { Slot = answer.Slot });
+        return new Reply(command.Client, command.Sequence, status, answer.Result) { Slot = answer.Slot };
     }
 
     private void Add(IActorRef client, Reply reply)

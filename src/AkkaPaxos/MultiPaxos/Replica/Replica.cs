@@ -40,6 +40,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     public Replica(RoleContext context)
     {
         _context = context;
+        context.Health.HasStandardReplica = true;
         var link = new RoleLink(Context, context, "replica");
         _log = new DecisionLog(context, application => NewState(application, context.Settings.Sessions, context.Membership.Founding));
         _requests = new Requests(context.Settings, context.Memory.Commands);

@@ -19,6 +19,9 @@ internal sealed class ReplicaHealth
     private long _peerSlotOut;
     private RecordedDigest? _digest;
 
+    /// <summary>Whether a standard replica has started, possibly as the child of a custom role.</summary>
+    public bool HasStandardReplica { get; set; }
+
     /// <summary>
     /// Whether the replica has stopped, or failed a moment ago and may fail again. The local leader then lets another node lead, and the
     /// local acceptor bounds its log, which no snapshot will truncate.

@@ -89,6 +89,10 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
             throw Failure($"{e.Message}; use another node, or, if the group has stopped on all of them, save the other groups "
                 + "with --group, and deploy a fix or skip the failed operation (`akkapaxos skip`)");
         }
+        catch (SnapshotFailedException e) when (group.HasOwnReplica)
+        {
+            throw Failure(e.Message);
+        }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw Failure(e.Message);
