@@ -43,6 +43,7 @@
     - { name: Guided search, href: lab/search.md }
     - { name: Linearizability checker, href: lab/linearizability.md }
     - { name: Experiments, href: lab/experiments.md }
+    - { name: Writing roles from scratch, href: lab/own-roles.md }
     - { name: EPaxos, href: lab/epaxos.md }
     - { name: Matchmaker Paxos, href: lab/matchmaker.md }
     - { name: Wide-area studies, href: lab/wide-area.md }

@@ -89,7 +89,7 @@ public sealed class ComparisonTests : IDisposable
     [InlineData("plain --draw", "plain has no scenario")]
     [InlineData("missing.conf --check", "missing.conf: no such file")]
     [InlineData("--new ../idea", "--new ../idea: expected a name of letters")]
-    [InlineData("--new idea --role fetcher", "--role fetcher: expected replica, leader, acceptor or new")]
+    [InlineData("--new idea --role fetcher", "--role fetcher: expected replica, leader, acceptor, new or all")]
     public async Task A_wrong_command_line_is_reported_in_one_line(string arguments, string why)
     {
         var (code, _, error) = await Tool.Run(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries));

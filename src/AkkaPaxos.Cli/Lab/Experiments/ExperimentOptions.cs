@@ -34,7 +34,7 @@ internal sealed class ExperimentOptions
 
     public Option<string?> New { get; } = CliOption.Text("--new", "NAME", "Create a project from the template akkapaxos-experiment.");
 
-    public Option<string?> Role { get; } = CliOption.Text("--role", "ROLE", "With --new: replica (default), leader, acceptor or new.");
+    public Option<string?> Role { get; } = CliOption.Text("--role", "ROLE", "With --new: replica (default), leader, acceptor, new or all.");
 
     public LoadOption Load { get; } = new();
 

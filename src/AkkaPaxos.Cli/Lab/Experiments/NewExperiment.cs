@@ -14,8 +14,8 @@ internal static partial class NewExperiment
     {
         if (!NamePattern().IsMatch(name))
             throw new CliException($"--new {name}: expected a name of letters, digits and hyphens, such as my-idea", 2);
-        if (role is not ("replica" or "leader" or "acceptor" or "new"))
-            throw new CliException($"--role {role}: expected replica, leader, acceptor or new", 2);
+        if (role is not ("replica" or "leader" or "acceptor" or "new" or "all"))
+            throw new CliException($"--role {role}: expected replica, leader, acceptor, new or all", 2);
         var project = string.Concat(name.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
         if (Path.Exists(project)) throw new CliException($"--new {name}: {project} already exists; choose another name", 2);
         using var dotnet = Start(["new", "akkapaxos-experiment", "--name", project, "--role", role]);

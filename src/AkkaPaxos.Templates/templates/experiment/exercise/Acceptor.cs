@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Akka.Persistence;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace My_Idea;
+
+/// <summary>The acceptor of figure 4: the fault-tolerant memory of Paxos.</summary>
+/// <remarks>Its ballot only grows (A1), it accepts only under that ballot (A2), and it replies only with what is on disk (S1).</remarks>
+public sealed class Acceptor : ReceivePersistentActor
+{
+    private readonly RoleContext _node;
+
+    public Acceptor(RoleContext node)
+    {
+        _node = node;
+        Recover<AcceptorPromised>(Adopt);
+        Recover<AcceptorAccepted>(Accept);
+        Command<P1a>(OnP1a);
+        Command<P2a>(OnP2a);
+    }
+
+    public override string PersistenceId => _node.PersistenceId("acceptor");
+
+    public Ballot BallotNum { get; private set; } = Ballot.Bottom;
+
+    /// <summary>Each slot's latest pvalue, which is all that a leader needs (section 4.1).</summary>
+    public SortedDictionary<long, PValue> Accepted { get; } = [];
+
+    // Adopt a higher ballot with Persist(event, Adopt). Then reply with DeferAsync(m, Reply), which waits for the disk.
+    private void OnP1a(P1a m) => throw new NotImplementedException("stage 1");
+
+    // Accept the pvalue in the same way, unless its ballot is too low or HasAccepted. Its ballot is higher if its p1a was lost.
+    private void OnP2a(P2a m) => throw new NotImplementedException("stage 1");
+
+    private void Adopt(AcceptorPromised e) => BallotNum = e.Ballot;
+
+    private void Accept(AcceptorAccepted e)
+    {
+        BallotNum = e.PValue.Ballot;
+        Accepted[e.PValue.Slot] = e.PValue;
+    }
+
+    private void Reply(P1a m)
+    {
+        PValue[] accepted = [.. Accepted.Values.Where(pvalue => pvalue.Slot >= m.FromSlot)];
+        _node.Report.Promised(BallotNum, accepted, m.FromSlot);
+        Sender.Tell(new P1b(_node.Self, BallotNum, accepted));
+    }
+
+    private void Reply(P2a m)
+    {
+        if (m.PValue.Ballot == BallotNum) _node.Report.Accepted(m.PValue);
+        Sender.Tell(new P2b(_node.Self, BallotNum));
+    }
+
+    private bool HasAccepted(PValue pvalue) => Accepted.GetValueOrDefault(pvalue.Slot) == pvalue;
+}

@@ -1,0 +1,81 @@
+using Akka.Actor;
+using Akka.Persistence;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace My_Idea;
+
+/// <summary>The replica of figure 1: proposes its clients' commands for slots, and performs the decisions in slot order.</summary>
+/// <remarks>Every slot below slot_out is decided (R2), and proposals stay within WINDOW slots of it (R4).</remarks>
+public sealed class Replica : ReceivePersistentActor, ILogReplica, IWithTimers
+{
+    private const int CatchUpSlots = 100;
+
+    private readonly RoleContext _node;
+    private readonly ReplicaFrontend _state; // the paper's state and perform(): executes each command once, and replies to its client
+
+    public Replica(RoleContext node)
+    {
+        _node = node;
+        _state = new ReplicaFrontend(this, Context, node);
+        Recover<Decision>(OnDecision);
+        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer("Resend", new Tick(), node.Settings.ResendInterval));
+        Command<Decision>(JournalIfNew);
+        Command<Tick>(_ => Resend());
+        Command<ReplicaProgress>(SendMissingDecisions);
+        Command<object>(_state.Handle);
+    }
+
+    public override string PersistenceId => _node.PersistenceId("replica");
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    public long SlotIn { get; private set; } = 1;
+
+    public long SlotOut => _state.SlotOut;
+
+    public Queue<Value> Requests { get; } = [];
+
+    public SortedDictionary<long, Value> Proposals { get; } = [];
+
+    public SortedDictionary<long, Value> Decisions { get; } = [];
+
+    private IReadOnlyList<NodeId> Nodes => _node.Membership.Latest.Voters;
+
+    public void OnRequest(Value value)
+    {
+        if (!Requests.Contains(value) && !Proposals.ContainsValue(value)) Requests.Enqueue(value);
+        Propose();
+    }
+
+    // Record it, and _state.Execute the decided slots in order. Request a proposal that lost its slot again, and Propose.
+    private void OnDecision(Decision m) => throw new NotImplementedException("stage 5");
+
+    // While SlotIn is within _node.Window of SlotOut, move requests to undecided slots, and call SendProposal for each.
+    private void Propose() => throw new NotImplementedException("stage 5");
+
+    private void SendProposal(long slot)
+    {
+        _node.Report.Proposed(slot, SlotOut);
+        foreach (var leader in Nodes) _node.Peers.Leader(leader).Tell(new Propose(slot, Proposals[slot]));
+    }
+
+    private void JournalIfNew(Decision m)
+    {
+        _node.Report.Decided(m.Slot, m.Command);
+        if (!Decisions.ContainsKey(m.Slot)) PersistAsync(m, OnDecision);
+    }
+
+    private void Resend()
+    {
+        foreach (var slot in Proposals.Keys) SendProposal(slot);
+        foreach (var other in Nodes.Where(id => id != _node.Self)) _node.Peers.Replica(other).Tell(new ReplicaProgress(SlotOut));
+        _node.Peers.Leader(_node.Self).Tell(new ReplicaProgress(SlotOut));
+    }
+
+    private void SendMissingDecisions(ReplicaProgress other)
+    {
+        var end = Math.Min(SlotOut, other.SlotOut + CatchUpSlots);
+        for (var slot = other.SlotOut; slot < end; slot++) Sender.Tell(new Decision(slot, Decisions[slot]));
+    }
+}

@@ -1,0 +1,47 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+
+namespace My_Idea;
+
+/// <summary>The scout of figure 6(b): runs phase 1 for one ballot, as a child of its leader.</summary>
+/// <remarks>Any two majorities overlap, so its pvalues include every command that a lower ballot has chosen or can still choose.</remarks>
+public sealed class Scout : ReceiveActor, IWithTimers
+{
+    private readonly RoleContext _node;
+    private readonly Ballot _ballot;
+    private readonly long _fromSlot;
+
+    public Scout(RoleContext node, Ballot ballot, long fromSlot)
+    {
+        _node = node;
+        _ballot = ballot;
+        _fromSlot = fromSlot;
+        WaitFor = [.. Acceptors];
+        Receive<P1b>(OnP1b);
+        Receive<Tick>(_ => SendP1a());
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    public SortedSet<NodeId> WaitFor { get; }
+
+    public List<PValue> PValues { get; } = [];
+
+    private IReadOnlyList<NodeId> Acceptors => _node.Membership.Latest.Voters;
+
+    protected override void PreStart()
+    {
+        _node.Report.StartedPhase1(_ballot);
+        SendP1a();
+        Timers.StartPeriodicTimer("Resend", new Tick(), _node.Settings.ResendInterval);
+    }
+
+    private void SendP1a()
+    {
+        foreach (var acceptor in WaitFor) _node.Peers.Acceptor(acceptor).Tell(new P1a(_ballot, _fromSlot));
+    }
+
+    // Collect the pvalues. Send Context.Parent either Adopted, once a majority has adopted the ballot, or Preempted. Then stop.
+    private void OnP1b(P1b m) => throw new NotImplementedException("stage 3");
+}
