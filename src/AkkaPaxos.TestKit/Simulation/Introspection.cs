@@ -24,4 +24,8 @@ internal static class Introspection
         type != typeof(AbsentRole) && (type.Assembly == typeof(Replica).Assembly || type.Assembly == typeof(Introspection).Assembly);
 
     public static bool IsCustom(Type type) => !IsStandard(type) && !IsOfPlatform(type);
+
+    /// <summary>Whether an actor has a custom class that derives from no standard role.</summary>
+    public static bool IsFromScratch(IActorRef actor) => actor is ActorRefWithCell { Underlying.Props.Type: { } type } && IsCustom(type)
+        && Node.RoleRegistry.IsFromScratch(type) && !type.IsAssignableTo(typeof(LeaderChild));
 }

@@ -320,6 +320,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         {
             case UnhandledMessage { Message: Decided or Recall or RecordExecuted }: break; // a custom acceptor need not know these
             case UnhandledMessage { Message: PeerLost }: break; // nor a custom leader this
+            case UnhandledMessage m when Introspection.IsStandard(m.Message.GetType()) && Introspection.IsFromScratch(m.Recipient): break;
             case UnhandledMessage m:
                 Verdict.Violated("unhandled", $"{node.Name}: {m.Recipient.Path.ToStringWithoutAddress()} does not handle {m.Message}");
                 break;

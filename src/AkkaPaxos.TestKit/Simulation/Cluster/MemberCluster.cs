@@ -205,8 +205,15 @@ internal sealed partial class MemberCluster : ClusterWorld
     /// <summary>The lowest slot that a replica waits for.</summary>
     public long LowestOpen(SimulatedGroup group) => SlotsOut(group).Where(s => s > 0).DefaultIfEmpty(1).Min();
 
+    private string DescribeMissingStatus(SimulatedGroup group) =>
+        Settings.Roles.GetValueOrDefault("replica") is { } replica && RoleRegistry.IsFromScratch(replica)
+            && Statuses(group).All(status => status is null)
+            ? $"the replica {replica.Name} does not answer {nameof(GetReplicaStatus)}, so its progress is unknown; reply with a "
+                + $"{nameof(ReplicaStatus)}, or pass the message to a {nameof(ReplicaFrontend)} (docs/lab/own-roles.md); "
+            : "";
+
     public string Describe(SimulatedGroup group) =>
-        $"{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+        $"{DescribeMissingStatus(group)}{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
         + (Settings.PinsClients ? "each client retries only at the node with its number, if that serves new requests; " : "")
         + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}"
         + (group.Observer.Executions.IsTotal ? "" : $"; checksums: {string.Join(", ", Statuses(group).Select(s => $"{s?.Checksum:x}"))}");
