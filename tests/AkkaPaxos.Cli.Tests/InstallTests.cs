@@ -131,6 +131,26 @@ public sealed class InstallTests : IDisposable
             manual.First(line => line.StartsWith(start, StringComparison.Ordinal)).Split('#')[0].Trim().Split(' ');
     }
 
+    [Fact]
+    public async Task The_five_roles_of_the_paper_pass_their_tests_and_the_exercise_passes_in_stages()
+    {
+        var packages = await Packages();
+        await Run("dotnet", "tool", "install", "--tool-path", "tools", "AkkaPaxos.Cli", "--prerelease");
+        await Run("dotnet", "new", "install", Assert.Single(Directory.GetFiles(packages, "AkkaPaxos.Templates.*.nupkg")));
+        await Run("tools/akkapaxos", "experiment", "--new", "my-idea", "--role", "all");
+        Assert.Contains("Passed!", await Run("dotnet", "test", "MyIdea/tests"));
+        Assert.Contains("P2a(2:1.1:X)", await Run("tools/akkapaxos", "experiment", "MyIdea/MyIdea.conf", "--draw"));
+
+        await Run("dotnet", "new", "akkapaxos-experiment", "--exercise", "--name", "MyIdea", "--output", "exercise");
+        foreach (var (index, role) in ((string[])["Acceptor", "Commander", "Scout", "Leader", "Replica"]).Index())
+        {
+            var file = Path.Combine(_folder, $"exercise/{role}.cs");
+            Assert.Contains($"NotImplementedException(\"stage {index + 1}\")", await File.ReadAllTextAsync(file));
+            await File.WriteAllTextAsync(file, await File.ReadAllTextAsync(Path.Combine(_folder, $"MyIdea/{role}.cs")));
+            Assert.Contains("Passed!", await Run("dotnet", "test", "exercise/tests", "--filter", $"Stage{index + 1}"));
+        }
+    }
+
     /// <summary>A command line that runs in the experiment's directory, with the installed tool on the path.</summary>
     private static string[] InProject(string[] line) => ["/bin/sh", "-c", "PATH=$PWD/tools:$PATH; cd MyIdea && exec \"$@\"", "sh", .. line];
 

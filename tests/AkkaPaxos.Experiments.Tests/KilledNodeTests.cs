@@ -17,11 +17,20 @@ public sealed class KilledNodeTests(ITestOutputHelper output) : LinearizableRun(
 {
     [Theory]
     [MemberData(nameof(ExperimentTests.Simulated), MemberType = typeof(ExperimentTests))]
-    public async Task What_clients_see_is_linearizable_while_nodes_are_killed(string name)
+    public Task What_clients_see_is_linearizable_while_nodes_are_killed(string name) => KillNodes(ShippedExperiments.Named(name));
+
+    [Fact]
+    public async Task The_roles_of_the_paper_template_keep_their_writes_while_nodes_are_killed()
     {
-        var experiment = ShippedExperiments.Named(name);
+        using var project = PaperProject.Compile("PaperOnNodes");
+        var experiment = project.Load();
+        await KillNodes(experiment, $"akkapaxos.load=[\"{experiment.Assemblies[0]}\"]");
+    }
+
+    private async Task KillNodes(Experiment experiment, params string[] settings)
+    {
         var size = Enumerable.Range(3, experiment.Nodes).First(nodes => experiment.QuorumsOf(nodes) is not null);
-        using var cluster = Cluster(size, [RequestTimeout, .. experiment.SettingsFor(size)]);
+        using var cluster = Cluster(size, [RequestTimeout, .. experiment.SettingsFor(size), .. settings]);
         cluster.StartAll();
         var leader = await cluster.WaitForLeader(Patience);
         await using var clients = new RecordingClients(cluster, clients: 6, seed: 1);

@@ -1,0 +1,84 @@
+using System.Text.RegularExpressions;
+using AkkaPaxos.TestKit.Playground;
+using AkkaPaxos.TestKit.Runner;
+using AkkaPaxos.TestKit.Scenarios;
+using AkkaPaxos.TestKit.Simulation;
+
+namespace AkkaPaxos.Experiments.Tests;
+
+/// <summary>The five roles of <c>dotnet new akkapaxos-experiment --role all</c>.</summary>
+public sealed class PaperTemplateTests
+{
+    private static readonly string[] InvariantsOfPaper = ["A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5"];
+
+    [Fact]
+    public void The_scenarios_meet_their_expectations()
+    {
+        using var project = PaperProject.Linked();
+        var scenarios = project.Load().Scenarios;
+
+        Assert.Equal(6, scenarios.Count);
+        Assert.All(scenarios, scenario => Assert.Equal("", ProblemsOf(scenario)));
+    }
+
+    [Theory]
+    [InlineData(SimulationProfile.Calm)]
+    [InlineData(SimulationProfile.All)]
+    public void A_simulation_needs_only_the_three_classes(SimulationProfile profile)
+    {
+        var outcome = new SimulationCase(2)
+        {
+            Profile = profile,
+            Wiring = SimulationWiring.Production,
+            Time = TimeSpan.FromSeconds(2),
+            Operations = 40,
+            Roles = new Dictionary<string, Type>
+            {
+                ["acceptor"] = typeof(My_Idea.Acceptor),
+                ["leader"] = typeof(My_Idea.Leader),
+                ["replica"] = typeof(My_Idea.Replica),
+            },
+        }.Run();
+
+        Assert.True(outcome.Violation is null, $"{outcome.Violation}");
+    }
+
+    [Fact]
+    public void The_exercise_differs_from_the_solution_only_in_its_handlers() => Assert.All(PaperProject.Files("exercise", "*.cs"), file =>
+        Assert.Empty(File.ReadLines(file).Where(line => !line.StartsWith("    // ", StringComparison.Ordinal))
+            .Select(line => line.Split(" => throw new NotImplementedException")[0])
+            .Except(File.ReadLines(PaperProject.Files("paper", Path.GetFileName(file))[0]))));
+
+    [Fact, Trait("Circle", "outer")]
+    public void A_search_checks_every_invariant_of_the_paper()
+    {
+        using var project = PaperProject.Linked();
+        var experiment = project.Load();
+
+        var campaign = Campaign.Search(Enumerable.Range(1, 3).Select(seed => experiment.Case(seed)), Environment.ProcessorCount);
+
+        Assert.True(campaign.Failed is null, $"{campaign.Failed?.Violation}");
+        Assert.Empty(InvariantsOfPaper.Except(campaign.Checks.Keys));
+    }
+
+    [Theory, Trait("Circle", "outer")]
+    [InlineData("A2", "preemption", "m.PValue.Ballot >= BallotNum && ", "")]
+    [InlineData("A1", "restart", "Persist(new AcceptorPromised(m.Ballot), Adopt)", "BallotNum = m.Ballot")]
+    [InlineData("R[12]", "preemption", "m.BallotNum == _pvalue.Ballot", "m.BallotNum >= _pvalue.Ballot")]
+    [InlineData("C1", "contention", "Proposals.TryAdd(m.Slot, m.Command)", "Proposals[m.Slot] = m.Command")]
+    [InlineData("C2", "takeover", "MaxBy", "MinBy")]
+    [InlineData("S2", "restart", "Recover<LeaderRound>(UseRound)", "Recover<LeaderRound>(_ => { })")]
+    public async Task A_classic_bug_fails_a_scenario_the_playground_and_the_check(string invariant, string name, string right, string wrong)
+    {
+        using var project = PaperProject.Compile($"Paper{Guid.NewGuid():N}", source => source.Replace(right, wrong));
+        var scenario = project.Load().Scenarios.Single(s => s.Name.Contains(name));
+
+        Assert.Matches($"{invariant} is violated", ProblemsOf(scenario));
+        Assert.Contains(new Stage().Play(scenario.Text).Invariants, lamp => lamp.Problem != null && Regex.IsMatch(lamp.Name, invariant));
+        var (code, output, error) = await Tool.Run(project.Conf, "--check");
+        Assert.True(code == 1 && Regex.IsMatch(output, $" ms: {invariant}: "), output + error);
+    }
+
+    private static string ProblemsOf(ExperimentScenario scenario) =>
+        string.Join('\n', ScenarioRun.Of(scenario.Parse()).Problems.Where(problem => !problem.IsOutput));
+}
