@@ -212,8 +212,8 @@ internal sealed partial class MemberCluster : ClusterWorld
                 + $"{nameof(ReplicaStatus)}, or pass the message to a {nameof(ReplicaFrontend)} (docs/lab/own-roles.md); "
             : "";
 
-    public string Describe(SimulatedGroup group) =>
-        $"{DescribeMissingStatus(group)}{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
+    public string Describe(SimulatedGroup group) => DescribeMissingStatus(group)
+        + $"{group.Observer.Members}; pending: {string.Join(", ", group.Clients.Open.Select(c => $"{c.Key} {c.Value}"))}; "
         + (Settings.PinsClients ? "each client retries only at the node with its number, if that serves new requests; " : "")
         + $"slotOut: {string.Join(", ", Members.Select(n => $"{n.Name} {StatusOf(group, n)?.SlotOut ?? 0}"))}"
         + (group.Observer.Executions.IsTotal ? "" : $"; checksums: {string.Join(", ", Statuses(group).Select(s => $"{s?.Checksum:x}"))}");
