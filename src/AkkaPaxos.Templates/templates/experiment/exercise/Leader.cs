@@ -12,10 +12,12 @@ public sealed class Leader : ReceivePersistentActor, IWithTimers
     private readonly RoleContext _node;
     private Ballot _highest; // of all leaders, as far as this one knows
     private long _slotOut = 1; // of this node's replica; lower slots are decided, and need no leader
+    private TimeSpan _timeout; // section 3: grows by a factor with each campaign, and shrinks by a step while slots get decided
 
     public Leader(RoleContext node)
     {
         _node = node;
+        _timeout = node.Settings.LeaderTimeout;
         Recover<LeaderRound>(UseRound);
         Recover<RecoveryCompleted>(_ => AwaitHeartbeat());
         Command<Propose>(OnPropose);
@@ -24,7 +26,7 @@ public sealed class Leader : ReceivePersistentActor, IWithTimers
         Command<Lead>(_ => Campaign());
         Command<Tick>(_ => SendHeartbeat());
         Command<LeaderHeartbeat>(OnHeartbeat);
-        Command<ReplicaProgress>(ForgetDecided);
+        Command<ReplicaProgress>(OnProgress);
     }
 
     public override string PersistenceId => _node.PersistenceId("leader");
@@ -60,6 +62,7 @@ public sealed class Leader : ReceivePersistentActor, IWithTimers
         UseRound(e);
         Active = false;
         Context.ActorOf(Props.Create<Scout>(_node, BallotNum, _slotOut), $"scout-{e.Round}");
+        if (_timeout < _node.Settings.LeaderTimeoutMax) _timeout *= _node.Settings.LeaderTimeoutFactor;
         Timers.Cancel("Timeout");
         Timers.StartPeriodicTimer("Heartbeat", new Tick(), _node.Settings.HeartbeatInterval);
     });
@@ -69,7 +72,7 @@ public sealed class Leader : ReceivePersistentActor, IWithTimers
     private void AwaitHeartbeat()
     {
         Timers.Cancel("Heartbeat");
-        Timers.StartSingleTimer("Timeout", new Lead(_highest), _node.Settings.LeaderTimeout);
+        Timers.StartSingleTimer("Timeout", new Lead(_highest), _timeout);
     }
 
     private void SendHeartbeat()
@@ -83,9 +86,11 @@ public sealed class Leader : ReceivePersistentActor, IWithTimers
         if (m.Ballot == _highest) _node.Peers.Replica(_node.Self).Tell(new LeaderChanged(m.Ballot, m.Active)); // for the node's status
     }
 
-    private void ForgetDecided(ReplicaProgress m)
+    private void OnProgress(ReplicaProgress m)
     {
-        _slotOut = Math.Max(_slotOut, m.SlotOut);
+        if (m.SlotOut <= _slotOut) return;
+        _slotOut = m.SlotOut;
         foreach (var slot in Proposals.Keys.Where(slot => slot < _slotOut).ToList()) Proposals.Remove(slot);
+        if (_timeout >= _node.Settings.LeaderTimeout + _node.Settings.LeaderTimeoutStep) _timeout -= _node.Settings.LeaderTimeoutStep;
     }
 }

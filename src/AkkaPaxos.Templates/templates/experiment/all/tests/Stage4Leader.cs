@@ -47,7 +47,7 @@ public class Stage4Leader : StageTest
         _leader.Tell(new Propose(1, V("mine")));
         _leader.Tell(new Preempted(B(4, 2)));
         AllHandled();
-        Pass(Settings.LeaderTimeout);
+        Pass(Settings.LeaderTimeoutMax);
         _acceptor.FishForMessage(new P1a(B(5), FromSlot: 1).Equals);
 
         _leader.Tell(new Adopted(B(1), [])); // from the first scout, too late
