@@ -77,6 +77,7 @@ internal static class NodeConfig
             .WithFallback(defaults);
         var node = new PaxosSettings(config);
         if (node.IsInMemory || IsInMemory(user.Config)) config = InMemory.WithFallback(config);
+        if (user.HasOwnRoles && node.TraceSlots > 0) config = config.WithFallback(TracingMailbox.AsDefault);
         var isLog = IsLog(user.Config, config, node.DataDirectory);
         Durability.RequireAlike(config.WithFallback(StoresIn("", isLog)));
         if (!Address.TryParse(node.Address, out var address) || address.Host is null || address.Port is null)

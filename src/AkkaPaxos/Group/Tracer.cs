@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
@@ -14,21 +15,23 @@ internal sealed record Trace(IReadOnlyList<MessageSent> Messages) : INodeMessage
 /// Keeps the messages that one group's roles on this node sent for the latest slots, from which sequence diagrams are drawn, and makes
 /// spans for traced commands. Phase 1 has no slot, and is kept in the <see cref="ElectionTrace"/>.
 /// </summary>
-internal sealed class Tracer : UntypedActor
+/// <remarks>
+/// With a <see cref="TracingMailbox"/>, a message that names its slot is kept by its receiver's node instead. A standard role cannot report
+/// it correctly then: an acceptor that replies to a relay assumes that it replies to the commander.
+/// </remarks>
+internal sealed class Tracer(PaxosSettings settings) : UntypedActor
 {
     // A slot that is fought over for long would otherwise fill the memory.
     private const int MessagesPerSlot = 1000;
 
-    private readonly string _group;
-    private readonly int _slots;
+    private readonly bool _seesArrivals = TracingMailbox.IsDefaultOf(Context.System);
     private readonly SortedDictionary<long, List<MessageSent>> _bySlot = [];
-
-    public Tracer(string group, int slots) => (_group, _slots) = (group, slots);
 
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(PartDone));
         Context.System.EventStream.Subscribe(Self, typeof(MessageSent));
+        if (_seesArrivals) Context.System.EventStream.Subscribe(Self, typeof(MessageArrived));
     }
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
@@ -38,18 +41,38 @@ internal sealed class Tracer : UntypedActor
         switch (message)
         {
             case PartDone done: MakeSpan(done); break;
-            case MessageSent { Slot: > 0 } sent when sent.Group is null || sent.Group == _group:
-                if (!_bySlot.TryGetValue(sent.Slot, out var list)) _bySlot.Add(sent.Slot, list = []);
-                if (list.Count < MessagesPerSlot) list.Add(sent);
-                if (_bySlot.Count > _slots) _bySlot.Remove(_bySlot.Keys.First());
+            case MessageSent { Slot: > 0 } sent when sent.Group is null || sent.Group == settings.Group:
+                if (!_seesArrivals || MessageSlots.Of(sent.Message) is []) Keep(sent.Slot, sent);
                 break;
+            case MessageArrived arrived: OnArrived(arrived); break;
             case GetTrace get:
-                var wanted = _bySlot.Where(s => s.Key >= get.From && s.Key <= get.To);
-                Sender.Tell(new Trace([.. wanted.SelectMany(s => s.Value.OrderBy(m => m.At))]), Self);
+                var wanted = _bySlot.Where(s => s.Key >= get.From && s.Key <= get.To).SelectMany(s => s.Value.OrderBy(m => m.At));
+                Sender.Tell(new Trace([.. wanted.Distinct<MessageSent>(ReferenceEqualityComparer.Instance)]), Self);
                 break;
             case MessageSent: break; // another group's, or about no slot, like a heartbeat
             default: Unhandled(message); break;
         }
+    }
+
+    private void OnArrived(MessageArrived arrived)
+    {
+        var (sender, receiver) = (arrived.Sender.Path, arrived.Receiver);
+        if (receiver.Group != settings.Group || TracedRole.Of(sender) is not { } role || NodeAt(sender.Address) is not { } from) return;
+        var isWithinRole = from == settings.NodeId && role == receiver;
+        if (isWithinRole || MessageSlots.Of(arrived.Message) is not [var first, ..] slots) return;
+        var sent = new MessageSent(arrived.At, from, role.Name, settings.NodeId, receiver.Name, first, arrived.Message);
+        foreach (var slot in slots) Keep(slot, sent);
+    }
+
+    private NodeId? NodeAt(Address address) => address.HasLocalScope
+        ? settings.NodeId
+        : settings.Membership.Members.FirstOrDefault(member => settings.AddressOf(member) == $"{address}")?.Id;
+
+    private void Keep(long slot, MessageSent sent)
+    {
+        if (!_bySlot.TryGetValue(slot, out var list)) _bySlot.Add(slot, list = []);
+        if (list.Count < MessagesPerSlot) list.Add(sent);
+        if (_bySlot.Count > settings.TraceSlots) _bySlot.Remove(_bySlot.Keys.First());
     }
 
     private static void MakeSpan(PartDone done)
