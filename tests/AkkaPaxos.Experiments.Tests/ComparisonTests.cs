@@ -40,6 +40,25 @@ public sealed class ComparisonTests : IDisposable
             new HashSet<string>(node.Roles.Keys)));
     }
 
+    [Theory]
+    [InlineData("flexible-quorums", "akkapaxos.links=direct")]
+    [InlineData("epaxos", "akkapaxos.links=akka")]
+    public void Both_sides_use_a_transport_that_carries_all_their_messages(string name, string setting) =>
+        Assert.Contains(setting, ComparisonTransport.For([Experiment.Plain, ShippedExperiments.Named(name)]).Settings);
+
+    [Fact, Trait("Circle", "outer")]
+    public async Task Custom_messages_are_counted_on_real_nodes()
+    {
+        await Run("epaxos", new ComparisonOptions(3, [1], false, 1, TimeSpan.Zero, 0, false, _plot, []));
+        foreach (var name in (string[])["plain", "epaxos"])
+        {
+            var row = Regex.Match($"{_text}", $@"\| {name} .+\| +(\d+)\.\d \| +(\d+) \|\n");
+            // A round trip to one peer, the decision to both, and the reply. Both peers need the value of 256 bytes.
+            Assert.True(int.Parse(row.Groups[1].Value, CultureInfo.InvariantCulture) >= 5, row.Value);
+            Assert.True(int.Parse(row.Groups[2].Value, CultureInfo.InvariantCulture) >= 512, row.Value);
+        }
+    }
+
     // By network namespaces where the system has netem, otherwise in virtual time.
     [Fact, Trait("Circle", "outer")]
     public async Task What_links_delay_and_lose_is_felt_and_said()

@@ -122,6 +122,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         _paxos.Node.Direct?.Traffic.Bytes ?? 0, Journal.JournalCommits.Of(_paxos.Node.System).Count) with
     {
         QuiescentGroups = Groups.Count(group => group.Runtime.Ticks.IsQuiescent),
+        RemotingMessages = Links.CountingTransport.TrafficOf(_paxos.Node.System)?.Messages ?? 0,
+        RemotingBytes = Links.CountingTransport.TrafficOf(_paxos.Node.System)?.Bytes ?? 0,
     };
 
     /// <inheritdoc/>

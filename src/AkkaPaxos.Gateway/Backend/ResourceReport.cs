@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace AkkaPaxos.Gateway;
 
 /// <summary>
@@ -22,6 +24,14 @@ public sealed record ResourceReport(
 {
     /// <summary>The number of groups that are idle and have suspended their heartbeats right now.</summary>
     public int QuiescentGroups { get; init; }
+
+    /// <summary>Messages that the node sent by Akka remoting. Only the nodes of a comparison count them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long RemotingMessages { get; init; }
+
+    /// <summary>The bytes of <see cref="RemotingMessages"/>, without their envelopes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long RemotingBytes { get; init; }
 
     /// <summary>This process's resource usage.</summary>
     /// <param name="node">The node that the process runs; 0: none.</param>

@@ -25,13 +25,14 @@ internal sealed class RealLoad(LocalCluster cluster, IReadOnlyList<PaxosClient> 
 
     /// <summary>Starts a cluster, measures each number of clients, and kills the cluster.</summary>
     /// <exception cref="TimeoutException">The cluster elects no leader, or accepts no write.</exception>
-    public static async Task<IReadOnlyList<LoadResult>> RunAsync(Experiment variant, ComparisonOptions options, CancellationToken cancel)
+    public static async Task<IReadOnlyList<LoadResult>> RunAsync(
+        Experiment variant, ComparisonTransport transport, ComparisonOptions options, CancellationToken cancel)
     {
         using var network = options.IsImpaired ? new NodeNamespaces(options.Nodes) : null;
         network?.Impair(options.LinkDelay, options.Loss);
         var folder = Path.Combine(LastRun.Folder, variant.Name);
         using var cluster = new LocalCluster(network?.Hosts ?? [.. Enumerable.Repeat(LocalHost.Loopback, options.Nodes)], folder,
-            [.. LocalCluster.Fast, .. RoleClock.SettingsFor(folder), .. variant.SettingsFor(options.Nodes)])
+            [.. LocalCluster.Fast, .. RoleClock.SettingsFor(folder), .. variant.SettingsFor(options.Nodes), .. transport.Settings])
         {
             Assemblies = [.. options.Assemblies.Union(variant.Assemblies)],
         };
@@ -85,7 +86,7 @@ internal sealed class RealLoad(LocalCluster cluster, IReadOnlyList<PaxosClient> 
             .DefaultIfEmpty((Name: "unknown", Share: 0)).MaxBy(r => r.Share);
         return new LoadResult(name, clients, latencies.Count / took.TotalSeconds, latencies.Quantile(0.5), latencies.Quantile(0.99),
             after.Zip(before, (a, b) => a.CpuSeconds - b.CpuSeconds).Max() / took.TotalSeconds, role,
-            PerOperation(r => r.LinkMessages), PerOperation(r => r.LinkBytes),
+            PerOperation(r => r.LinkMessages + r.RemotingMessages), PerOperation(r => r.LinkBytes + r.RemotingBytes),
             errors > 0 ? $"{errors} errors, the first: {firstError}" : null);
 
         double PerOperation(Func<ResourceReport, double> of) => (after.Sum(of) - before.Sum(of)) / Math.Max(1, latencies.Count);

@@ -44,9 +44,10 @@ internal sealed class VariantComparison(ComparisonOptions options, Terminal term
         var (text, rows) = (terminal.Text, new List<LoadResult>());
         if (whyVirtual is null)
         {
-            text.WriteLine($"{options.Nodes} real nodes, {Environment.ProcessorCount} cores shared with the clients, direct links "
-                + $"and the log journal{(options.IsImpaired ? $"; {Impairment(isReal: true)}" : "")}");
-            foreach (var variant in both) rows.AddRange(await RealLoad.RunAsync(variant, options, cancel));
+            var transport = ComparisonTransport.For(both);
+            text.WriteLine($"{options.Nodes} real nodes, {Environment.ProcessorCount} cores shared with the clients, "
+                + $"{transport.Description} and the log journal{(options.IsImpaired ? $"; {Impairment(isReal: true)}" : "")}");
+            foreach (var variant in both) rows.AddRange(await RealLoad.RunAsync(variant, transport, options, cancel));
         }
         else
         {
