@@ -62,8 +62,8 @@ internal class GroupFactory(GroupRuntime group)
     protected virtual Props Role(string name, RoleContext context)
     {
         var role = Settings.Registry.Props(name, context);
-        if (Settings.Registry.IsFromScratch(name) || Settings.Registry.HasLogReplica)
-            role = Props.CreateBy(new CustomRoleProducer(role, context, group.Node.System, Settings.Registry.HasLogReplica));
+        if (Settings.Registry.IsFromScratch(name))
+            role = Props.CreateBy(new CustomRoleProducer(role, group.Node.System, Settings.Registry.HasLogReplica));
         // The standard fetcher and snapshotter leave slow work to other actors, so a report of progress need not wake a thread for each.
         return role.Type.IsAssignableTo(typeof(JournaledRole)) || role.Type == typeof(Fetcher) || role.Type == typeof(Snapshotter)
             ? role.WithDispatcher(ProtocolSettings.Dispatcher)
