@@ -51,4 +51,4 @@ public sealed record Tick : IDeadLetterSuppression;
 public sealed record LeaderHeartbeat(Ballot Ballot, bool Active);
 
 /// <summary>From a replica to the other replicas and to its node's leader: it has all decisions below this slot on disk.</summary>
-public sealed record ReplicaProgress(long SlotOut);
+public sealed record ReplicaProgress(NodeId Replica, long SlotOut);

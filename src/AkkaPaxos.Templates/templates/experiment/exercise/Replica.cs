@@ -13,6 +13,7 @@ public sealed class Replica : ReceivePersistentActor, ILogReplica, IWithTimers
 
     private readonly RoleContext _node;
     private readonly ReplicaFrontend _state; // the paper's state and perform(): executes each command once, and replies to its client
+    private readonly Dictionary<NodeId, long> _sentBelow = []; // for each replica that is catching up
 
     public Replica(RoleContext node)
     {
@@ -69,13 +70,17 @@ public sealed class Replica : ReceivePersistentActor, ILogReplica, IWithTimers
     private void Resend()
     {
         foreach (var slot in Proposals.Keys) SendProposal(slot);
-        foreach (var other in Nodes.Where(id => id != _node.Self)) _node.Peers.Replica(other).Tell(new ReplicaProgress(SlotOut));
-        _node.Peers.Leader(_node.Self).Tell(new ReplicaProgress(SlotOut));
+        var progress = new ReplicaProgress(_node.Self, SlotOut);
+        foreach (var other in Nodes.Where(id => id != _node.Self)) _node.Peers.Replica(other).Tell(progress);
+        _node.Peers.Leader(_node.Self).Tell(progress);
     }
 
+    // A slow replica would drown in duplicates, so it gets all that it lacks once before anything is repeated.
     private void SendMissingDecisions(ReplicaProgress other)
     {
-        var end = Math.Min(SlotOut, other.SlotOut + CatchUpSlots);
-        for (var slot = other.SlotOut; slot < end; slot++) Sender.Tell(new Decision(slot, Decisions[slot]));
+        var start = Math.Max(other.SlotOut, _sentBelow.GetValueOrDefault(other.Replica));
+        var end = Math.Min(start + CatchUpSlots, SlotOut);
+        for (var slot = start; slot < end; slot++) _node.Peers.Replica(other.Replica).Tell(new Decision(slot, Decisions[slot]));
+        _sentBelow[other.Replica] = end < SlotOut ? end : 0;
     }
 }
