@@ -10,12 +10,16 @@ internal sealed class Words : IStateMachine
 
     public IReadOnlyList<string> Executed => _executed;
 
+    /// <summary>Is called with all words after each operation.</summary>
+    public Action<IReadOnlyList<string>>? Applied { get; set; }
+
     public ulong Checksum =>
         _executed.Aggregate(17UL, (sum, word) => word.Aggregate(unchecked(sum * 31), (s, c) => unchecked(s * 31 + c)));
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
     {
         _executed.Add(Encoding.UTF8.GetString(operation.Span));
+        Applied?.Invoke(_executed);
         return operation;
     }
 

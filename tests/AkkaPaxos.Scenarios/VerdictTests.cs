@@ -45,7 +45,8 @@ public class VerdictTests
     [Theory]
     [InlineData("expect slot 1 no decision", "cannot tell what is chosen")]
     [InlineData("expect slot 1 chosen V", "cannot tell what is chosen")]
-    [InlineData("expect violation A4", "A4 was not checked: it needs Report.Accepted")]
+    [InlineData("expect violation A4", "A4 was not checked (saw no Report.Accepted)")]
+    [InlineData("expect violation Z9", "Z9 was not checked")]
     [InlineData("elect l1", "this variant has no leader role")]
     public void A_line_about_what_cannot_be_observed_is_an_error(string line, string error) =>
         Assert.Contains(error, Assert.Single(Problems($"{Alone<SilentReplica>()}propose c -> r1 V\nrun until quiet\n{line}")));
@@ -54,7 +55,7 @@ public class VerdictTests
     public void An_acceptor_with_its_own_events_is_not_blamed_and_a_recorded_ok_still_matches()
     {
         var recorded = Run(With<SilentAcceptor>("acceptor") + Write + "expect no violation\n").Rewritten;
-        Assert.Contains("A2, A3, A4, A5, C2, R2: not checked (needs Report.Accepted)", recorded);
+        Assert.Contains("A2, A3, A4, A5, C2, R2: not checked (saw no Report.Accepted)", recorded);
         Assert.Empty(Run(recorded).Problems);
         Assert.Empty(Run(string.Join('\n', recorded.Split('\n').Where(line => !line.Contains("not checked")))).Problems);
     }
@@ -68,6 +69,10 @@ public class VerdictTests
         Assert.All(moment.Invariants, lamp => Assert.Null(lamp.Problem ?? lamp.NotChecked));
         Assert.Equal([new Variable("ballotNum", "1.1")], moment.Nodes.SelectMany(node => node.Roles).Single(r => r.Name == "a2").State);
     }
+
+    [Fact]
+    public void A_reply_that_precedes_the_first_journal_event_is_judged_too() => Assert.Empty(Problems(
+        With<HastyAcceptor>("acceptor", "sync 5ms\n") + "elect l1\nadvance 5ms\nrun until quiet\nadvance 5ms\nexpect violation S1"));
 
     [Fact]
     public void A_relayed_vote_counts_for_its_acceptor() => Assert.Empty(Problems(With<RelayingLeader>("leader") + """
@@ -143,6 +148,18 @@ public class VerdictTests
     public class ReportingAcceptor(RoleContext context) : SilentAcceptor(context)
     {
         protected override bool Reports => true;
+    }
+
+    public class HastyAcceptor(RoleContext context) : SilentAcceptor(context)
+    {
+        private readonly ProtocolReport _report = context.Report;
+
+        protected override void OnCommand(object message)
+        {
+            if (message is not Prepare prepare) return;
+            _report.Promised(prepare.Ballot);
+            Persist(new AcceptorPromised(prepare.Ballot), _ => { });
+        }
     }
 
     /// <summary>Has no timer and no children. It asks only the other nodes, and passes their votes on.</summary>

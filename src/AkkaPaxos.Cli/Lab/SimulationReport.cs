@@ -49,12 +49,12 @@ internal sealed partial class SimulationReport(Terminal terminal)
     /// <summary>Names the invariants of a variant that no run of the campaign has checked, and what no run has reached.</summary>
     internal static void WarnOfUnchecked(TextWriter text, SimulationCase run, Campaign campaign)
     {
-        if (run.Roles is not null && InvariantNames.Standard.Except(campaign.Checks.Keys).ToList() is [_, ..] standard)
-            text.WriteLine($"not checked: {string.Join(", ", standard)}; they are exempt, do not apply to these roles, or need more seeds");
-        if (run.Roles is not null && EvidenceRules.HasOwnRole(run.Roles))
-            foreach (var invariant in EvidenceRules.Invariants.Except(campaign.Checks.Keys).Except(run.Exempt))
-                if (EvidenceRules.Missing(invariant, EvidenceRules.SuppliedBy(run.Roles) | Evidence.Commands) is { } missing)
-                    text.WriteLine($"  {invariant} {missing}");
+        string[] invariants = [.. InvariantNames.Standard, "S3", "L2", "D1"];
+        var gaps = invariants.Where(name => !campaign.Checks.ContainsKey(name) || EvidenceRules.Missing(name, campaign.Seen) is not null)
+            .GroupBy(name => run.Exempt.Contains(name) ? null : EvidenceRules.Missing(name, campaign.Seen));
+        foreach (var same in run.Roles is null ? [] : gaps)
+            text.WriteLine($"not checked: {string.Join(", ", same)}; "
+                + (same.Key ?? "they are exempt, do not apply to these roles, or need more seeds"));
         if (run.NeverChecked(campaign.Checks) is [_, ..] names)
             text.WriteLine($"warning: never checked: {string.Join(", ", names)}; run more seeds, or make sure that {run.Checker!.Name} "
                 + "calls Check with each name");

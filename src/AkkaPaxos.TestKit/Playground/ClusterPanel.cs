@@ -27,7 +27,7 @@ internal sealed class ClusterPanel(MultiPaxosProtocol protocol, SteppingNetwork 
         protocol.Checker?.Invariants.GetValueOrDefault(invariant) ?? base.StatementOf(invariant);
 
     protected override string? WhyNotChecked(string invariant) => invariant == "R2" && MaySkipSlots
-        ? "needs a ProtocolChecker, because a derived replica may skip slots" : network.Checks.Observer!.WhyNotChecked(invariant);
+        ? "saw no ProtocolChecker, and a derived replica may skip slots" : network.Checks.Observer!.WhyNotChecked(invariant);
 
     protected override bool Applies(string invariant) => !protocol.Variant.Exempt.Contains(invariant);
 
@@ -45,7 +45,7 @@ internal sealed class ClusterPanel(MultiPaxosProtocol protocol, SteppingNetwork 
             if (invariant == "R2" && MaySkipSlots) continue;
             Violated(invariant, text, earlierLine);
             // A decision without a quorum violates both, and lessons name M1.
-            if (invariant == "R2") Violated("M1", text, earlierLine);
+            if (invariant == "R2" && protocol.IsStandard("leader")) Violated("M1", text, earlierLine);
         }
     }
 }

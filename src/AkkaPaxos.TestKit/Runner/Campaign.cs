@@ -51,6 +51,9 @@ public sealed class Campaign
     /// <summary>The number of times that each invariant was checked.</summary>
     public IReadOnlyDictionary<string, long> Checks => _checks;
 
+    /// <summary>The kinds of step that any run has seen. Each has the built-in state machine.</summary>
+    internal Evidence Seen { get; private set; } = Evidence.States | Evidence.Commands;
+
     /// <summary>The run with a violation that has the lowest seed; null where every invariant held.</summary>
     public SimulationOutcome? Failed { get; private set; }
 
@@ -130,6 +133,7 @@ public sealed class Campaign
         if (outcome.Answered == 0) Idle++;
         Messages += outcome.Messages;
         Answered += outcome.Answered;
+        Seen |= outcome.Seen;
         VirtualTime += outcome.VirtualTime;
         foreach (var (fault, times) in outcome.Faults) _faults[fault] = _faults.GetValueOrDefault(fault) + times;
         foreach (var (check, times) in outcome.Checks) _checks[check] = _checks.GetValueOrDefault(check) + times;

@@ -30,6 +30,8 @@ public sealed class SimulationOutcome
     /// <summary>The number of times that each invariant was checked.</summary>
     public IReadOnlyDictionary<string, long> Checks => _cluster?.Checks ?? new Dictionary<string, long>();
 
+    internal Evidence Seen => _cluster?.World.Observer.Seen ?? Evidence.None;
+
     /// <summary>The number of times that each fault happened.</summary>
     public IReadOnlyDictionary<string, long> Faults => _cluster?.Faults ?? new Dictionary<string, long>();
 

@@ -104,8 +104,8 @@ internal sealed class MultiPaxosProtocol : Protocol
         var mayHaveHiddenVotes = isAnswered
             || (_tokens > 0 && !_observer!.Sees(Evidence.ReportedPromises) && !_observer.Sees(Evidence.StoredPromises));
         return _observer!.Sees(Evidence.Votes) || !mayHaveHiddenVotes ? null
-            : "cannot tell what is chosen, because no acceptor has called context.Report.Accepted; add that call, or expect what a "
-                + "replica has executed";
+            : "cannot tell what is chosen, because no acceptor has called context.Report.Accepted; expect what a replica has "
+                + "executed, or add that call if a quorum of votes chooses a value";
     }
 
     public override void FollowVotes(SteppingNetwork network, Action<Vote> voted) => _observer!.Values.Voted += (node, pvalue) =>

@@ -216,9 +216,9 @@ internal sealed class ScenarioCommands(
                 throw new ScenarioFailure($"no invariant was checked: {string.Join("; ", gaps)}", false);
             return EvidenceRules.HasOwnRole(cluster.Variant.Classes) ? ["ok", .. gaps] : ["ok"];
         }
-        var happened = violations.Select(v => $"{v.Invariant} is violated: {v.What}");
+        var happened = violations.Select(v => $"{v.Invariant} is violated: {network.Checks.Explanations[v.Invariant].Text}");
         if (expected.Invariant is { } name && network.Checks.Observer!.WhyNotChecked(name) is { } why)
-            happened = happened.Prepend($"{name} was not checked: it {why}");
+            happened = happened.Prepend($"{name} was not checked ({why})");
         var wanted = expected.Invariant is null ? "no violation" : $"a violation of {expected.Invariant}";
         var otherwise = notChecked.Count == 0 ? "all invariants hold" : "all checked invariants hold";
         throw new ScenarioFailure($"expected {wanted}, but {string.Join("; ", happened.DefaultIfEmpty(otherwise))}", false);
@@ -226,9 +226,12 @@ internal sealed class ScenarioCommands(
 
     private IReadOnlyList<string> Expect(ScenarioLine line, ExpectState expected)
     {
-        var state = State(line, expected.Name, protocol.State);
+        var shown = State(line, expected.Name, protocol.ShownState);
         foreach (var (key, value) in expected.Parts)
+        {
+            var state = $" {shown}".Contains($" {key}=", StringComparison.Ordinal) ? shown : State(line, expected.Name, protocol.State);
             if (!Has(state, key, value)) throw new ScenarioFailure($"expected {key}={value}, but {expected.Name}: {state}", false);
+        }
         return ["ok"];
     }
 

@@ -31,7 +31,7 @@ internal sealed class SteppingChecks(SteppingNetwork network)
     /// <inheritdoc cref="SteppingNetwork.NotChecked"/>
     public OrderedDictionary<string, string> NotChecked => new(
         from invariant in EvidenceRules.Invariants.Union(Observer?.Checker?.Invariants.Keys ?? []).Except(network.Exempt)
-        let why = Observer is null ? "needs the roles of MultiPaxosNode" : Observer.WhyNotChecked(invariant)
+        let why = Observer is null ? "saw no roles of MultiPaxosNode" : Observer.WhyNotChecked(invariant)
         where why is not null && !Explanations.ContainsKey(invariant)
         select KeyValuePair.Create(invariant, why));
 
@@ -59,8 +59,8 @@ internal sealed class SteppingChecks(SteppingNetwork network)
         if (ObserverOf(frame.From.Name) is { } observer)
         {
             // Scenarios of earlier releases count this as the vote of an acceptor that has its own journal events.
-            if (frame is { Message: Learned learned, FromRole: "acceptor" } && !observer.Sees(Evidence.StoredVotes))
-                observer.Acceptors.OnVoteReplied(frame.From.Name, learned.PValue);
+            if (frame is { Message: Learned learned, FromRole: "acceptor" })
+                observer.Acceptors.CountUnlessJournaled(frame.From.Name, learned.PValue);
             observer.Sent(frame);
             return;
         }

@@ -64,7 +64,8 @@ internal abstract partial class ClusterWorld
         return new SimulatedLog(disk, size, new Random(chance.Next(int.MaxValue)), Settings.LogFlaw)
         {
             Fails = () => DiskFails(Node(name), out _),
-            Compared = difference => Verdict.Check("S1", difference is null,
+            // A sound journal shows nothing about an acceptor whose replies cannot be compared with it.
+            Compared = difference => Verdict.Check(Verdict.Sees(Evidence.Durability) ? "S1" : "journal", difference is null,
                 () => $"{name}'s journal differs from what it acknowledged: {difference}"),
             Found = operations =>
             {

@@ -92,28 +92,36 @@ internal sealed class AcceptorInvariants(ClusterObserver observer)
     /// <summary>A reply has the acceptor's ballot. The verb is for the violation's text.</summary>
     public void OnBallotReplied(string node, Ballot ballot, string verb)
     {
-        observer.Seen |= Evidence.Replies;
+        observer.Seen |= Evidence.PromiseReplies;
         var state = StateOf(node);
         observer.Disks.CheckVoter(node);
+        var stored = state.Promised;
+        // A vote adopts its ballot too, so a journal with promises shows the ballot only if it also has the votes.
+        var proof = observer.Sees(Evidence.StoredPromises) ? Evidence.StoredVotes : Evidence.StoredPromises;
+        observer.CheckGiven(proof, "S1", stored >= ballot, () => $"{node} {verb} {ballot}, but its disk has {stored}");
         if (!observer.Sees(Evidence.StoredPromises)) OnPromised(node, ballot);
-        // A vote adopts its ballot too, so the journal's ballot is known only if its votes are.
-        else if (observer.Sees(Evidence.StoredVotes))
-            observer.Check("S1", state.Promised >= ballot, () => $"{node} {verb} {ballot}, but its disk has {state.Promised}");
     }
 
     /// <summary>A reply implies a vote, but may lack its value.</summary>
     public void CheckVoteStored(string node, long slot, Ballot ballot, bool mayBeTruncated = false)
     {
-        if (!observer.Sees(Evidence.StoredVotes)) return;
         var state = StateOf(node);
-        observer.Check("S1", (mayBeTruncated && slot < state.TruncatedBelow) || state.HasAccepted(slot, ballot),
+        observer.CheckGiven(Evidence.StoredVotes, "S1", (mayBeTruncated && slot < state.TruncatedBelow) || state.HasAccepted(slot, ballot),
             () => $"{node} reports accepting {ballot} in slot {slot}, which is not on its disk");
     }
 
     public void OnVoteReplied(string node, PValue pvalue)
     {
-        if (observer.Sees(Evidence.StoredVotes)) CheckVoteStored(node, pvalue.Slot, pvalue.Ballot);
-        else if (!StateOf(node).HasAccepted(pvalue.Slot, pvalue.Ballot)) OnAccepted(node, pvalue);
+        observer.Seen |= Evidence.VoteReplies;
+        CheckVoteStored(node, pvalue.Slot, pvalue.Ballot);
+        CountUnlessJournaled(node, pvalue);
+    }
+
+    /// <summary>Counts a vote of an acceptor whose journal does not show its votes.</summary>
+    public void CountUnlessJournaled(string node, PValue pvalue)
+    {
+        if (observer.Sees(Evidence.StoredVotes)) return;
+        if (!StateOf(node).HasAccepted(pvalue.Slot, pvalue.Ballot)) OnAccepted(node, pvalue);
         else observer.Values.OnProposed(pvalue, $"{node} accepted");
     }
 

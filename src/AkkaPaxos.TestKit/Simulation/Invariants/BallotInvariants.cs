@@ -43,9 +43,9 @@ internal sealed class BallotInvariants(ClusterObserver observer)
         if (to is not null)
             observer.Check("M1", governing.HasVoter(IdOf(to)) || observer.HasReusedAddress?.Invoke(to) == true,
                 () => $"{to} is asked to accept {ballot} in slot {slot}, governed by {governing}");
-        if (!observer.Sees(Evidence.Promises)) return;
         var acceptors = _adopted.GetValueOrDefault(ballot, []);
-        observer.Check("M1", observer.IsAdopted(ballot, ChosenLog.Counted(governing, acceptors), governing),
-            () => $"slot {slot}, governed by {governing}, has a commander under {ballot}, adopted by only {string.Join(", ", acceptors)}");
+        observer.CheckGiven(Evidence.Promises, "M1", observer.IsAdopted(ballot, ChosenLog.Counted(governing, acceptors), governing),
+            () => $"slot {slot}, governed by {governing}, has a commander under {ballot}, adopted by "
+                + (acceptors.Count == 0 ? "no node" : $"only {string.Join(", ", acceptors)}"));
     }
 }

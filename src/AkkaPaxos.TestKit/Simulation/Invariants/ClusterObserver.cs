@@ -15,6 +15,7 @@ internal sealed class ClusterObserver
     private readonly Func<TimeSpan> _now;
     private readonly Type? _checker;
     private readonly Dictionary<string, long> _checks = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<(string Invariant, Evidence Proof), Func<string>> _suspected = [];
 
     public ClusterObserver(Func<TimeSpan> now, Configuration founding, Func<string, DiskId> disk, bool hasHandshakes, Type? checker)
     {
@@ -116,16 +117,28 @@ internal sealed class ClusterObserver
     public IReadOnlyDictionary<string, long> Checks => _checks;
 
     /// <summary>What the roles are known to make visible.</summary>
-    public Evidence Seen { get; set; }
+    public Evidence Seen
+    {
+        get;
+        set
+        {
+            if (field == value) return;
+            field = value;
+            foreach (var suspect in _suspected.Keys.Where(suspect => Sees(suspect.Proof)).ToList())
+                if (_suspected.Remove(suspect, out var what)) Check(suspect.Invariant, false, what);
+        }
+    }
 
     public bool Sees(Evidence evidence) => (Seen & evidence) == evidence;
 
     /// <summary>Why an invariant has not been checked so far; null if it has.</summary>
     public string? WhyNotChecked(string invariant)
     {
-        if (Exempt.Contains(invariant)) return "is exempt";
-        if (Checker?.Invariants.ContainsKey(invariant) != true) return EvidenceRules.Missing(invariant, Seen);
-        return _checks.ContainsKey(invariant) ? null : $"needs a call of Check in {_checker!.Name}";
+        if (Exempt.Contains(invariant)) return "exempt";
+        var isOfChecker = Checker?.Invariants.ContainsKey(invariant) == true;
+        if (!isOfChecker && EvidenceRules.Invariants.Contains(invariant)) return EvidenceRules.Missing(invariant, Seen);
+        if (_checks.ContainsKey(invariant)) return null;
+        return isOfChecker ? $"saw no call of Check in {_checker!.Name}" : "saw no check of that name";
     }
 
     public void Check(string invariant, bool holds, Func<string> what, int earlierStep = 0)
@@ -134,6 +147,16 @@ internal sealed class ClusterObserver
         if (holds || Exempt.Contains(invariant)) return;
         if (Report is null) Violated(invariant, what());
         else Report(new Violation(Now, invariant, what()), what, earlierStep);
+    }
+
+    /// <summary>
+    /// Checks a condition that means something only if the roles supply some evidence. If they have not done so yet, a failure counts
+    /// once they do, because a role that shows one kind of step shows all of that kind.
+    /// </summary>
+    public void CheckGiven(Evidence evidence, string invariant, bool holds, Func<string> what)
+    {
+        if (Sees(evidence)) Check(invariant, holds, what);
+        else if (!holds) _suspected.TryAdd((invariant, evidence), what);
     }
 
     public void Violated(string invariant, string what)

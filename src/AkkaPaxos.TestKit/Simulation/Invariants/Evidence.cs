@@ -18,8 +18,10 @@ internal enum Evidence
     Decisions = 256,
     States = 512,
     Commands = 1024,
-    Replies = 2048,
-    ReportedPromises = 4096,
+    PromiseReplies = 2048,
+    VoteReplies = 4096,
+    ReportedPromises = 8192,
+    Durability = StoredPromises | StoredVotes | PromiseReplies | VoteReplies,
 }
 
 /// <summary>What each invariant needs in order to be checked, and how a role supplies it.</summary>
@@ -27,8 +29,7 @@ internal static class EvidenceRules
 {
     private static readonly (string Role, Type Class, Evidence Supplies)[] StandardRoles =
     [
-        ("acceptor", typeof(Acceptor), Evidence.Promises | Evidence.PromisedPValues | Evidence.Votes | Evidence.StoredPromises
-            | Evidence.StoredVotes | Evidence.Replies),
+        ("acceptor", typeof(Acceptor), Evidence.Promises | Evidence.PromisedPValues | Evidence.Votes | Evidence.Durability),
         ("leader", typeof(Leader), Evidence.Scouts | Evidence.Commanders | Evidence.Decisions),
         ("replica", typeof(Replica), Evidence.Proposals | Evidence.States),
     ];
@@ -47,7 +48,7 @@ internal static class EvidenceRules
         ["R3"] = Evidence.States,
         ["R4"] = Evidence.Proposals,
         ["R5"] = Evidence.Commands,
-        ["S1"] = Evidence.StoredPromises | Evidence.StoredVotes | Evidence.Replies,
+        ["S1"] = Evidence.Durability,
         ["S2"] = Evidence.Scouts,
         ["M1"] = Evidence.Commanders | Evidence.Promises,
         ["linearizability"] = Evidence.Commands,
@@ -58,7 +59,8 @@ internal static class EvidenceRules
 
     /// <summary>What these roles supply by deriving from the standard ones. A role that is not listed is a standard one.</summary>
     public static Evidence SuppliedBy(IReadOnlyDictionary<string, Type> roles) => StandardRoles
-        .Where(standard => IsStandard(roles, standard.Role)).Aggregate(Evidence.None, (all, standard) => all | standard.Supplies);
+        .Where(standard => IsStandard(roles, standard.Role)).Aggregate(Evidence.None, (all, standard) => all | standard.Supplies)
+        | (roles.GetValueOrDefault("replica")?.IsAssignableTo(typeof(ILogReplica)) == true ? Evidence.Decisions : Evidence.None);
 
     /// <summary>False if the acceptor, leader or replica of that name does not derive from the standard one.</summary>
     public static bool IsStandard(IReadOnlyDictionary<string, Type> roles, string role) =>
@@ -71,22 +73,22 @@ internal static class EvidenceRules
     public static string? Missing(string invariant, Evidence seen)
     {
         var missing = Needs.GetValueOrDefault(invariant) & ~seen;
-        var steps = Enum.GetValues<Evidence>().Where(kind => (missing & kind) != 0).Select(SourceOf).Distinct();
-        return missing == Evidence.None ? null : $"needs {string.Join(" and ", steps)}";
+        var steps = Enum.GetValues<Evidence>().Where(kind => int.IsPow2((int)kind) && missing.HasFlag(kind)).Select(SourceOf).Distinct();
+        return missing == Evidence.None ? null : $"saw no {string.Join(", no ", steps)}";
     }
 
     private static string SourceOf(Evidence kind) => kind switch
     {
-        Evidence.Promises or Evidence.Replies => "Report.Promised",
+        Evidence.Promises or Evidence.PromiseReplies => "Report.Promised",
         Evidence.PromisedPValues => "Report.Promised with the pvalues",
-        Evidence.Votes => "Report.Accepted",
-        Evidence.StoredPromises => "the journal event AcceptorPromised",
-        Evidence.StoredVotes => "the journal event AcceptorAccepted",
+        Evidence.Votes or Evidence.VoteReplies => "Report.Accepted",
+        Evidence.StoredPromises => "journal event AcceptorPromised",
+        Evidence.StoredVotes => "journal event AcceptorAccepted",
         Evidence.Scouts => "Report.StartedPhase1",
         Evidence.Commanders => "Report.StartedPhase2",
         Evidence.Proposals => "Report.Proposed",
         Evidence.Decisions => "Report.Decided",
-        Evidence.States => "a replica that answers GetReplicaStatus",
-        _ => "the built-in state machine",
+        Evidence.States => "reply to GetReplicaStatus",
+        _ => "built-in state machine",
     };
 }

@@ -23,9 +23,8 @@ internal sealed class ReplicaInvariants(ClusterObserver observer, long window)
     {
         observer.Seen |= Evidence.Decisions;
         var chosen = observer.Log[slot]?.Value;
-        if (observer.Sees(Evidence.Votes))
-            observer.Check("R2", chosen is not null,
-                () => $"{node} reports slot {slot} as decided{(ballot is null ? "" : $" under {ballot}")}, but no value is chosen for it");
+        observer.CheckGiven(Evidence.Votes, "R2", chosen is not null,
+            () => $"{node} reports slot {slot} as decided{(ballot is null ? "" : $" under {ballot}")}, but no value is chosen for it");
         if (value is null) return;
         if (chosen is not null)
             observer.Check("R1", value.Equals(chosen), () => $"{node} reports slot {slot} as decided with {observer.Show(value)}, but "

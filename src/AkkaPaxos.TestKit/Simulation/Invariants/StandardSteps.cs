@@ -67,7 +67,9 @@ internal sealed class StandardSteps(ClusterObserver observer)
             case Promise m when IsOwnReply(from, m.From): OnPromise(node, m, receiver); break;
             case Accepted m when IsOwnReply(from, m.From):
                 observer.Acceptors.OnBallotReplied(node, m.Promised, "reports ballot");
-                if (HasAskedUnder(receiver, m.Promised)) observer.Acceptors.CheckVoteStored(node, m.Slot, m.Promised, mayBeTruncated: true);
+                if (!HasAskedUnder(receiver, m.Promised)) break;
+                observer.Seen |= Evidence.VoteReplies;
+                observer.Acceptors.CheckVoteStored(node, m.Slot, m.Promised, mayBeTruncated: true);
                 break;
             case Decision m: OnDecisions(node, [m]); break;
             case Decisions m: OnDecisions(node, m.Entries); break;

@@ -49,6 +49,8 @@ internal sealed class ExternalStores
     /// <summary>Completes if the node must stop, as when another process takes its place.</summary>
     public Task<NodeFailedException> Failed => _failed.Task;
 
+    public bool HasSnapshotsInJournal => _journal.Plugins.Snapshots == JournalSnapshotStore.PluginId;
+
     /// <summary>The state of the current generation.</summary>
     public StoreHealth Health { get; private set; } = new();
 

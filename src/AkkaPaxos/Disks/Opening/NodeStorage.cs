@@ -120,7 +120,10 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     private void Use(ExternalStores external)
     {
         _external = external;
-        Stores = new StoresSetup(Stores.Durability, Stores.IsCorrupt, Stores.HasPredecessor || external.SetAsideGroups.Count > 0)
+        var durability = Stores.Durability;
+        if (external.HasSnapshotsInJournal && !_isManagedByHost)
+            durability = durability with { Detail = $"{durability.Detail.Split("; snapshots in ")[0]}; snapshots in that journal" };
+        Stores = new StoresSetup(durability, Stores.IsCorrupt, Stores.HasPredecessor || external.SetAsideGroups.Count > 0)
         {
             Health = external.Health,
         };
