@@ -37,6 +37,8 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.False(Directory.Exists(Path.Combine(Folder, "orders", "log")));
         Database = "wrong.db";
         Assert.Contains("check the connection string", await WhyRefusedAsync(Orders()));
+        Assert.Equal(1, await CountAsync(Service("orders", SqlStores, In("staging"), OnHost)));
+        Assert.Contains("the data of another installation", await WhyRefusedAsync(Orders()));
     }
 
     [Fact]

@@ -101,6 +101,21 @@ public sealed class StoreGuardTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Nothing_is_deleted_or_replaced_in_a_database_that_lacks_the_latest_snapshot()
+    {
+        Start();
+        Roles.Append("role", "a", "b");
+        var snapshot = Roles.WriteSnapshot("replica", 5, [new byte[10]], 1000);
+        Lose("replica%", "> 0");
+
+        await PersistencePlugins.Of(_kit.System).Guard
+            .Ask<DeleteMessagesFailure>(caller => new DeleteMessagesTo("role", 2, caller), InTime, default);
+        Assert.Throws<IOException>(() => Roles.Save("replica", 4, snapshot));
+        Assert.Equal(2, _kit.Sql("SELECT count(*) FROM journal WHERE persistence_id = 'role' AND NOT deleted"));
+        Assert.Equal(SavedSnapshot.None, _kit.Stores.FindSnapshot("replica"));
+    }
+
+    [Fact]
     public async Task A_standby_that_catches_up_before_it_takes_writes_has_lost_nothing()
     {
         Start();

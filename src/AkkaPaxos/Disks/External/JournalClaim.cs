@@ -76,8 +76,8 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     public FileStream? Take()
     {
         if (Read() == JournalUse.Foreign && _node.Storage != StorageMode.TakeOver) throw Refuse(_claims.Find(IsForeign)!);
-        RequireEarlierData();
         var earlier = _claims.Find(claim => claim.Owner is not null && !IsForeign(claim))?.Owner;
+        RequireEarlierData(earlier);
         var name = service is null ? earlier?.Name ?? "" : Name;
         _self = new Owner(earlier?.Token ?? $"{Guid.NewGuid():N}", $"{Guid.NewGuid():N}/{OwnProgram}", name);
         var held = Lock(ProofOf(_self, _node.DataDirectory));
@@ -117,15 +117,18 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     }
 
     // Tests often get a new database for each run, and keep the default directory.
-    private void RequireEarlierData()
+    private void RequireEarlierData(Owner? owner)
     {
-        if (_use != JournalUse.None || !_node.HasExplicitDirectory
+        var isOtherInstallation = owner is not null && _node.Storage != StorageMode.TakeOver
+            && !File.Exists(ProofOf(owner, _node.DataDirectory));
+        if (!(_use == JournalUse.None || isOtherInstallation) || !_node.HasExplicitDirectory
             || FolderLock.FindClaims(_node).FirstOrDefault(file => new FileInfo(file).Length > 0) is not { } earlier) return;
-        var problem = $"node {_node.NodeId} has used an external journal before, but this one has none of its data; check the connection "
-            + "string and the group names";
+        var problem = $"node {_node.NodeId} has used an external journal before, but this one has "
+            + $"{(isOtherInstallation ? "the data of another installation" : "none of its data")}; check the connection string and the "
+            + "group names";
         // Operators of earlier releases reset such a node by emptying its database.
-        if (service is null) journal.Warn(problem);
-        else throw StorageChoice.Refuse($"{problem}, or delete {Path.GetFullPath(earlier)} to start without the data");
+        if (service is null && !isOtherInstallation) journal.Warn(problem);
+        else throw StorageChoice.Refuse($"{problem}, or delete {Path.GetFullPath(earlier)} to start without the earlier data");
     }
 
     private bool IsForeign(Claim claim)

@@ -46,6 +46,7 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     private readonly ClaimFence _fence;
     private readonly StoreAudit _audit;
     private readonly List<StoreResult> _unsaved = [];
+    private StoreKey? _latestState; // of the last snapshot that any group has saved
     private Gap? _gap;
     private bool _isConfirming;
 
@@ -93,7 +94,7 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
                 Sender.Tell(Akka.Done.Instance, Self);
                 break;
             case not null when StoreRequest.Of(message, Sender) is { } request:
-                _fence.WithLease(failure => Pass(request, failure));
+                _fence.WithLease(failure => VerifyAndPass(request, failure));
                 break;
             default: Unhandled(message); break;
         }
@@ -115,6 +116,23 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     }
 
     // ---- the roles' requests ----
+
+    // A database that has gone back must stay recoverable, so its snapshots and entries give way only to a snapshot that it has.
+    private void VerifyAndPass(StoreRequest request, Exception? failure)
+    {
+        var replacesData = request.Message is DeleteMessagesTo or DeleteSnapshots or SaveSnapshot { Snapshot: SavedSnapshot };
+        if (failure is not null || !replacesData || _latestState is not { } key || _acknowledged[key].Last == 0)
+        {
+            Pass(request, failure);
+            return;
+        }
+        Send(StoreRequest.Read(key, 0, long.MaxValue), _disk.Generation, read =>
+        {
+            Suspect(read);
+            if (read.Failure is not null) _latestState = null; // a corrupt record must not prevent its own replacement
+            _fence.WithLease(expired => Pass(request, read.Failure ?? expired));
+        });
+    }
 
     private void Pass(StoreRequest request, Exception? failure)
     {
@@ -155,6 +173,7 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     private void Acknowledge(StoreResult result)
     {
         if (!_disk.Health.Lost.IsCompleted) _acknowledged.Add(result);
+        if (result is { Failure: null, Request.Message: SaveSnapshot { Snapshot: SavedSnapshot } }) _latestState = result.Request.Key;
         _unsaved.Add(result);
         if (_unsaved.Count == 1) Self.Tell(new Flush());
     }
@@ -184,13 +203,13 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     private void Audit(StoreRequest request, Action<bool> then) => Send(request, _disk.Generation, result =>
     {
         Suspect(result);
-        if (result.Missing is not null && _gap is null) Audit(request, then);
+        if (result.Missing is not null && GapIn(result) is null) Audit(request, then);
         else then(result is { Failure: null, Missing: null });
     });
 
     private void Suspect(StoreResult result)
     {
-        if ((_gap ??= GapIn(result)) is { } gap) Confirm(gap);
+        if (!_disk.Health.Lost.IsCompleted && (_gap ??= GapIn(result)) is { } gap) Confirm(gap);
     }
 
     // A standby answers reads while it is still applying what it has received, but accepts a write only afterwards. And another process
