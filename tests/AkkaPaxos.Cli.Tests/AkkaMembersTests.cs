@@ -27,6 +27,11 @@ public sealed class AkkaMembersTests
             "IActorRefProvider.ResolveActorRef finds who had a path first, also when he has ended and another one has it",
         ["Akka.Dispatch.ExecutorServiceConfigurator"] = "what Akka's reference.conf asks a dispatcher's own executor to extend",
         ["Akka.Dispatch.ExecutorServiceConfigurator..ctor"] = "the same",
+        ["Akka.Persistence.Persistent"] = "a plugin that writes to a journal needs entries, and Akka has no other class for them",
+        ["Akka.Persistence.Persistent..ctor"] = "the same",
+        ["Akka.Actor.ActorRefWithCell.get_Underlying"] = "the only way from a reference to its actor's props",
+        ["Akka.Actor.ICell"] = "the same",
+        ["Akka.Actor.ICell.get_Props"] = "the same",
     };
 
     public static TheoryData<string> Assemblies =>

@@ -49,6 +49,7 @@ public sealed class SimulatedClusterTests
         // A torn write needs a crash in the middle of a large one, and a storage error needs files: FaultTests has both.
         // Damaged files and poison operations occur only in runs that focus on repairs: NodeRepairTests has those.
         string[] elsewhere = ["clock-drift", "focus", "torn-write", "storage-error", "damaged-files", "poison"];
+        if (journal == JournalModel.Log) elsewhere = [.. elsewhere, "database-failover"];
         Assert.All(
             SimulationCase.FaultKinds.Except(elsewhere).Append("failed-write"),
             f => Assert.True(campaign.Faults.GetValueOrDefault(f) > 0, $"{f} never happened"));

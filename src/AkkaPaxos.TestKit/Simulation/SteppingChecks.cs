@@ -75,8 +75,11 @@ internal sealed class SteppingChecks(SteppingNetwork network)
     }
 
     /// <summary>Notes a message from outside the cluster. A forged vote or decision breaks the assumptions of Paxos.</summary>
-    public void Injected(object message) =>
+    public void Injected(object message)
+    {
         IsProvoked |= message is Prepare or Promise or Accept or Accepted or Adopted or Learned or Decision or Decisions;
+        if (message is Reconfigure { Force: true } forced) Observer?.Membership.OnForced(forced.Changes);
+    }
 
     /// <exception cref="InvariantViolationException">The last step has caused a violation that the caller cannot have intended.</exception>
     public void ThrowIfViolated()

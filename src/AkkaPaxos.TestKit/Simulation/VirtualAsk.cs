@@ -68,6 +68,6 @@ internal sealed class VirtualAsk<T>(
     private void Release()
     {
         _deadlockCheck?.Dispose();
-        Provider.UnregisterTempActor(Path);
+        life.System.Provider.UnregisterTempActor(Path);
     }
 }

@@ -13,9 +13,11 @@ internal sealed class CustomRoleProducer(Props role, ActorSystem system, bool ha
     public ActorBase Produce()
     {
         var actor = role.NewActor();
-        // Other variants may have events in the host's journal, unless that is in memory.
-        if (actor is Eventsourced persistent && (hasLogReplica || Durability.IsAkkasDefault(system.Settings.Config)))
-            UseStoresOfNode(persistent);
+        if (actor is not Eventsourced persistent) return actor;
+        // Other variants may have events in the host's journal, unless that is in memory. A guard leads to that same journal (S3).
+        var isGuarded = !PersistencePlugins.Of(system).Guard.IsNobody()
+            && persistent.PersistenceId?.StartsWith("paxos-", StringComparison.Ordinal) == true;
+        if (hasLogReplica || isGuarded || Durability.IsAkkasDefault(system.Settings.Config)) UseStoresOfNode(persistent);
         return actor;
     }
 

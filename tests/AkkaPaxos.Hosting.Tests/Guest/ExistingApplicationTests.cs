@@ -52,7 +52,9 @@ public sealed class ExistingApplicationTests : GuestTestBase
         seen.AddRange(clusters.SelectMany(cluster => cluster.State.Members.Order(Akka.Cluster.Member.AgeOrdering).Select(member =>
             $"{Array.IndexOf(ports, member.Address.Port!.Value)} [{string.Join(' ', member.Roles)}] {cluster.DowningProvider.GetType()}")));
         await Task.WhenAll(hosts.Select(host => host.StopAsync()));
-        return [.. seen, .. Sql("SELECT persistence_id || ' ' || sequence_number FROM journal ORDER BY 1"),
+        // Until Storage is set, a node records there that it has chosen its directory.
+        const string OtherRows = "FROM journal WHERE persistence_id NOT LIKE 'paxos-%-storage-records'";
+        return [.. seen, .. Sql($"SELECT persistence_id || ' ' || sequence_number {OtherRows} ORDER BY 1"),
             .. Sql("SELECT persistence_id FROM snapshot")];
     }
 

@@ -73,7 +73,7 @@ internal sealed class CountingTransport : Transport
         }
 
         [Obsolete("Use the overload that takes a reason.")]
-        public override void Disassociate() => _tcp.Disassociate();
+        public override void Disassociate() => _tcp.Disassociate("its owner has closed it", Akka.Event.NoLogger.Instance);
 
         private static bool IsUserActor(ByteString reference) => reference.Span.IndexOf("/user/"u8) >= 0;
 
