@@ -42,6 +42,27 @@ public sealed class ReplicaLoadingTests : ReplicaTestBase
     }
 
     [Theory]
+    [InlineData(1, false)]
+    [InlineData(7, true)]
+    public void A_chosen_command_in_a_skipped_slot_is_proposed_again_unless_the_snapshot_answers_it(long session, bool isProposedAgain)
+    {
+        var snapshot = Ahead();
+        var replica = StartEmpty();
+        Lead(replica, 1);
+        Decide(replica, 1);
+        replica.Tell(new Decision(2, B(1), null), ActorRefs.NoSender); // its value never arrives
+        replica.Tell(new Request([C(3) with { Client = session }]), TestActor);
+        var proposal = ExpectPropose();
+        replica.Tell(new Decision(proposal.Slot, B(1), proposal.Value), ActorRefs.NoSender);
+
+        replica.Tell(new SnapshotSaved(31), Peers.SnapshotterProbe(1).Ref);
+        HandOver(replica, snapshot);
+
+        Assert.Equal(isProposedAgain ? [31L] : [], Received<Propose>(replica, Leader).Select(again => again.Slot));
+        if (!isProposedAgain) Assert.Equal(3, Assert.Single(ExpectMsg<Response>(InTime).Replies).Sequence);
+    }
+
+    [Theory]
     [InlineData(10)]
     [InlineData(150)]
     public void Long_reads_are_answered_after_a_snapshot_however_much_it_was_told_meanwhile(int noise)

@@ -119,7 +119,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
             if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot(_clock.MonotonicClock)) return; // the next tick retries
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
-            var batch = _requests.TakeToPropose(queue);
+            var batch = _requests.TakeToPropose(queue, _slotIn);
             _proposals.Propose(_slotIn++, Value.Batch([.. batch.Select(p => p.Command)]), batch);
         }
     }

@@ -161,6 +161,8 @@ internal sealed class ReplicaRouting
     public void SettleSkippedSlots()
     {
         foreach (var proposal in _proposals.RemoveBelow(_log.SlotOut)) Requeue(proposal);
+        // A proposal is forgotten once it is chosen. The snapshot lacks the answers to its commands if their session was evicted.
+        _requests.RequeueProposedBelow(_log.SlotOut);
         _clients.AnswerKnown();
     }
 

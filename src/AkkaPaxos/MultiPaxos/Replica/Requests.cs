@@ -52,13 +52,20 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
         }
     }
 
-    /// <summary>Takes a batch to be proposed.</summary>
-    public List<PendingCommand> TakeToPropose(CommandQueue queue)
+    /// <summary>Takes a batch to be proposed for a slot.</summary>
+    public List<PendingCommand> TakeToPropose(CommandQueue queue, long slot)
     {
         var batch = queue.TakeBatch();
-        foreach (var pending in batch) (pending.Stage, pending.Since) = (CommandStage.Proposed, _tick);
+        foreach (var pending in batch)
+        {
+            pending.Stage = CommandStage.Proposed;
+            pending.Slot = slot;
+        }
         return batch;
     }
+
+    /// <summary>Queues the commands again whose slots the replica has skipped, and so will never execute.</summary>
+    public void RequeueProposedBelow(long slotOut) => ProposeAgain(InOrder().Where(pending => pending.Slot < slotOut));
 
     /// <summary>The slot of these commands was decided as something else: they are proposed again, before others.</summary>
     public void ProposeAgain(IEnumerable<PendingCommand> commands)
@@ -188,6 +195,9 @@ internal sealed class PendingCommand(Command command, IActorRef? client, long nu
 
     /// <summary>The replica's tick at which the command entered its stage.</summary>
     public long Since { get; set; }
+
+    /// <summary>The slot for which it was last proposed.</summary>
+    public long Slot { get; set; }
 
     /// <summary>The queue in which it waits, or last waited.</summary>
     public CommandQueue? Queue { get; set; }
