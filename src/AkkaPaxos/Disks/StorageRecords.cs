@@ -54,10 +54,10 @@ internal sealed class StorageRecords
     /// <summary>An unused generation. It is the time, because a generation may have rows although its record is missing.</summary>
     public static long GenerationAfter(long generation) => Math.Max(generation + 1, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    /// <summary>Whether a service has chosen to store this node's data in its data directory.</summary>
-    public bool HasOwnStorage(string service) => _entries.Exists(entry => entry.Kind == Own && entry.Text == service);
+    /// <summary>The deployments that have chosen to store this node's data in their data directories.</summary>
+    public IEnumerable<string> WithOwnStorage => _entries.Where(entry => entry.Kind == Own).Select(entry => entry.Text);
 
-    public void RecordOwnStorage(string service) => Append(Own, 0, service);
+    public void RecordOwnStorage(string deployment) => Append(Own, 0, deployment);
 
     /// <summary>Makes a generation the current one. The first of its writes does that for all groups.</summary>
     public void RecordInUse(long generation) => Append(InUse, generation, "");

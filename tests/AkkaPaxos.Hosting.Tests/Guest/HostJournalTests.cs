@@ -117,6 +117,20 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
+    public async Task Another_program_with_the_same_name_may_choose_its_own_directory()
+    {
+        Assert.Equal(1, await CountAsync(Orders()));
+        Assert.Contains("has stored its data in a data directory", await WhyRefusedAsync(Service("orders", SqlStores, In("next"))));
+
+        Sql("UPDATE journal SET message = CAST(replace(CAST(message AS TEXT), 'own 0 ', 'own 0 Other') AS BLOB) "
+            + "WHERE persistence_id LIKE '%-storage-records'");
+
+        Assert.Equal(1, await CountAsync(Service("orders", SqlStores, In("other"))));
+        LoseDirectory();
+        Assert.Contains("has stored its data in a data directory", await WhyRefusedAsync(Orders()));
+    }
+
+    [Fact]
     [Trait("Circle", "outer")]
     public async Task A_node_may_return_to_an_earlier_directory_after_it_has_truncated_its_journal()
     {

@@ -54,6 +54,9 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     /// <summary>Whether <see cref="Read"/> has found that this service stores the node's data in a data directory instead.</summary>
     public bool HasOwnStorage { get; private set; }
 
+    /// <summary>Identifies this deployment in a record of own storage: "PROGRAM NAME".</summary>
+    public string Deployment => $"{OwnProgram} {Name}";
+
     private string Name =>
         _node.HasExplicitDirectory ? $"{service}{WithDirectory}{Path.TrimEndingDirectorySeparator(_node.DataDirectory)}" : $"{service}";
 
@@ -62,7 +65,7 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     {
         _claims = [.. StorageRecords.GroupsOf(_node).Select(group => ReadClaim(stores, group))];
         var records = journal.RecordsIn(stores);
-        HasOwnStorage = service is not null && records.HasOwnStorage(service);
+        HasOwnStorage = service is not null && records.WithOwnStorage.Any(IsSameService);
         if (_claims.Exists(IsForeign)) return JournalUse.Foreign;
         var claimed = _claims.Where(claim => claim.Owner is not null).Select(claim => claim.Group).ToHashSet();
         var unclaimed = _node.Groups.Where(group => !claimed.Contains(group.PartOf ?? group.Group));
@@ -139,6 +142,10 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
         var isSameProgram = owner.Service == service && (owner.Program ?? OwnProgram) == OwnProgram;
         return !isSameProgram || FolderLock.IsHeld(ProofOf(owner, owner.Directory ?? DataLocation.DefaultFor(_node.NodeId)));
     }
+
+    // As for claims, a deployment with another directory must have the same program, because services can share a default name.
+    private bool IsSameService(string deployment) => deployment.Split(' ', 2) is [var program, var name]
+        && (name == Name || (program == OwnProgram && name.Split(WithDirectory, 2)[0] == service));
 
     private string ProofOf(Owner owner, string folder) => Path.GetFullPath(Path.Combine(folder, FolderLock.ClaimOf(_node, owner.Token)));
 

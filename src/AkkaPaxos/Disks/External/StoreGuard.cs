@@ -149,7 +149,7 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     {
         if (_disk.Health.Problem is not { } problem) return _gap is null ? null : new($"{_gap}; the database may be a standby");
         // The placement needs these records to start the node's groups, which then replace the disk.
-        var readsDiskRecords = request.Message is ReplayMessages && request.Key.PersistenceId.EndsWith("-disk", StringComparison.Ordinal);
+        var readsDiskRecords = request.Message is ReplayMessages && NodeDisk.IsPersistenceId(request.Key.PersistenceId);
         return readsDiskRecords ? null : new(problem);
     }
 

@@ -41,6 +41,8 @@ internal sealed record TurnedAway(string Reason) : INodeMessage;
 /// </remarks>
 internal sealed class NodeDisk : UntypedPersistentActor
 {
+    private const string Role = "disk";
+
     private readonly RoleContext _context;
     private readonly RoleJournal _store;
     private readonly DiskStart? _underWay;
@@ -56,9 +58,12 @@ internal sealed class NodeDisk : UntypedPersistentActor
     {
         (_context, _underWay, _hasMarks, _draw) = (context, underWay, hasMarks, draw);
         _store = new RoleJournal(Context, context);
-        PersistenceId = context.PersistenceId("disk");
+        PersistenceId = context.PersistenceId(Role);
         (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
+
+    /// <summary>Whether a persistence id is that of a group's disk records.</summary>
+    public static bool IsPersistenceId(string id) => RoleContext.IsPersistenceIdOf(Role, id);
 
     public override string PersistenceId { get; }
 
@@ -185,7 +190,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
 
     private void Unreadable(string role, Exception cause)
     {
-        new RoleLink(Context, _context, "disk").TellRecoveryFailed(Log, cause, role);
+        new RoleLink(Context, _context, Role).TellRecoveryFailed(Log, cause, role);
         Context.Stop(Self);
     }
 
@@ -227,5 +232,5 @@ internal sealed class NodeDisk : UntypedPersistentActor
     }
 
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-        new RoleLink(Context, _context, "disk").TellRecoveryFailed(Log, reason);
+        new RoleLink(Context, _context, Role).TellRecoveryFailed(Log, reason);
 }

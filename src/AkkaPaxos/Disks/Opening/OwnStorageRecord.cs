@@ -27,7 +27,7 @@ internal sealed class OwnStorageRecord(JournalAccess journal, JournalClaim claim
             if (folder.SetAsideCount == 0) folder.SetAside(Loss);
         }
         folder.RecordOwnStorage();
-        if (isNew) journal.Update(records => records.RecordOwnStorage(service));
+        if (isNew) journal.Update(records => records.RecordOwnStorage(claim.Deployment));
         TryRecord();
         journal.Warn($"node {_node.NodeId} stores its data in {_folder}, not in the application's journal, and warns until "
             + $"{StorageChoice.Key} is set: set own if that directory outlives a deployment; otherwise restore a backup with host");
@@ -53,16 +53,16 @@ internal sealed class OwnStorageRecord(JournalAccess journal, JournalClaim claim
     }
 
     // Release 0efa1ac4 and restores record nothing. A node that has its data starts even if the journal is unavailable, and its file
-    // names the recorded service so that later starts do not wait for it.
+    // names the recorded deployment so that later starts do not wait for it.
     private void TryRecord()
     {
         var file = Path.Combine(_folder, DataFolder.OwnStorageName);
         try
         {
-            if (File.ReadAllText(file) == service) return;
+            if (File.ReadAllText(file) == claim.Deployment) return;
             using var stores = (journal with { Timeout = MaxStartDelay }).Open();
-            journal.RecordsIn(stores).RecordOwnStorage(service);
-            File.WriteAllText(file, service);
+            journal.RecordsIn(stores).RecordOwnStorage(claim.Deployment);
+            File.WriteAllText(file, claim.Deployment);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -115,6 +115,8 @@ public sealed record RoleContext(
     /// <summary>The persistence id of a node's role.</summary>
     internal static string PersistenceId(string group, NodeId node, string role) => $"paxos-{group}-{node}-{role}";
 
+    internal static bool IsPersistenceIdOf(string role, string id) => id.EndsWith($"-{role}", StringComparison.Ordinal);
+
     /// <summary>The path of a node's role: <c>akka.tcp://akkapaxos@10.0.0.1:4053/user/paxos/default/replica</c>.</summary>
     internal static string PathOf(string address, string group, string role) => $"{address}/user/paxos/{group}/{role}";
 }
