@@ -43,6 +43,7 @@ internal enum TurnKind
 /// then the output that they have deferred, so that all groups share one write per socket and one journal commit. Only then do the long
 /// turns start: one on this thread, the others on the pool. If a long turn wakes a short one, that starts a run inside the call to
 /// <c>Tell</c>. So no message and no other actor ever waits for a long turn.
+/// <para>Every allocation on the way can fail. The turn or output then goes to the <see cref="TurnRescue"/>.</para>
 /// </remarks>
 internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService(id)
 {
@@ -56,14 +57,22 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
 
     private static int _queued; // turns that wait for a thread of the pool
 
+    private static readonly Action<IThreadPoolWorkItem> RunTurn = static turn => turn.Execute();
+    private static readonly TurnRescue Rescue;
+
+    // An explicit constructor runs with the first executor, and so before any allocation fails.
+    static PromptExecutor() => Rescue = new(static work => QueueOrThrow(work, TurnKind.Long));
+
+    /// <summary>For tests: runs before each allocation for a turn or output, and may throw.</summary>
+    internal static Action<IThreadPoolWorkItem>? BeforeAllocating { get; set; }
+
     private static Worker Current => _worker ??= new Worker();
 
     /// <inheritdoc/>
     public override void Execute(IRunnable run)
     {
-        var worker = Current;
-        if (worker.IsInRun) (kind == TurnKind.Short ? worker.ShortTurns : worker.LongTurns).Enqueue(run);
-        else if (worker.IsInLongTurn && kind == TurnKind.Short) Run(static turn => turn.Run(), run);
+        if (_worker is { IsInRun: true } worker) Add(kind == TurnKind.Short ? worker.ShortTurns : worker.LongTurns, run);
+        else if (_worker is { IsInLongTurn: true } && kind == TurnKind.Short) Run(RunTurn, run);
         else Queue(run, kind);
     }
 
@@ -106,9 +115,8 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
     /// <summary>Executes output once the turns that may add to it have run. The output must not block or throw.</summary>
     public static void Defer(IThreadPoolWorkItem output)
     {
-        var worker = Current;
-        if (worker.IsInRun) worker.Output.Enqueue(output);
-        else worker.Emit(output);
+        if (_worker is { IsInRun: true } worker) Add(worker.Output, output);
+        else Emit(output);
     }
 
     /// <summary>Does nothing, as the threads are the process's.</summary>
@@ -116,16 +124,72 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
     {
     }
 
-    private static void Queue(IRunnable? turn, TurnKind kind)
+    private static void Add<T>(Queue<T> queue, T work) where T : IThreadPoolWorkItem
     {
-        if (turn is null) return;
-        Interlocked.Increment(ref _queued);
-        ThreadPool.UnsafeQueueUserWorkItem(new QueuedTurn(turn, kind), preferLocal: false);
+        try
+        {
+            BeforeAllocating?.Invoke(work);
+            queue.Enqueue(work);
+        }
+        catch (OutOfMemoryException)
+        {
+            Rescue.Keep(work);
+        }
     }
 
-    private static void RunLongTurn(IRunnable? turn)
+    private static void Queue(IThreadPoolWorkItem? turn, TurnKind kind)
     {
         if (turn is null) return;
+        try
+        {
+            QueueOrThrow(turn, kind);
+        }
+        catch (OutOfMemoryException)
+        {
+            Rescue.Keep(turn);
+        }
+    }
+
+    private static void QueueOrThrow(IThreadPoolWorkItem turn, TurnKind kind)
+    {
+        BeforeAllocating?.Invoke(turn);
+        ThreadPool.UnsafeQueueUserWorkItem(new QueuedTurn(turn, kind), preferLocal: false);
+        Interlocked.Increment(ref _queued);
+    }
+
+    // Each replica has its own runs. If others are queued, the output queues behind them, and takes theirs along.
+    private static void Emit(IThreadPoolWorkItem output)
+    {
+        try
+        {
+            if (_worker is { IsInLongTurn: true } && Volatile.Read(ref _queued) > MaxQueuedOfOneGroup)
+                ThreadPool.UnsafeQueueUserWorkItem(output, preferLocal: false);
+            else output.Execute();
+        }
+        catch (OutOfMemoryException)
+        {
+            Rescue.Keep(output);
+        }
+    }
+
+    // Makes the allocations that a thread needs for its first turn.
+    private static bool TryPrepareThread(IThreadPoolWorkItem turn)
+    {
+        try
+        {
+            _ = Current.Turns;
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            Rescue.Keep(turn);
+            return false;
+        }
+    }
+
+    private static void RunLongTurn(IThreadPoolWorkItem? turn)
+    {
+        if (turn is null || !TryPrepareThread(turn)) return;
         var worker = Current;
         if (worker.IsInRun || worker.IsInLongTurn || !Thread.CurrentThread.IsThreadPoolThread)
         {
@@ -136,7 +200,7 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
         worker.Turns.BeginTurn();
         try
         {
-            turn.Run();
+            turn.Execute();
         }
         finally
         {
@@ -162,12 +226,12 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
         }
     }
 
-    private sealed class QueuedTurn(IRunnable turn, TurnKind kind) : IThreadPoolWorkItem
+    private sealed class QueuedTurn(IThreadPoolWorkItem turn, TurnKind kind) : IThreadPoolWorkItem
     {
         public void Execute()
         {
             Interlocked.Decrement(ref _queued);
-            RunLongTurn(kind == TurnKind.Long ? turn : RunShortTurns(static first => first.Run(), turn));
+            if (TryPrepareThread(turn)) RunLongTurn(kind == TurnKind.Long ? turn : RunShortTurns(RunTurn, turn));
         }
     }
 
@@ -191,14 +255,6 @@ internal sealed class PromptExecutor(string id, TurnKind kind) : ExecutorService
             IsInRun = false;
             while (ShortTurns.TryDequeue(out var turn)) Queue(turn, TurnKind.Short);
             while (LongTurns.TryDequeue(out var turn)) Queue(turn, TurnKind.Long);
-        }
-
-        // Each replica has its own runs. If others are queued, the output queues behind them, and takes theirs along.
-        public void Emit(IThreadPoolWorkItem output)
-        {
-            if (IsInLongTurn && Volatile.Read(ref _queued) > MaxQueuedOfOneGroup)
-                ThreadPool.UnsafeQueueUserWorkItem(output, preferLocal: false);
-            else output.Execute();
         }
     }
 }

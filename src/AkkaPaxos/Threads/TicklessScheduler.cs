@@ -27,11 +27,15 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
     private const int BatchSize = 16;
     // Timers must also fire while the pool's threads are blocked.
     private static readonly TimeSpan MaxWaitForPool = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryWithoutMemory = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LongDelayResolution = TimeSpan.FromMilliseconds(100);
 
     private sealed record Entry(Action Run, TimeSpan Interval, ICancelable? Cancelable)
     {
+        /// <summary>Whether it sends a message. If that throws, nothing was sent.</summary>
+        public bool IsMessage { get; init; }
+
         public bool IsCancelled => Cancelable?.IsCancellationRequested == true;
     }
 
@@ -84,11 +88,11 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(delay, TimeSpan.Zero, () => receiver.Tell(message, sender), cancelable);
+        Add(delay, TimeSpan.Zero, () => receiver.Tell(message, sender), cancelable, isMessage: true);
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
+        Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable, isMessage: true);
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action, cancelable);
@@ -103,9 +107,9 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
         TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action.Run, cancelable);
 
-    private void Add(TimeSpan delay, TimeSpan interval, Action run, ICancelable? cancelable)
+    private void Add(TimeSpan delay, TimeSpan interval, Action run, ICancelable? cancelable, bool isMessage = false)
     {
-        var (entry, due) = (new Entry(run, interval, cancelable), FirstDue(MonotonicClock, delay));
+        var (entry, due) = (new Entry(run, interval, cancelable) { IsMessage = isMessage }, FirstDue(MonotonicClock, delay));
         lock (_entries)
         {
             // Akka's own actors expect this exception during termination.
@@ -130,20 +134,24 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     private void RunUntilStopped()
     {
+        Entry? due = null; // kept while the heap is full, because an actor schedules its next tick only when it gets this one
         while (true)
         {
             try
             {
-                if (WaitForNext() is not { } entry) return;
+                if ((due ??= WaitForNext()) is not { } entry) return;
                 if (++_firedInARow > BatchSize) WaitForPool();
+                if (!entry.IsMessage) due = null; // an action may fail halfway, and must not run twice
                 if (!entry.IsCancelled) entry.Run();
+                due = null;
             }
             catch (OutOfMemoryException)
             {
-                // Logging would fail too. The node stops when one of its actors runs out of memory.
+                Thread.Sleep(RetryWithoutMemory); // logging would fail too
             }
             catch (Exception e)
             {
+                due = null;
                 Log.Error(e, "a scheduled action failed");
             }
         }

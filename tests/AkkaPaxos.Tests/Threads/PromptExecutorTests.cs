@@ -31,6 +31,29 @@ public class PromptExecutorTests() : Akka.TestKit.Xunit2.TestKit(PaxosSettings.D
 
     private List<int> Threads(int count) => [.. Enumerable.Range(0, count).Select(_ => ExpectMsg<int>(InTime))];
 
+    [Theory, InlineData("alone"), InlineData("in a run"), InlineData("output")]
+    public void Work_runs_once_although_allocations_fail_for_a_while(string how)
+    {
+        var (executor, failures) = (new PromptExecutor("test", TurnKind.Short), 0);
+        var work = new Work(() => TestActor.Tell(failures));
+        PromptExecutor.BeforeAllocating = queued =>
+        {
+            if (queued == work && ++failures <= 3) throw new InsufficientMemoryException();
+        };
+        try
+        {
+            if (how == "alone") executor.Execute(work);
+            else PromptExecutor.Run(how == "output" ? PromptExecutor.Defer : new Action<IRunnable>(executor.Execute), work);
+            ExpectMsg(4, InTime);
+            executor.Execute(new Work(() => TestActor.Tell("next")));
+            ExpectMsg("next", InTime);
+        }
+        finally
+        {
+            PromptExecutor.BeforeAllocating = null;
+        }
+    }
+
     [Fact]
     public void What_a_turn_wakes_runs_behind_it_on_the_same_thread_also_where_no_actor_began_it()
     {

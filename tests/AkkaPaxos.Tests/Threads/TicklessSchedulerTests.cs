@@ -24,6 +24,28 @@ public sealed class TicklessSchedulerTests : IDisposable
     public void Only_long_delays_are_rounded_up(long nowMs, long delayMs, long dueMs) => Assert.Equal(
         TimeSpan.FromMilliseconds(dueMs), TicklessScheduler.FirstDue(TimeSpan.FromMilliseconds(nowMs), TimeSpan.FromMilliseconds(delayMs)));
 
+    private sealed class Receiver(Action told) : ICanTell
+    {
+        public void Tell(object message, IActorRef sender) => told();
+    }
+
+    [Fact]
+    public void A_message_is_sent_again_after_a_failed_allocation_but_an_action_runs_once()
+    {
+        var tries = 0;
+        void FailTwice(string name)
+        {
+            _fired.Add(name);
+            if (name == "action" || ++tries <= 2) throw new InsufficientMemoryException();
+        }
+
+        Timers.ScheduleOnce(TimeSpan.Zero, () => FailTwice("action"));
+        ((ITellScheduler)_scheduler).ScheduleTellOnce(TimeSpan.Zero, new Receiver(() => FailTwice("tick")), "tick", ActorRefs.NoSender);
+        Timers.ScheduleOnce(TimeSpan.Zero, () => _fired.Add("next"));
+
+        Assert.Equal(["action", "tick", "tick", "tick", "next"], Enumerable.Range(0, 5).Select(_ => Next()));
+    }
+
     [Fact]
     public void A_new_timer_interrupts_a_long_sleep_and_is_never_early()
     {
