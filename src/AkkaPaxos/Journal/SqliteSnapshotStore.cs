@@ -16,6 +16,7 @@ namespace AkkaPaxos.Journal;
 /// <remarks>
 /// It is there for the start of a node: Akka.Persistence.Sql takes a quarter of the processor time of that, as it makes each of its
 /// statements from an expression. It keeps no reference to a snapshot that it has acknowledged, so the sender may reuse the bytes.
+/// <para>The writes in its mailbox share one commit. A snapshot needs several in a row, and all groups of a node may save at once.</para>
 /// </remarks>
 internal sealed class SqliteSnapshotStore : SnapshotStore
 {
@@ -48,8 +49,13 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     // Akka's base class runs each statement within a turn of this actor, so one connection serves all.
     private SqliteConnection? _connection;
     private bool _isClosed;
+    private readonly IActorRef _self = Context.Self;
+    private TaskCompletionSource? _commit; // of the open transaction; null if there is none
+    private bool _commitsSingly;           // until a save succeeds, so that deletions on a full disk do not fail with the saves
     // Not pooled, because Microsoft.Data.Sqlite copies a part of an array. Consecutive chunks of a state mostly have the same size.
     private byte[] _encoded = [];
+
+    private sealed record CommitNow : INoSerializationVerificationNeeded;
 
     /// <summary>Takes the settings; the file is opened when an actor asks for the first time.</summary>
     /// <param name="config">The plugin's section.</param>
@@ -59,6 +65,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     /// <inheritdoc/>
     protected override void PostStop()
     {
+        Commit();
         _connection?.Dispose();
         base.PostStop();
     }
@@ -66,7 +73,9 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message)
     {
-        if (message is not (CloseFiles or ReopenFiles)) return base.ReceivePluginInternal(message);
+        if (message is not (CommitNow or CloseFiles or ReopenFiles)) return base.ReceivePluginInternal(message);
+        Commit();
+        if (message is CommitNow) return true;
         _connection?.Dispose();
         (_connection, _isClosed) = (null, message is CloseFiles);
         Sender.Tell(Akka.Done.Instance);
@@ -75,7 +84,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
 
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria,
-        CancellationToken cancellationToken) => Ask($"""
+        CancellationToken cancellationToken) => Read($"""
             SELECT sequence_number, created, snapshot, manifest, serializer_id FROM snapshot
             WHERE {Selected} ORDER BY sequence_number DESC LIMIT 1
             """,
@@ -115,21 +124,26 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         return Save(metadata, snapshot, serializer, _encoded);
     }
 
-    private Task Save(SnapshotMetadata metadata, object snapshot, Serializer serializer, byte[] bytes) => Do("""
-        INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id)
-        VALUES ($id, $number, $created, $snapshot, $manifest, $serializer)
-        """,
-        ("$id", metadata.PersistenceId), ("$number", metadata.SequenceNr), ("$created", metadata.Timestamp.Ticks), ("$snapshot", bytes),
-        ("$manifest", Serialization.ManifestFor(serializer, snapshot)), ("$serializer", serializer.Identifier));
+    private Task Save(SnapshotMetadata metadata, object snapshot, Serializer serializer, byte[] bytes)
+    {
+        var saved = Write("""
+            INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id)
+            VALUES ($id, $number, $created, $snapshot, $manifest, $serializer)
+            """,
+            ("$id", metadata.PersistenceId), ("$number", metadata.SequenceNr), ("$created", metadata.Timestamp.Ticks), ("$snapshot", bytes),
+            ("$manifest", Serialization.ManifestFor(serializer, snapshot)), ("$serializer", serializer.Identifier));
+        if (saved.IsCompletedSuccessfully) _commitsSingly = false;
+        return saved;
+    }
 
     /// <inheritdoc/>
-    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => Do(
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => Write(
         "DELETE FROM snapshot WHERE persistence_id = $id AND sequence_number = $number",
         ("$id", metadata.PersistenceId), ("$number", metadata.SequenceNr));
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        Do($"DELETE FROM snapshot WHERE {Selected}", Selection(persistenceId, criteria));
+        Write($"DELETE FROM snapshot WHERE {Selected}", Selection(persistenceId, criteria));
 
     private static (string, object)[] Selection(string persistenceId, SnapshotSelectionCriteria criteria) =>
     [
@@ -137,21 +151,79 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
         ("$earliest", criteria.MinTimestamp?.Ticks ?? 0), ("$latest", criteria.MaxTimeStamp.Ticks),
     ];
 
-    private Task Do(string sql, params (string, object)[] values) => Ask(sql, command => command.ExecuteNonQuery(), values);
-
-    private Task<T> Ask<T>(string sql, Func<SqliteCommand, T> read, params (string Name, object Value)[] values)
+    // The task completes with the commit.
+    private Task Write(string sql, params (string, object)[] values)
     {
         try
         {
-            using var command = Opened().CreateCommand();
-            command.CommandText = sql;
-            foreach (var (name, value) in values) command.Parameters.AddWithValue(name, value);
+            if (_commit is null && !_commitsSingly)
+            {
+                Execute("BEGIN IMMEDIATE");
+                _commit = new TaskCompletionSource();
+                _self.Tell(new CommitNow(), ActorRefs.NoSender);
+            }
+            Execute(sql, values);
+            return _commit?.Task ?? Task.CompletedTask;
+        }
+        catch (Exception e)
+        {
+            RollBack(e);
+            return Task.FromException(e);
+        }
+    }
+
+    private void Commit()
+    {
+        if (_commit is not { } commit) return;
+        try
+        {
+            Execute("COMMIT");
+            _commit = null;
+            commit.SetResult();
+        }
+        catch (Exception e)
+        {
+            RollBack(e);
+        }
+    }
+
+    // SQLite rolls back by itself after some errors.
+    private void RollBack(Exception cause)
+    {
+        _commitsSingly = true;
+        if (_commit is not { } commit) return;
+        _commit = null;
+        commit.SetException(cause);
+        if (SQLitePCL.raw.sqlite3_get_autocommit(_connection!.Handle) == 0) SQLitePCL.raw.sqlite3_exec(_connection.Handle, "ROLLBACK");
+    }
+
+    // It commits first, so that it returns nothing that a crash could lose.
+    private Task<T> Read<T>(string sql, Func<SqliteCommand, T> read, params (string, object)[] values)
+    {
+        Commit();
+        try
+        {
+            using var command = NewCommand(sql, values);
             return Task.FromResult(read(command));
         }
         catch (Exception e)
         {
             return Task.FromException<T>(e);
         }
+    }
+
+    private void Execute(string sql, params (string, object)[] values)
+    {
+        using var command = NewCommand(sql, values);
+        command.ExecuteNonQuery();
+    }
+
+    private SqliteCommand NewCommand(string sql, (string Name, object Value)[] values)
+    {
+        var command = Opened().CreateCommand();
+        command.CommandText = sql;
+        foreach (var (name, value) in values) command.Parameters.AddWithValue(name, value);
+        return command;
     }
 
     private SqliteConnection Opened() =>

@@ -38,6 +38,33 @@ public sealed class SqliteSnapshotStoreTests : IDisposable
         (await store.Ask<LoadSnapshotResult>(new LoadSnapshot(id, criteria ?? SnapshotSelectionCriteria.Latest, long.MaxValue), Limit))
             .Snapshot;
 
+    private static async Task<object[]> SaveTogether(IActorRef store, params string[] ids)
+    {
+        ((IInternalActorRef)store).Suspend();
+        var replies = Array.ConvertAll(ids, id => store.Ask(new SaveSnapshot(new SnapshotMetadata(id, 1, default), id), Limit));
+        ((IInternalActorRef)store).Resume();
+        return await Task.WhenAll(replies);
+    }
+
+    [Fact]
+    public Task Writes_that_wait_together_share_a_commit_and_are_acknowledged_only_if_it_succeeds() => With(SqliteSnapshotStore.Name,
+        async store =>
+        {
+            await Save(store, 1, "first");
+            using var other = SqliteSnapshotStore.Open(Database, isSynced: true);
+            using var command = other.CreateCommand();
+            command.CommandText =
+                "CREATE TRIGGER t BEFORE INSERT ON snapshot WHEN NEW.persistence_id = 'bad' BEGIN SELECT RAISE(ABORT, 'no room'); END";
+            command.ExecuteNonQuery();
+            command.CommandText = "SELECT group_concat(persistence_id) FROM (SELECT persistence_id FROM snapshot ORDER BY 1)";
+
+            Assert.All(await SaveTogether(store, "b", "c"), reply => Assert.IsType<SaveSnapshotSuccess>(reply));
+            Assert.Equal("a,b,c", command.ExecuteScalar());
+            var replies = await SaveTogether(store, "d", "bad", "e");
+            Assert.Equal([false, false, true], replies.Select(reply => reply is SaveSnapshotSuccess));
+            Assert.Equal("a,b,c,e", command.ExecuteScalar());
+        });
+
     [Theory]
     [InlineData(AkkasOwn, SqliteSnapshotStore.Name)]
     [InlineData(SqliteSnapshotStore.Name, AkkasOwn)]
