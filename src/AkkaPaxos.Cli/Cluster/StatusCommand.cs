@@ -83,6 +83,9 @@ internal static class StatusCommand
     // Nodes of earlier releases report only the problem that keeps them from their work.
     private static string? NotReady(Gateway.NodeReport status) => status.NotReady ?? status.Problem;
 
+    private static bool HasMemoryAlarm(Gateway.NodeReport status) =>
+        status.Memory?.Any(part => part.Part == "state" && part.UsedBytes > part.LimitBytes) == true;
+
     private static string Meaning(string alarm) => alarm switch
     {
         "NOSPACE" => "the store is full and accepts only deletions: free some space or raise akkapaxos.kv.quota, "
@@ -98,6 +101,8 @@ internal static class StatusCommand
         {
             if (status is null) yield return $"{endpoint}: {failure ?? "no answer"}";
             else if (NotReady(status) is { } why) yield return $"{endpoint}: node {status.Node} is not ready: {why}";
+            else if (status.HasPlacement != true && HasMemoryAlarm(status))
+                yield return $"{endpoint}: the state has filled the memory of node {status.Node}; delete state or add memory";
         }
         var answered = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>().ToList();
         if (answered.MaxBy(a => a.Configuration) is not { Peers.Count: > 0 } latest) yield break;

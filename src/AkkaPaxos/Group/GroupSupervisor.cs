@@ -98,6 +98,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Group = _group.Settings.Group,
             Fault = _lifecycle.Problems.LocalFault() ?? "",
             Bytes = _group.StoredBytes,
+            Memory = _group.Memory.State.Used,
             Fetched = _state.Health.FetchedPages,
         };
     }

@@ -57,6 +57,31 @@ public sealed class NodeFitnessTests
     }
 
     [Theory]
+    [InlineData(0, 3)] // an earlier release
+    [InlineData(1_000, 0)]
+    [InlineData(3_000, 2)]
+    [InlineData(4_000, 3)]
+    public void Balancing_fills_three_quarters_of_the_memory_although_the_report_is_older_than_the_moves(long limit, int moves)
+    {
+        Report(1, memory: 1_000);
+        _map.Presence(4).Condition.MemoryLimit = limit;
+        Assert.Equal(moves, _map.Settle());
+        Assert.Empty(_map.Alerts());
+    }
+
+    [Theory]
+    [InlineData(4_400, 3)]
+    [InlineData(4_500, 4)]
+    public void A_repair_without_memory_waits_and_says_why(long limit, int moves)
+    {
+        Report(1, memory: 1_000);
+        _map.Presence(4).Condition.MemoryLimit = limit;
+        _map.SetHealth(NodeHealth.Lost, 3);
+        Assert.Equal(moves, _map.Settle());
+        Assert.Equal(moves < 4, _map.Alerts().Exists(alert => alert.Contains("too little memory")));
+    }
+
+    [Theory]
     [InlineData(1, new ulong[] { 10 }, 0)]
     [InlineData(2, new ulong[] { 21, 10 }, 0)]
     [InlineData(3, new ulong[] { 30, 20, 10 }, 3)]
@@ -130,13 +155,15 @@ public sealed class NodeFitnessTests
         Assert.Equal(isRepaired, master.Plan(_map.Map, locations, TimeSpan.FromSeconds(2)).Any(change => change.Retarget is not null));
     }
 
-    private void Report(int node, string fault = "", long bytes = 0, long fetched = 0) => _map.Presence(node).Condition = new()
-    {
-        Replicas =
+    private void Report(int node, string fault = "", long bytes = 0, long fetched = 0, long memory = 0) =>
+        _map.Presence(node).Condition = new()
         {
-            _map.Groups.Select(g => new Proto.ReplicaCondition { Group = g.Name, Fault = fault, Bytes = bytes, Fetched = fetched }),
-        },
-    };
+            Replicas =
+            {
+                from held in _map.Groups
+                select new Proto.ReplicaCondition { Group = held.Name, Fault = fault, Bytes = bytes, Fetched = fetched, Memory = memory },
+            },
+        };
 
     private void Tick(int seconds, int maxMoves = 4)
     {

@@ -73,9 +73,12 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         {
             Node = node.Settings.NodeId,
             Cluster = node.Placement?.State.Map?.Cluster ?? 0,
-            Alerts = node.Placement?.State.Alerts ?? [],
+            Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
         };
     }
+
+    private IEnumerable<string> MemoryAlarm() =>
+        node.Memory is { StateLevel: >= StateLevel.Full, Warning: { } full } ? [$"node {node.Settings.NodeId}: {full}"] : [];
 
     private LiveReplica Describe(NodeStatus status)
     {

@@ -42,6 +42,9 @@ internal interface IPlacementHost
     /// <summary>The free space for this node's data; null if it is unknown.</summary>
     long? FreeBytes { get; }
 
+    /// <summary>The node's memory for state; null if it is unknown.</summary>
+    MultiPaxos.SharedBytes? StateMemory => null;
+
     /// <summary>Stops the node, because the cluster has refused it. Its data is kept.</summary>
     void Refuse(string reason);
 }

@@ -295,6 +295,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
             Unreachable = { _locations.Unreachable.ToProto() },
             Fault = _whyNotSaved ?? "",
             Replicas = { context.Held.Conditions },
+            MemoryUsed = context.Host.StateMemory?.Used ?? 0,
+            MemoryLimit = context.Host.StateMemory?.Limit ?? 0,
         };
         if (context.Host.FreeBytes is { } free) condition.FreeBytes = free;
         return condition;

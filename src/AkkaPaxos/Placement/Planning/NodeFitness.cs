@@ -3,13 +3,21 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Placement;
 
-/// <summary>Which reachable nodes can work in which groups, as far as their faults, releases and free space are known.</summary>
+/// <summary>Which reachable nodes can work in which groups, as far as their faults, releases, disks and memory are known.</summary>
 /// <param name="map">The current map.</param>
 /// <param name="answers">The latest answers of the reachable nodes.</param>
 internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers)
 {
     // A replica keeps its last snapshot while it writes the next.
     private const int CopiesOnDisk = 2;
+
+    /// <summary>How full a repair or drain may make a node's memory. At its limit, all its groups would refuse to grow.</summary>
+    public const double MaxFillForRepair = 0.9;
+
+    /// <summary>Likewise for balancing, which stops where the node would warn.</summary>
+    public const double MaxFillForBalance = 0.75;
+
+    private readonly Dictionary<NodeId, long> _committedMemory = [];
 
     private readonly Dictionary<(NodeId Node, string Group), Proto.ReplicaCondition> _replicas = answers
         .SelectMany(answer => answer.Value.Presence?.Condition?.Replicas ?? [], (answer, replica) => ((answer.Key, replica.Group), replica))
@@ -36,6 +44,26 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
 
     public bool HasRoom(NodeId node, long bytes) => ConditionOf(node) is not { HasFreeBytes: true } known || known.FreeBytes >= bytes;
 
+    /// <summary>The memory that a replica of a group needs; 0 if its state is on disk or not measured.</summary>
+    public long MemoryOf(GroupRecord group) => group.Voters.Max(node => ReplicaOf(node, group)?.Memory) ?? 0;
+
+    /// <summary>Whether a node's memory takes a group, beside the groups that it has or is receiving.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="maxFill">The share of its limit that may be in use afterwards.</param>
+    /// <param name="planned">The memory for moves that are not in the map yet.</param>
+    public bool HasMemoryFor(NodeId node, GroupRecord group, double maxFill, long planned = 0) =>
+        ConditionOf(node) is not { MemoryLimit: > 0 } known || MemoryOf(group) == 0
+        || CommittedMemory(node, known) + planned + MemoryOf(group) <= maxFill * known.MemoryLimit;
+
+    // A node's report may be older than the end of a move, so this trusts the map for which groups it has.
+    private long CommittedMemory(NodeId node, Proto.Condition known)
+    {
+        if (_committedMemory.TryGetValue(node, out var bytes)) return bytes;
+        return _committedMemory[node] = known.MemoryUsed + map.Groups.Values.Where(group => group.Target.Contains(node))
+            .Sum(group => Math.Max(0, MemoryOf(group) - (ReplicaOf(node, group)?.Memory ?? 0)));
+    }
+
     /// <summary>Whether a group may move to a node, if that has room.</summary>
     public bool MayReceive(NodeId node, GroupRecord group) =>
         !Suspended.ContainsKey(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
@@ -53,6 +81,9 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
                 yield return $"{node} gets no groups of {other.Set}, because its commands or stored types differ; roll its release back";
             else if (others.FirstOrDefault() is { } largest && !HasRoom(node.Id, BytesOf(largest)))
                 yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk{OrDrain(node)}";
+            else if (others.FirstOrDefault(group => !HasMemoryFor(node.Id, group, MaxFillForRepair) && IsBlocked(group)) is { } waiting)
+                yield return $"group {waiting.Name} cannot move to {node}, because that has too little memory for its state; add a node, "
+                    + "give this one more memory, or delete state";
             else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && IsBlocked(group)) is { } newer)
                 yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group's nodes; "
                     + "finish the deployment";
@@ -74,10 +105,12 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     }
 
     // It needs another voter, and no node may receive it.
-    private bool IsBlocked(GroupRecord group) =>
-        !group.IsMoving && (group.Voters.Count < map.Sets[group.Set].Replicas || group.Voters.Any(node => map.Nodes[node].IsDraining))
+    private bool IsBlocked(GroupRecord group) => !group.IsMoving && NeedsVoter(group)
         && !map.Nodes.Values.Any(node => !node.IsDraining && answers.ContainsKey(node.Id) && node.Sets.Contains(group.Set)
-            && !group.Involves(node.Id) && MayReceive(node.Id, group));
+            && !group.Involves(node.Id) && MayReceive(node.Id, group) && HasMemoryFor(node.Id, group, MaxFillForRepair));
+
+    private bool NeedsVoter(GroupRecord group) => group.Voters.Count < map.Sets[group.Set].Replicas
+        || group.Voters.Any(node => map.Nodes[node].IsDraining || !answers.ContainsKey(node));
 
     private Proto.Condition? ConditionOf(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.Condition;
 

@@ -19,6 +19,7 @@ internal sealed class Planner
     private readonly int _maxMoves;
     private readonly Dictionary<NodeId, int> _moves = []; // in progress, to or from each node
     private readonly Dictionary<NodeId, long> _incomingBytes = [];
+    private readonly Dictionary<NodeId, long> _plannedMemory = [];
     private readonly HashSet<NodeId> _awaited = []; // by a repair that the throttle holds back
     private readonly List<Proto.Change> _changes = [];
 
@@ -27,6 +28,7 @@ internal sealed class Planner
     private Dictionary<NodeId, int> _load = []; // of each node that may keep groups
     private List<NodeId> _receivers = [];
     private bool _usesZones;
+    private double _maxFill = NodeFitness.MaxFillForRepair;
 
     /// <summary>A change of one replica. It lacks a source or a destination if the number of replicas is wrong.</summary>
     private sealed record Step(GroupRecord Group, NodeId? From, NodeId? To)
@@ -82,6 +84,7 @@ internal sealed class Planner
     private void PlanBalance(GroupSet set, Dictionary<NodeId, int> load)
     {
         var groups = BeginSet(set, load);
+        _maxFill = NodeFitness.MaxFillForBalance;
         var movable = groups.FindAll(IsMovable);
         foreach (var group in movable.Where(group => IsBalancing(group) && _awaited.Overlaps(Participants(group, group.Target))))
             Cancel(group);
@@ -195,7 +198,8 @@ internal sealed class Planner
         && _fitness.MayReceive(node, group) && HasRoom(node, group);
 
     private bool HasRoom(NodeId node, GroupRecord group) =>
-        _fitness.HasRoom(node, _incomingBytes.GetValueOrDefault(node) + _fitness.BytesOf(group));
+        _fitness.HasRoom(node, _incomingBytes.GetValueOrDefault(node) + _fitness.BytesOf(group))
+        && _fitness.HasMemoryFor(node, group, _maxFill, _plannedMemory.GetValueOrDefault(node));
 
     private bool SharesZone(NodeId node, ImmutableSortedSet<NodeId> others) =>
         _usesZones && _map.Nodes[node].Zone is { Length: > 0 } zone && others.Any(other => _map.Nodes[other].Zone == zone);
@@ -210,6 +214,7 @@ internal sealed class Planner
             .Where(node => _moves.GetValueOrDefault(node) >= _maxMoves || (node == step.To && !HasRoom(node, group))).ToList();
         if (busy.Count > 0) return busy;
         CountMove(group, target);
+        if (step.To is { } to) _plannedMemory[to] = _plannedMemory.GetValueOrDefault(to) + _fitness.MemoryOf(group);
         _changes.Add(new() { Retarget = PlanOf(group, target) });
         return [];
     }
