@@ -24,9 +24,13 @@ public interface IKvBackend
     /// <exception cref="OperationCanceledException">Cancelled before a response arrived: the operation may still be executed.</exception>
     Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel);
 
-    /// <summary>Executes an operation that overload must not refuse.</summary>
-    internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancel) =>
-        Submit(operation, cancel);
+    /// <summary>Executes or reads, with what the node's session needs to know under overload.</summary>
+    internal Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancel) => call switch
+    {
+        { Kind: not CallKind.Command } => Query(call.Operation, call.Kind == CallKind.SerializableRead, cancel),
+        { Epoch: > 0 } => Submit(call.Operation, call.Epoch, cancel),
+        _ => Submit(call.Operation, cancel),
+    };
 
     /// <summary>Reads from the replicated store.</summary>
     /// <param name="query">What to read.</param>

@@ -138,8 +138,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     IReadOnlyList<Paxos> IKvBackend.Groups => [.. Groups];
 
-    Task<ReadOnlyMemory<byte>> IKvBackend.SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancel) =>
-        _paxos.Runtime.Session.SubmitInBackground(operation, cancel);
+    Task<ReadOnlyMemory<byte>> IKvBackend.Execute(ClientCall call, CancellationToken cancel) =>
+        _paxos.Runtime.Session.Execute(call, cancel);
 
     Paxos? IKvBackend.StoreGroup => _paxos;
 

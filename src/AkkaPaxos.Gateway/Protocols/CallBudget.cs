@@ -8,7 +8,8 @@ namespace AkkaPaxos.Gateway;
 /// <summary>
 /// Bounds the bytes of requests and responses in flight. A call is refused as overloaded only while it has had no effect. The size of a
 /// response is known only after the call, so responses to writes have a reserve that requests and reads cannot use up. Each
-/// <see cref="LargeResponse"/> is counted in a third budget, so that it never keeps other calls out.
+/// <see cref="LargeResponse"/> is counted in a third budget, so that it never keeps other calls out. Small requests have a
+/// reserve too, so that a bulk load does not keep a client from releasing its lock.
 /// </summary>
 /// <param name="limit">Bytes for all calls; the reserve has as many again.</param>
 internal sealed class CallBudget(long limit)
@@ -24,6 +25,7 @@ internal sealed class CallBudget(long limit)
     // No response counts for more than half of that budget, so one slow client leaves room for others.
     private readonly long _maxLargeShare = LargeFactor / 2 * Math.Min(limit, long.MaxValue / LargeFactor);
     private readonly ByteBudget _reserve = new(limit);
+    private readonly ByteBudget _smallReserve = new(limit / 8);
 
     // By Environment.TickCount64: until then, a recent refusal makes a budget count as needed.
     private long _sharedNeededUntil;
@@ -48,6 +50,7 @@ internal sealed class CallBudget(long limit)
     {
         private readonly BudgetShare _shared = new(budget._shared);
         private BudgetShare? _reserve;
+        private BudgetShare? _smallReserve;
         private BudgetShare? _large;
         private SlowClientGuard? _guard;
 
@@ -65,13 +68,15 @@ internal sealed class CallBudget(long limit)
         }
 
         /// <summary>The bytes taken for the request so far.</summary>
-        public long Taken => _shared.Taken;
+        public long Taken => _shared.Taken + (_smallReserve?.Taken ?? 0);
 
         /// <summary>Takes room for more of the request.</summary>
         /// <exception cref="OverloadedException">There is no room.</exception>
         public void TakeForRequest(long bytes)
         {
-            if (!TryTakeShared(bytes)) throw new OverloadedException(NoRoom(bytes));
+            if (TryTakeShared(bytes)) return;
+            if (Taken + bytes > AlwaysSentBytes || !(_smallReserve ??= new(budget._smallReserve)).TryTake(bytes))
+                throw new OverloadedException(NoRoom(bytes));
         }
 
         /// <summary>Takes room for the response to a request that has been executed.</summary>
@@ -79,10 +84,10 @@ internal sealed class CallBudget(long limit)
         /// <exception cref="Grpc.Core.RpcException">The reserve is used up, too; the error says that the request was executed.</exception>
         public void TakeForResponse(IMessage request, long bytes)
         {
-            if (TryTakeShared(bytes)) return;
+            if (TryTakeShared(bytes) || bytes <= AlwaysSentBytes) return;
             if (IsRead(request)) throw new OverloadedException(NoRoom(bytes));
             _reserve = new BudgetShare(budget._reserve);
-            if (bytes > AlwaysSentBytes && !_reserve.TryTake(bytes)) throw Refusal.Of(KvErrors.AnswerDropped(NoRoom(bytes)));
+            if (!_reserve.TryTake(bytes)) throw Refusal.Of(KvErrors.AnswerDropped(NoRoom(bytes)));
         }
 
         /// <summary>Takes room for a <see cref="LargeResponse"/> of <paramref name="length"/> bytes.</summary>
@@ -101,6 +106,7 @@ internal sealed class CallBudget(long limit)
             StopWaiting();
             _shared.Dispose();
             _reserve?.Dispose();
+            _smallReserve?.Dispose();
             _large?.Dispose();
         }
 

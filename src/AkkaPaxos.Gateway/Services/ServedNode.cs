@@ -139,11 +139,17 @@ internal sealed class ServedNode : AdministeredNode
         using var request = Begin(aborted);
         try
         {
-            if (op.LeaseKeepAlive is not null) return Answer<T>(await Backend.SubmitInBackground(bytes, request.Token), written: op);
-            if (isWrite)
-                return Answer<T>(
-                    await (epoch > 0 ? Backend.Submit(bytes, epoch, request.Token) : Backend.Submit(bytes, request.Token)), written: op);
-            if (op.Range?.WithEpoch != true) return Answer<T>(await Backend.Query(bytes, isSerializable, request.Token));
+            if (isWrite || op.Range?.WithEpoch != true)
+            {
+                var call = new ClientCall(bytes, isWrite ? CallKind.Command : isSerializable ? CallKind.SerializableRead : CallKind.Read)
+                {
+                    Epoch = epoch,
+                    Timeout = RequestTimeout,
+                    IsBackground = op.LeaseKeepAlive is not null,
+                    IsExpensive = !isWrite && op.Range is not { RangeEnd.IsEmpty: true },
+                };
+                return Answer<T>(await Backend.Execute(call, request.Token), written: isWrite ? op : null);
+            }
             var read = await Backend.QueryWithEpoch(bytes, isSerializable, request.Token);
             return KvEpochs.Told(Answer<T>(read.Result), read.Epoch);
         }

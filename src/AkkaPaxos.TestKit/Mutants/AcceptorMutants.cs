@@ -136,3 +136,10 @@ internal sealed class SkipsFetchedDecisions(RoleContext context) : Acceptor(cont
         if (message is not CheckJournal) base.OnCommand(message);
     }
 }
+
+/// <summary>This acceptor takes commands although its log is full (B1).</summary>
+internal sealed class IgnoresLogLimit(RoleContext context) : Acceptor(context)
+{
+    private protected override DroppedVote? ReasonToDrop(PValue pvalue) =>
+        base.ReasonToDrop(pvalue) is { } reason and not DroppedVote.LogFull ? reason : null;
+}

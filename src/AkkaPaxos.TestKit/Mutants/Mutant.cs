@@ -56,6 +56,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Acceptor<ReadsAnotherGroup>("reads-another-group", "S1", "recovers the records of another group's acceptor as its own"),
         Acceptor<ForgetsDigests>("forgets-digests", "U1", "does not recover its replica's execution digests after a restart"),
         Acceptor<SkipsFetchedDecisions>("skips-fetched-decisions", "D1", "does not journal the decisions that only its replica received"),
+        Acceptor<IgnoresLogLimit>("ignores-log-limit", "B1", "accepts commands although its log is full"),
         new("trusts-database", "S3", "a node recovers from a database that has failed over to a lagging standby",
             new Dictionary<string, Type>()) { TrustsDatabase = true },
         Scout<AdoptsLowestBallot>("adopts-lowest-ballot", "C2", "the scout picks the pvalue with the lowest ballot, not the highest"),

@@ -177,6 +177,7 @@ public sealed record SimulationCase(int Seed)
         var journal = mutant switch { { IsOfLog: true } => JournalModel.Log, { TrustsDatabase: true } => JournalModel.Sql, _ => Journal };
         var mayHaveDatabase = Wiring == SimulationWiring.Production || mutant is { TrustsDatabase: true };
         if (hasManyFaults && mayHaveDatabase && journal == JournalModel.Sql && Roles is not { Count: > 0 }) drawn = DrawDatabase(drawn);
+        if (hasManyFaults && Wiring == SimulationWiring.Production && Roles is not { Count: > 0 }) drawn = DrawMemory(drawn);
         drawn = WithoutUnsupported(drawn);
         if (Topology is not null) drawn = drawn.WithTopology(Topology);
         return drawn with
@@ -210,6 +211,9 @@ public sealed record SimulationCase(int Seed)
             Skips = Skips,
         };
     }
+
+    private SimulationSettings DrawMemory(SimulationSettings drawn) => new SeededChance(Seed, "memory").Next(6) > 0 ? drawn
+        : drawn with { Protocol = drawn.Protocol! with { Memory = MemberCluster.TinyBudget } };
 
     // A failover costs a node its disk, so a run without lost disks has none.
     private SimulationSettings DrawDatabase(SimulationSettings drawn) => new SeededChance(Seed, "database").Next(4) > 0 ? drawn

@@ -163,7 +163,8 @@ public sealed class SimulatedCluster
         if (minOperations == 0) return;
         _world.CheckEachDisk();
         _world.CheckEachReplica();
-        _world.CheckLeadership();
+        if (_world.HasTinyBudget) _world.CheckLogLimit();
+        else _world.CheckLeadership();
     }
 
     // Faults can prevent every election: on a link without reordering, each delayed message holds up all later ones. Without more

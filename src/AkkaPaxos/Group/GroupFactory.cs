@@ -40,6 +40,7 @@ internal class GroupFactory(GroupRuntime group)
             SharesValuesEarly = !Settings.HasCustomRoles,
             Versions = state.Versions,
             Skips = state.Skips,
+            HasDueWork = group.HasDueWork,
             IsNodeStopping = () => group.IsStopping,
             ReusesChildren = true,
             IsErasable = Settings.Placed is not null,

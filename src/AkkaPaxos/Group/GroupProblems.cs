@@ -7,18 +7,24 @@ namespace AkkaPaxos.Node;
 /// <summary>Words a group's state for operators. It advises discarding data only while other nodes can do without it.</summary>
 internal sealed class GroupProblems(GroupRuntime group, GroupState state)
 {
+    // Bulk writes fill the log for a moment at each snapshot.
+    private static readonly TimeSpan FullLogWarningAfter = TimeSpan.FromSeconds(5);
+
     private readonly PaxosSettings _settings = group.Settings;
 
     public RolesStatus Status() =>
         new([.. state.Roles.Select(StatusOf)], Problem(), state.Gate.Disk, state.RolesAndDisk.Sum(r => r.Journal.Calls),
             state.Dropped.All, state.RolesAndDisk.Any(r => r.Problem is null && r.Journal.IsReading),
-            GroupProblems.Join(state.Health.SnapshotProblem, group.Peers.Fence.Warning))
+            GroupProblems.Join(state.Health.SnapshotProblem, FullLogWarning(), group.Peers.Fence.Warning))
         {
             Versions = state.Versions,
             Skips = state.Skips,
             Failure = state.ApplyFailure,
             SlowCall = state.SlowCall.Problem,
         };
+
+    private string? FullLogWarning() => group.Memory.FullFor(group.Node.System.Scheduler.MonotonicClock) < FullLogWarningAfter ? null
+        : "its log is full, so it takes no writes until it and a majority have saved snapshots; check the nodes' disks, or add memory";
 
     private RoleStatus StatusOf(NodeRole role) =>
         new(role.Name, role.IsRunning, role.ProblemAt(state.Now) ?? role.Problem)

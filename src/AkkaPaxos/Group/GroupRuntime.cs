@@ -13,6 +13,7 @@ internal sealed class GroupRuntime
     private readonly TaskCompletionSource<NodeFailedException> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TaskCompletionSource<NodeFailedException> _replicaGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Func<Exception>? _localFailure;
+    private volatile Func<bool>[] _dueWork = [];
     private volatile bool _isStopping;
     private volatile bool _isHeld = true;
 
@@ -102,6 +103,12 @@ internal sealed class GroupRuntime
     /// <summary>The node's log.</summary>
     public ILoggingAdapter Logger => Node.Logger;
 
+    /// <summary>Adds a source of <see cref="HasDueWork"/>. Any thread may call it, and it must not block.</summary>
+    public void AddDueWork(Func<bool> isDue) => _dueWork = [.. _dueWork, isDue];
+
+    /// <inheritdoc cref="RoleContext.HasDueWork"/>
+    public bool HasDueWork() => Array.Exists(_dueWork, isDue => isDue());
+
     /// <summary>Opens <see cref="Session"/>. Call it once, before other threads use the group.</summary>
     public void OpenSession(string name)
     {
@@ -110,7 +117,7 @@ internal sealed class GroupRuntime
         if (Settings.Placed is { } placed)
         {
             var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);
-            Session = PaxosSession.Open(Node.System, route, settings, name, draw, Memory.Calls);
+            Session = PaxosSession.Open(Node.System, route, settings, name, draw, Node.Memory.Calls);
             route.Changed += Session.Reroute;
             placed.Recovered += Session.Renew;
             Peers.ReplicaStarted += Session.Reroute;
@@ -119,7 +126,7 @@ internal sealed class GroupRuntime
         }
         else
         {
-            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw, Memory.Calls);
+            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw, Node.Memory.Calls);
             Peers.ReplicaStarted += Session.SendOverdue;
         }
         Session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));

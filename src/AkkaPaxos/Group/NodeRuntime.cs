@@ -20,7 +20,6 @@ internal abstract class NodeRuntime : IMonitoredGroups
         (System, Settings, Waiter, Logger) = (system, settings, waiter, logger);
         Memory = new MemoryBudget(Settings.Groups[0].Protocol.Memory, Settings.Groups.Max(group => group.Protocol.SnapshotBytes))
         {
-            SpillDirectory = Settings.IsInMemory ? null : Settings.DataDirectory,
             Warn = warning => logger.Warning("node {0}: {1}", Settings.NodeId, warning),
         };
         ServingPeers = new ServingPeers(Settings.FixedGroups.Select(group => group.Group));

@@ -25,6 +25,7 @@ internal sealed class PaxosNode : NodeRuntime
         PaxosSession.RequireSerializer(system);
         if (Settings.HasPlacement) NodePlacement.RequireCluster(system);
         if (Settings.Groups.Any(group => group.Roles.Any(role => group.Registry.OtherClass(role) is not null))) RoleJson.Install(system);
+        if (!Settings.IsInMemory) Memory.SpillDirectory = Settings.DataDirectory;
         NodeTls.RequireRemoting(config);
         RequireAddress(system.Provider.DefaultAddress);
         if (NodeTls.Of(system) is { } tls)

@@ -15,9 +15,11 @@ internal enum CallKind
 internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     : TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
-    private const int Overhead = 512; // its task, deadline and bookkeeping
+    private const int Overhead = 1024; // its tasks, deadline and bookkeeping
+    private const int MaxSmallBytes = 4 << 10;
 
     private Stage _stage;
+    private ByteBudget? _queueRoom;
     private SharedBytes.Share? _memory;
 
     private enum Stage
@@ -75,8 +77,41 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Whether it overtakes the commands that wait in the session.</summary>
     public bool IsUrgent { get; init; }
 
+    /// <summary>Whether it may take long although its operation is small, as a read of many keys does.</summary>
+    public bool IsExpensive { get; init; }
+
+    /// <summary>How long its caller waits; null if that is unknown.</summary>
+    public TimeSpan? Timeout { get; init => field = value > TimeSpan.Zero ? value : null; }
+
+    /// <summary>Its queue; null for a read that is sent at once.</summary>
+    public LaneKind? Lane => Kind switch
+    {
+        CallKind.Command when IsBackground => LaneKind.Background,
+        CallKind.Command => IsLarge ? LaneKind.LargeCommands : LaneKind.Commands,
+        CallKind.Read when !IsBackground => IsLarge ? LaneKind.LargeReads : LaneKind.Reads,
+        CallKind.SerializableRead when !IsBackground => IsLarge ? LaneKind.LargeLocalReads : LaneKind.LocalReads,
+        _ => null,
+    };
+
+    /// <summary>What an error calls it.</summary>
+    public string Noun => Kind == CallKind.Command ? "command" : "query";
+
     /// <summary>When the session's actor took it, on the monotonic clock.</summary>
     public TimeSpan ArrivedAt { get; set; }
+
+    /// <summary>Its place among the calls that the session has queued.</summary>
+    public long Arrival { get; set; }
+
+    /// <summary>Its place among the calls that its lane has sent.</summary>
+    public long Ordinal { get; set; }
+
+    /// <summary>Whether a replica may have a second copy of it.</summary>
+    public bool WasResent { get; set; }
+
+    private bool IsLarge => IsExpensive || Operation.Length > MaxSmallBytes;
+
+    /// <summary>Whether its caller may stop waiting within a time. One that has only a token may do so at any time, or never.</summary>
+    public bool MayGiveUpWithin(TimeSpan time) => (Timeout ?? (Cancellation.Token.CanBeCanceled ? TimeSpan.MaxValue : null)) <= time;
 
     /// <summary>Whether the command may have reached a replica. It does not change after the call has been canceled.</summary>
     public bool WasSent => _stage == Stage.Sent;
@@ -87,7 +122,21 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Keeps the command from being sent, unless it has been.</summary>
     public void Withdraw() => Interlocked.CompareExchange(ref _stage, Stage.Withdrawn, Stage.Queued);
 
-    /// <summary>Counts the command's memory until it is answered, fails or is dropped.</summary>
+    /// <summary>Counts the operation's bytes while it is queued; returns false if there is no room.</summary>
+    public bool TryCharge(ByteBudget queueRoom)
+    {
+        if (!queueRoom.TryTake(Operation.Length)) return false;
+        _queueRoom = queueRoom;
+        return true;
+    }
+
+    /// <summary>The call has stopped waiting: it was sent, refused or abandoned.</summary>
+    public void LeaveQueue() => _queueRoom?.Return(Operation.Length);
+
+    /// <summary>The call waits again, because it was not executed.</summary>
+    public void ReturnToQueue() => _queueRoom?.Take(Operation.Length);
+
+    /// <summary>Counts the call's memory until it is answered, fails or is dropped.</summary>
     public void Charge(SharedBytes.Share memory) => (_memory = memory).Add(Operation.Length + Overhead);
 
     public void ReleaseMemory() => Interlocked.Exchange(ref _memory, null)?.Add(-Operation.Length - Overhead);

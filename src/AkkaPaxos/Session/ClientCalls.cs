@@ -6,11 +6,15 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>Hands calls over from the callers' threads to the session's actor: a queue, and one message for all that waits in it.</summary>
-internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null)
+/// <param name="settings">The session's settings.</param>
+/// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
+/// <param name="memory">The node's memory for calls; null for a session outside a node.</param>
+internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null, SharedBytes? memory = null)
 {
     private readonly ConcurrentQueue<ClientCall> _queue = new();
     private readonly ConcurrentQueue<ClientCall> _canceled = new(); // reads
-    private readonly ByteBudget _room = new(settings.WaitingBytes); // of the calls that wait, here and in the actor
+    private readonly SharedBytes.Share?[] _memory = new SharedBytes.Share?[CallLanes.Count];
+    private readonly ByteBudget?[] _queueRoom = new ByteBudget?[CallLanes.Count]; // for the calls that the node's memory does not limit
     private int _signaled;
     private volatile bool _closed;
     private volatile Func<Exception>? _failure;
@@ -44,9 +48,6 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     /// <summary>Limits a remote client's calls until the first reply; null for other sessions.</summary>
     public FirstContact? Contact { get; init; }
-
-    /// <summary>The group's share of its node's memory for commands; null for a session outside a node.</summary>
-    public SharedBytes.Share? Memory { get; init; }
 
     /// <summary>The number of calls that were refused because of overload.</summary>
     public long Refused => Volatile.Read(ref _refused);
@@ -85,18 +86,24 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     private Exception? ReserveOrReject(ClientCall call)
     {
-        var (operation, memory) = (call.Operation, call is { Kind: CallKind.Command, IsBackground: false } ? Memory : null);
         if (Failure is { } failure) return failure();
-        if (RequestSize.Problem(operation, settings.MaxRequestBytes) is { } tooLarge) return new RequestTooLargeException(tooLarge);
-        if (memory is { HasRoom: false })
-            return Refuse($"the command was not executed: {memory.Used} bytes of this group's commands are already pending, which is its "
-                + "share of akkapaxos.memory; retry later");
-        if (!_room.TryTake(operation.Length))
-            return Refuse($"{_room.Taken} bytes of calls are already queued, and {operation.Length} more would exceed the limit of "
-                + $"{settings.WaitingBytes}");
-        if (memory is not null) call.Charge(memory);
+        if (RequestSize.Problem(call.Operation, settings.MaxRequestBytes) is { } tooLarge) return new RequestTooLargeException(tooLarge);
+        if (call.Lane is not { } lane) return null;
+        if (memory is null || call.IsBackground)
+        {
+            var room = _queueRoom[(int)lane] ?? Publish(ref _queueRoom[(int)lane], new(settings.WaitingBytes));
+            return call.TryCharge(room) ? null : Refuse($"{room.Taken} bytes of calls are already queued, and {call.Operation.Length} more "
+                + $"would exceed the limit of {settings.WaitingBytes}");
+        }
+        var share = _memory[(int)lane] ?? Publish(ref _memory[(int)lane], new(memory));
+        if (!share.HasRoom)
+            return Refuse($"the {call.Noun} was not executed: {share.Used} bytes of such calls to this group are already pending, which is "
+                + "their share of akkapaxos.memory; retry later");
+        call.Charge(share);
         return null;
     }
+
+    private static T Publish<T>(ref T? place, T created) where T : class => Interlocked.CompareExchange(ref place, created, null) ?? created;
 
     // A cancelled command stays pending, as it may have been sent. A cancelled read needs no answer.
     private void Cancel(object? state, CancellationToken token)
@@ -110,18 +117,20 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     private void Wake()
     {
-        if (Interlocked.Exchange(ref _signaled, 1) == 0) Signal();
+        if (Interlocked.Exchange(ref _signaled, 1) != 0) return;
+        try
+        {
+            Signal();
+        }
+        catch (OutOfMemoryException)
+        {
+            Taking(); // or no later call would signal
+        }
     }
 
     public bool TryTakeCanceled(out ClientCall call) => _canceled.TryDequeue(out call!);
 
     public bool TryTake(out ClientCall call) => _queue.TryDequeue(out call!);
-
-    /// <summary>A call waits once more, as it was not executed.</summary>
-    public void Back(ClientCall call) => _room.Take(call.Operation.Length);
-
-    /// <summary>A call has stopped waiting: it was sent or abandoned.</summary>
-    public void Left(ClientCall call) => _room.Return(call.Operation.Length);
 
     /// <summary>To be called by the actor before it takes what waits, so that a call which comes later signals again.</summary>
     public void Taking() => Volatile.Write(ref _signaled, 0);

@@ -10,6 +10,7 @@ namespace AkkaPaxos.Node;
 /// <summary>
 /// The client κ of PMMC 2.1 as an actor. It numbers its commands under a session that the log assigns, and sends all that waits in one
 /// message. It sends a command again, with the same number and to the next contact point, until a replica answers.
+/// Calls that the group has no room for wait in its <see cref="CallLanes"/>.
 /// </summary>
 internal sealed class ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls) : UntypedActor, IWithTimers
 {
@@ -39,14 +40,11 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     // A replica may hold a long poll for so long.
     private readonly long _heldTicks = (long)Math.Ceiling(2 * Query.HeldAtMost * TicksToRetry / settings.RetryAfter);
 
-    private Queue<ClientCall> _waiting = new();                      // commands without a number
+    private readonly CallLanes _lanes = new(settings, calls);        // calls without a number
     private readonly SortedDictionary<long, ClientCall> _again = []; // commands that a forgotten session left undone, by their number in it
     private bool _forgotten;    // the cluster has forgotten the session, so no command gets a number in it
     private readonly Dictionary<long, ClientCall> _commands = [];    // commands without an answer, by their number
-    private long _bytesInFlight;                                     // of their operations
-    private readonly ClientReads _reads = new(Context.Self);
     private readonly List<ClientCall> _newReads = [];
-    private readonly OverloadDetector _overload = new();
     private readonly ITimeProvider _clock = Context.System.Scheduler;
     private int _window = settings.InFlight;                         // less if the replica executes commands slowly
     private long _session;      // 0: none yet
@@ -61,10 +59,14 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    private ClientReads Reads => field ??= new(Self, _lanes);
+
+    private TimeSpan Now => _clock.HighResMonotonicClock;
+
     // A session without calls has no ticks, as a node has one in each of its groups. The ticks of the others share a wake-up.
     private void TickLater()
     {
-        _isTicking = _waiting.Count + _commands.Count + _reads.Pending.Count > 0 || _token != 0;
+        _isTicking = _commands.Count + Reads.Pending.Count > 0 || _token != 0 || _lanes.HasWaiting;
         if (_isTicking) Timers.TickAfter(_clock.UntilMultipleOf(settings.RetryAfter / TicksToRetry));
     }
 
@@ -77,9 +79,9 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     protected override void PostStop()
     {
         calls.Close();
-        foreach (var call in _again.Values.Concat(_waiting))
+        foreach (var call in _again.Values.Concat(_lanes.Clear()))
             call.Fail(new OperationCanceledException("the session is closed; this call was not executed"));
-        foreach (var call in _reads.Pending.Values) call.Fail(new OperationCanceledException("the session is closed"));
+        foreach (var call in Reads.Pending.Values) call.Fail(new OperationCanceledException("the session is closed"));
         foreach (var call in _commands.Values)
             call.Fail(
                 new OutcomeUnknownException("the session was closed before the command completed: it may or may not have been executed"));
@@ -92,16 +94,17 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             case Flush:
                 TakeCalls();
                 if (calls.Failure is { } failure) FailAll(failure);
+                Reads.WithdrawCanceled(calls);
                 Send();
-                _reads.WithdrawCanceled(calls);
                 break;
             case Response response: Answered(response); break;
             case QueryResponse response: Answered(response); break;
             case AnswerPart part:
                 _timeoutTicks = TicksToRetry;
-                _reads.AddPart(part, Sender, _tick);
+                Reads.AddPart(part, Sender, _tick, Now);
+                SendReads();
                 break;
-            case Tick: ResendOverdue(); break;
+            case Tick: OnTick(); break;
             case Reroute: SendToCurrentContact(); break;
             case Renew:
                 _forgotten = _session != 0;
@@ -115,19 +118,12 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private void TakeCalls()
     {
         calls.Taking();
-        var now = _clock.MonotonicClock;
+        var now = Now;
         while (calls.TryTake(out var call))
         {
             call.ArrivedAt = now;
-            if (call.IsUrgent) _waiting = new(_waiting.Prepend(call));
-            else if (call.Kind == CallKind.Command) _waiting.Enqueue(call);
-            else if (call.Task.IsCompleted) calls.Left(call);
-            else
-            {
-                calls.Left(call);
-                _reads.Add(call);
-                _newReads.Add(call);
-            }
+            if (call.Lane is not null) _lanes.Add(call);
+            else if (!call.Task.IsCompleted) AddRead(call);
         }
         if (!_isTicking) TickLater();
     }
@@ -137,75 +133,55 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         foreach (var call in _commands.Values)
             call.Fail(new OutcomeUnknownException($"the command may have been executed or may still be; {failure().Message}"));
-        foreach (var call in _again.Values.Concat(_waiting))
+        foreach (var call in _again.Values.Concat(_lanes.Clear()))
         {
-            calls.Left(call);
+            call.LeaveQueue();
             call.Fail(failure());
         }
-        foreach (var call in _reads.Pending.Values) call.Fail(failure());
+        foreach (var call in Reads.Pending.Values) call.Fail(failure());
         _commands.Clear();
         _again.Clear();
-        _waiting.Clear();
-        _reads.Pending.Clear();
+        Reads.Pending.Clear();
         _newReads.Clear();
-        (_session, _token, _forgotten, _bytesInFlight) = (0, 0, false, 0);
+        (_session, _token, _forgotten) = (0, 0, false);
     }
 
     private void Send()
     {
-        if (_newReads.Count > 0)
-        {
-            SendAll(_newReads);
-            _newReads.Clear();
-        }
+        SendReads();
+        SendCommands();
+    }
+
+    private void SendReads()
+    {
+        for (var now = Now; _lanes.TakeRead(now) is { } call;) AddRead(call);
+        if (_newReads.Count == 0) return;
+        SendAll(_newReads);
+        _newReads.Clear();
+    }
+
+    private void AddRead(ClientCall call)
+    {
+        Reads.Add(call);
+        _newReads.Add(call);
+    }
+
+    private void SendCommands()
+    {
+        if (_lanes.WaitingCommands == 0 || _forgotten) return;
         if (_session == 0)
         {
-            if (_waiting.Count > 0 && _token == 0) AskForSession();
+            if (_token == 0) AskForSession();
             return;
         }
-        if (_forgotten) return;
         List<ClientCall>? batch = null;
-        while (TakeNextCommand() is { } call)
+        for (var now = Now; _next - _oldest < _window && _lanes.TakeCommand(now) is { } call;)
         {
             call.Message = new Command(_session, _next, _oldest, call.Operation) { Epoch = call.Epoch, Trace = call.Trace };
             _commands.Add(_next++, call);
-            _bytesInFlight += call.Operation.Length;
             (batch ??= []).Add(call);
         }
         if (batch is not null) SendAll(batch);
-    }
-
-    // Returns null if no command waits, or the window has no room for it. Commands that must not be sent leave the queue on the way.
-    private ClientCall? TakeNextCommand()
-    {
-        while (_waiting.TryPeek(out var call))
-        {
-            if (call.Task.IsCompleted) DropAbandoned(_waiting.Dequeue());
-            else if (!call.IsBackground && _overload.TryRefuse(call.ArrivedAt, _clock.MonotonicClock))
-            {
-                calls.Left(_waiting.Dequeue());
-                call.Fail(calls.Refuse("the command was not executed: its group gets more commands than it can execute, and this one "
-                    + $"waited more than {OverloadDetector.MaxWait.TotalMilliseconds} ms; retry later"));
-            }
-            else if (!HasRoomFor(call)) return null;
-            else if (!call.TryMarkSent()) DropAbandoned(_waiting.Dequeue());
-            else
-            {
-                calls.Left(_waiting.Dequeue());
-                return call;
-            }
-        }
-        return null;
-    }
-
-    private bool HasRoomFor(ClientCall call) =>
-        _next - _oldest < _window && (_bytesInFlight == 0 || _bytesInFlight + call.Operation.Length <= settings.InFlightBytes);
-
-    private void DropAbandoned(ClientCall call)
-    {
-        calls.Left(call);
-        call.ReleaseMemory();
-        _overload.OnAbandoned();
     }
 
     private void AskForSession()
@@ -233,6 +209,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             }
             bytes += call.Operation.Length;
             call.SentAt = now;
+            call.WasResent |= !call.SentTo.IsNobody();
             call.WentToSeveral |= contacts.AreSeveral && call.SentTo?.Equals(contact) == false;
             call.SentTo = contact;
             if (call.Message is Command command) commands.Add(command);
@@ -255,22 +232,22 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _timeoutTicks = TicksToRetry;
         calls.SawRound(response.Round);
+        var now = Now;
         foreach (var reply in response.Replies)
         {
             if (reply.Client == 0 && reply.Sequence == _token && _token != 0) SessionOpened(reply);
-            else if (reply.Client == _session && _commands.TryGetValue(reply.Sequence, out var call)) Answered(reply, call);
+            else if (reply.Client == _session && _commands.TryGetValue(reply.Sequence, out var call)) Answered(reply, call, now);
         }
         while (_oldest < _next && !_commands.ContainsKey(_oldest)) _oldest++;
         if (_forgotten && _commands.Count == 0) LeaveSession();
         _window = response.Window > 0 ? Math.Min(response.Window, settings.InFlight) : settings.InFlight;
-        _overload.OnAnswer(_waiting.Count, _waiting.TryPeek(out var first) ? first.ArrivedAt : null, calls.Round, _clock.MonotonicClock);
-        Send();
+        SendCommands();
     }
 
     // The session knows what became of each command. Those that were not executed come before those that have never been sent.
     private void LeaveSession()
     {
-        _waiting = new Queue<ClientCall>(_again.Values.Concat(_waiting));
+        _lanes.AddAgain(_again.Values);
         _again.Clear();
         (_session, _forgotten) = (0, false);
     }
@@ -283,10 +260,10 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         (_next, _oldest) = (1, 1);
     }
 
-    private void Answered(Reply reply, ClientCall call)
+    private void Answered(Reply reply, ClientCall call, TimeSpan now)
     {
         _commands.Remove(reply.Sequence);
-        _bytesInFlight -= call.Operation.Length;
+        _lanes[call]!.OnAnswered(call, now, _tick);
         switch (reply.Status)
         {
             case ReplyStatus.Ok:
@@ -311,7 +288,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                 if (++call.Refusals < MaxRefusals)
                 {
                     _again.Add(reply.Sequence, call);
-                    calls.Back(call);
+                    call.ReturnToQueue();
                 }
                 else
                     call.Fail(new SessionsForgottenException(
@@ -332,24 +309,30 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _timeoutTicks = TicksToRetry;
         calls.SawRound(response.Round);
-        if (_reads.Complete(response, Sender, _tick, contacts.RetriesRefusedReads) is not { } refusing) return;
-        contacts.OnTimeout(refusing);
-        SendToCurrentContact();
+        if (Reads.Complete(response, Sender, _tick, Now, contacts.RetriesRefusedReads) is { } refusing)
+        {
+            contacts.OnTimeout(refusing);
+            SendToCurrentContact();
+        }
+        SendReads();
+    }
+
+    private void OnTick()
+    {
+        TickLater();
+        _tick++;
+        _lanes.Sweep(Now);
+        ResendOverdue();
+        Send();
     }
 
     private void ResendOverdue()
     {
-        TickLater();
-        _tick++;
-        for (var left = _waiting.Count; left > 0; left--)
-        {
-            var call = _waiting.Dequeue();
-            if (call.Task.IsCompleted) DropAbandoned(call);
-            else _waiting.Enqueue(call);
-        }
         if (contacts.Current.IsNobody()) return;
-        var late = InFlight(call => IsLate(call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : call.SentAt));
-        var sessionLate = _token != 0 && IsLate(_tokenSentAt);
+        // Many bytes take their time, and sending them again would only make it longer.
+        var lastLateTick = _tick - (_timeoutTicks * (1 + (_lanes.CommandBytesInFlight / BytesPerTimeout)));
+        var late = InFlight(call => AwaitedSince(call) <= lastLateTick);
+        var sessionLate = _token != 0 && _tokenSentAt <= lastLateTick;
         if (late.Count == 0 && !sessionLate) return;
         contacts.OnTimeout(late.FirstOrDefault()?.SentTo ?? _tokenSentTo!);
         _timeoutTicks = Math.Min(_timeoutTicks * 2, _maxTimeoutTicks);
@@ -372,10 +355,10 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         var found = new List<ClientCall>();
         for (var sequence = _oldest; sequence < _next; sequence++)
             if (_commands.TryGetValue(sequence, out var call) && condition(call)) found.Add(call);
-        found.AddRange(_reads.Pending.Values.Where(condition).OrderBy(call => call.ReadId));
+        found.AddRange(Reads.Pending.Values.Where(condition).OrderBy(call => call.ReadId));
         return found;
     }
 
-    // Many bytes take their time, and sending them again would only make it longer.
-    private bool IsLate(long sentAt) => _tick - sentAt >= _timeoutTicks * (1 + _bytesInFlight / BytesPerTimeout);
+    private long AwaitedSince(ClientCall call) =>
+        call.Kind == CallKind.HeldRead ? call.SentAt + _heldTicks : _lanes[call]?.AwaitedSince(call) ?? call.SentAt;
 }

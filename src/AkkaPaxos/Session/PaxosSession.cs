@@ -36,9 +36,9 @@ public sealed class PaxosSession
     private readonly IActorRef _actor;
 
     private PaxosSession(IActorRefFactory system, IContactPoints replicas, SessionSettings settings, string? name,
-        FirstContact? contact = null, Func<long>? draw = null, SharedBytes.Share? memory = null)
+        FirstContact? contact = null, Func<long>? draw = null, SharedBytes? memory = null)
     {
-        _calls = new ClientCalls(settings, draw) { Contact = contact, Memory = memory };
+        _calls = new ClientCalls(settings, draw, memory) { Contact = contact };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
             name);
         _calls.Signal = () => _actor.Tell(ClientSession.Flush.Instance, ActorRefs.NoSender);
@@ -111,9 +111,9 @@ public sealed class PaxosSession
     /// <param name="settings">The settings.</param>
     /// <param name="name">The actor's name.</param>
     /// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
-    /// <param name="memory">See <see cref="ClientCalls.Memory"/>.</param>
+    /// <param name="memory">The node's memory for calls; null for a session outside a node.</param>
     internal static PaxosSession Open(IActorRefFactory parent, IContactPoints replicas, SessionSettings settings, string name,
-        Func<long>? draw = null, SharedBytes.Share? memory = null) => new(parent, replicas, settings, name, draw: draw, memory: memory);
+        Func<long>? draw = null, SharedBytes? memory = null) => new(parent, replicas, settings, name, draw: draw, memory: memory);
 
     /// <summary>Resends the calls that are waiting for another contact point than the current one.</summary>
     internal void Reroute() => _actor.Tell(ClientSession.Reroute.Instance, ActorRefs.NoSender);
@@ -153,9 +153,9 @@ public sealed class PaxosSession
     /// <inheritdoc cref="ClientCalls.Refused"/>
     internal long Refused => _calls.Refused;
 
-    /// <summary>Executes a command. Afterwards the call shows whether it was sent.</summary>
+    /// <summary>Makes a call. Afterwards a command shows whether it was sent.</summary>
     internal Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancellation) =>
-        Spans.Source.HasListeners() ? ExecuteTraced(call, cancellation) : _calls.Add(call, cancellation);
+        call.Kind == CallKind.Command && Spans.Source.HasListeners() ? ExecuteTraced(call, cancellation) : _calls.Add(call, cancellation);
 
     /// <summary>Makes a call of any kind without a trace. Its own task has the outcome.</summary>
     internal void Begin(ClientCall call, CancellationToken cancellation) => _ = _calls.Add(call, cancellation);
@@ -207,6 +207,7 @@ public sealed class PaxosSession
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="OperationCanceledException">The call was canceled or the session was closed.</exception>
+    /// <exception cref="OverloadedException">The group is overloaded, or too many calls are queued.</exception>
     /// <exception cref="QueryFailedException">The state machine threw.</exception>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable = false,
         CancellationToken cancellation = default) =>

@@ -25,10 +25,16 @@ public sealed record SessionSettings
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum bytes of commands in flight; more are queued. A larger command is sent alone.</summary>
+    /// <summary>
+    /// The maximum bytes of calls in flight; more are queued. A larger one is sent alone. It applies separately to commands and to reads,
+    /// and to calls of up to 4 KiB and larger ones.
+    /// </summary>
     public long InFlightBytes { get; init; } = 4 << 20;
 
-    /// <summary>The maximum bytes of queued commands. Further calls fail immediately with <see cref="OverloadedException"/>.</summary>
+    /// <summary>
+    /// The maximum bytes of queued calls, counted like <see cref="InFlightBytes"/>. Further calls fail immediately with
+    /// <see cref="OverloadedException"/>.
+    /// </summary>
     public long WaitingBytes { get; init; } = 32 << 20;
 
     /// <summary>

@@ -135,12 +135,12 @@ public class AcceptorPartsTests
     {
         var context = NewContext();
         var (pending, large) = (new PendingAccepts(context), Write(Leader, 1, bytes: 2000));
-        Assert.Null(pending.ReasonToDrop(large, isWritable: true, acceptedBytes: 1001)); // a single value always fits
+        Assert.Null(pending.ReasonToDrop(large, isWritable: true, 1001, 0)); // a single value always fits
         pending.Add(large);
         context.Health.IsFailing = true;
-        Assert.Equal(DroppedVote.DiskSlow, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, acceptedBytes: 1000));
-        Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, acceptedBytes: 1001));
-        Assert.Equal(DroppedVote.DiskFailed, pending.ReasonToDrop(Write(Leader, 2), isWritable: false, acceptedBytes: 1001));
+        Assert.Equal(DroppedVote.DiskSlow, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, 1000, 0));
+        Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, 1001, 0));
+        Assert.Equal(DroppedVote.DiskFailed, pending.ReasonToDrop(Write(Leader, 2), isWritable: false, 1001, 0));
     }
 
     [Fact]
@@ -149,10 +149,28 @@ public class AcceptorPartsTests
         var context = NewContext();
         var pending = new PendingAccepts(context);
         var limit = Math.Max(Heap.Limit / 8, 4 * context.Settings.SnapshotBytes);
-        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, 2 * limit));
+        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, 2 * limit, 0));
         context.Health.IsReceivingState = true;
-        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit - 100));
-        Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit + 100));
+        Assert.Null(pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit - 100, 0));
+        Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 1), isWritable: true, limit + 100, 0));
+    }
+
+    [Fact]
+    public void A_full_log_drops_new_commands_but_not_what_a_snapshot_depends_on()
+    {
+        var context = NewContext() with { Memory = new MemoryBudget(32 << 20).AddGroup(() => { }) };
+        var pending = new PendingAccepts(context);
+        DroppedVote? Reason(PValue pvalue) => pending.ReasonToDrop(pvalue, isWritable: true, acceptedBytes: 0, highestSlot: 7);
+        context.Memory.Accepted.Set(5 << 20);
+        context.Memory.Node.Review(TimeSpan.Zero);
+
+        Assert.Null(Reason(Write(Leader, 8))); // a custom replica may never save a snapshot
+        context.Health.HasStandardReplica = true;
+        Assert.Equal(DroppedVote.LogFull, Reason(Write(Leader, 8)));
+        Assert.Null(Reason(Write(Leader, 6)));
+        Assert.Null(Reason(new(Leader, 8, Value.NoOp)));
+        context.Memory.Accepted.Set(1 << 20);
+        Assert.Null(Reason(Write(Leader, 8)));
     }
 
     [Fact]

@@ -141,6 +141,31 @@ public class LeadershipPolicyTests
     }
 
     [Fact]
+    public void Stalled_leader_asks_once_a_timer_is_due()
+    {
+        var isDue = true;
+        var policy = Active(_context with { HasDueWork = () => isDue });
+        Assert.Empty(Asked(policy, 2 * Second, hasCallers: false));
+        isDue = false;
+        _context.Health.BusySince = _clock.MonotonicClock;
+        Assert.Empty(Asked(policy, 2 * Second, hasCallers: false));
+        isDue = true;
+        Assert.NotEmpty(Asked(policy, Second, hasCallers: false));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Leader_with_a_full_log_asks_only_if_it_waits_for_its_own_snapshot(bool isOwn)
+    {
+        var memory = new MemoryBudget(32 << 20).AddGroup(() => { });
+        var policy = Active(_context with { Memory = memory });
+        memory.Accepted.Set(5 << 20);
+        memory.Savable = isOwn ? 5 << 20 : 0;
+        memory.Node.Review(_clock.MonotonicClock);
+        Assert.Empty(Asked(policy, Second / 2, hasCallers: false));
+        Assert.Equal(isOwn, Asked(policy, Second, hasCallers: false).Count > 0);
+    }
+
+    [Fact]
     public void Stalled_leader_of_a_variant_asks_although_it_sees_no_callers()
     {
         var policy = Adopt(Watching(_context, isVariant: true));

@@ -30,14 +30,14 @@ public sealed class MemoryBudgetTests
     [Fact]
     public void A_busy_group_leaves_room_for_the_others_and_all_stay_within_the_limit()
     {
-        while (_groups[0].Calls.HasRoom) _groups[0].Calls.Add(1024);
-        Assert.Equal(8 * MiB, _budget.Calls.Used);
+        while (_groups[0].Answers.HasRoom) _groups[0].Answers.Add(1024);
+        Assert.Equal(8 * MiB, _budget.Answers.Used);
         foreach (var group in _groups[1..10])
         {
-            Assert.True(group.Calls.HasRoom);
-            while (group.Calls.HasRoom) group.Calls.Add(1024);
+            Assert.True(group.Answers.HasRoom);
+            while (group.Answers.HasRoom) group.Answers.Add(1024);
         }
-        Assert.InRange(_budget.Calls.Used, 15 * MiB, 16 * MiB);
+        Assert.InRange(_budget.Answers.Used, 15 * MiB, 16 * MiB);
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class MemoryBudgetTests
     public void A_log_that_cannot_shrink_forces_no_snapshots_on_other_groups()
     {
         foreach (var group in _groups) group.Unsaved = MiB / 8;
-        _groups[3].Unsaved = 100 * MiB;
+        _groups[3].Unsaved = 28 * MiB;
         Review();
         Assert.Equal([3], Where(group => group.MustShrinkLog));
         Assert.Equal([3], Where(group => group.IsLogFull));
@@ -110,37 +110,44 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
-    public void Proposals_wait_for_the_snapshot_of_a_full_log_but_not_for_a_log_that_cannot_shrink()
+    public void A_full_log_takes_no_commands_until_its_snapshot_is_saved_however_long_that_takes()
     {
-        var log = Execute(1, bytes: 100);
-        (int MiB, bool IsSaving, bool Waits)[] steps =
-        [
-            (30, true, false), (65, false, true), (65, true, true), (65, true, true), (65, false, true), (65, false, false),
-            (99, false, false), (10, false, false), (65, false, true),
-        ];
-        foreach (var (mib, isSaving, waits) in steps)
-        {
-            _groups[0].Accepted.Set(mib * MiB);
-            _groups[0].IsSaving = isSaving;
-            Assert.Equal(waits, log.MustWaitForSnapshot(_now += TimeSpan.FromSeconds(0.6)));
-        }
+        var log = Execute(33, bytes: 1 << 20);
+        var next = new Decision(log.SlotOut, new(1, new(1)), Value.Batch([new(99, 1, 0, new byte[1])]));
+        Review();
+        _now += TimeSpan.FromHours(1);
+        Review();
+        Assert.Equal((true, false), (log.MustWaitForSnapshot, log.HasRoomFor(next)));
+        Assert.True(log.HasRoomFor(next with { Value = Value.NoOp }));
+        Assert.InRange(_groups[0].FullFor(_now).TotalHours, 1, 2);
+
+        log.Saved(log.SlotOut);
+        Review();
+        Assert.Equal((false, true, TimeSpan.Zero), (log.MustWaitForSnapshot, log.HasRoomFor(next), _groups[0].FullFor(_now)));
     }
 
     [Fact]
-    public void A_full_log_is_not_released_because_the_smaller_ones_have_outgrown_it()
+    public void A_full_log_of_unexecuted_slots_takes_the_slot_that_it_lacks_and_no_other()
     {
-        foreach (var group in _groups) group.Accepted.Set(2 * MiB);
+        var log = Execute(1, bytes: 100);
+        var large = new Decision(0, new(1, new(1)), Value.Batch([new(99, 1, 0, new byte[MiB])]));
+        for (var slot = 3; slot < 40; slot++) log.Decide(large with { Slot = slot });
         Review();
-        foreach (var group in _groups.Skip(1)) group.Accepted.Set(3 * MiB);
-        Review();
-        Assert.Equal((true, 64), (_groups[0].IsLogFull, _budget.ShrinkingLogs));
+        Assert.Equal((true, false), (_groups[0].IsLogFull, log.MustWaitForSnapshot));
+        Assert.Equal((true, false), (log.HasRoomFor(large with { Slot = 2 }), log.HasRoomFor(large with { Slot = 40 })));
+    }
 
-        _groups[0].Accepted.Set(MiB);
-        Assert.False(_groups[0].IsLogFull);
-        foreach (var group in _groups) group.Accepted.Set(0);
-        Review();
-        _groups[0].Accepted.Set(3 * MiB);
-        Assert.Equal((false, 1), (_groups[0].MustShrinkLog, _budget.ShrinkingLogs));
+    [Theory, InlineData(1), InlineData(64)]
+    public void Logs_stay_within_their_capacity_in_whichever_order_they_grow(int atOnce)
+    {
+        foreach (var growing in _groups.Chunk(atOnce))
+            for (; Array.FindAll(growing, group => !group.IsLogFull) is [_, ..] free; Review())
+                foreach (var group in free) group.Accepted.Add(MiB / 16);
+
+        Assert.InRange(_budget.LogBytes, 32 * MiB, _budget.LogCapacity + (16 * MiB));
+        Assert.All(_groups, group => Assert.True(group.MustShrinkLog));
+        _groups[^1].Accepted.Set(0);
+        Assert.False(_groups[^1].IsLogFull);
     }
 
     [Theory, InlineData(31, 1), InlineData(64, 3), InlineData(500, 4)]

@@ -297,17 +297,47 @@ public sealed class ReplicaReadsTests : ReplicaTestBase
     }
 
     [Fact]
-    public void Too_many_long_reads_are_refused_at_once_and_one_that_is_asked_again_counts_once()
+    public void Hundreds_of_long_reads_wait_and_one_that_is_asked_again_counts_once()
     {
         var (replica, gate) = WithLongRead();
-        long[] waiting = [.. Enumerable.Range(2, 64).Select(i => (long)i)];
+        long[] waiting = [.. Enumerable.Range(2, 200).Select(i => (long)i)];
         replica.Tell(AskLong(waiting), TestActor);
         replica.Tell(AskLong([1, .. waiting]), TestActor);
-        replica.Tell(AskLong(100), TestActor);
-        var refused = ExpectMsg<QueryResponse>(InTime).Results.Single();
-        Assert.Equal((100L, QueryStatus.Overloaded), (refused.Id, refused.Status));
+        Sync(replica);
         gate.SetResult();
         foreach (var id in (long[])[1, .. waiting]) Assert.Equal(id, Answered().Id);
+        ExpectNothing();
+    }
+
+    [Fact]
+    public void Long_reads_beyond_the_limit_in_bytes_are_refused()
+    {
+        Settings = Settings with { WindowBytes = 100, MaxRequestBytes = 100 };
+        var (replica, gate) = WithLongRead();
+        for (var id = 2; id <= 6; id++) replica.Tell(AskLong(id), TestActor);
+        var refused = ExpectMsg<QueryResponse>(InTime).Results.Single();
+        Assert.Equal((6L, QueryStatus.Overloaded), (refused.Id, refused.Status));
+        gate.SetResult();
+    }
+
+    // ---- a backlog of slow reads ----
+
+    [Fact]
+    public void A_backlog_lets_decisions_pass_and_runs_neither_resent_nor_withdrawn_reads()
+    {
+        var replica = StartReplica();
+        Lines.OnQuery = () => ((Akka.TestKit.TestScheduler)Sys.Scheduler).Advance(TimeSpan.FromMilliseconds(10));
+        var reads = new QueryRequest([.. Enumerable.Range(1, 4).Select(id => new Query(id, true, default))]);
+        var mailbox = (IInternalActorRef)replica;
+        mailbox.Suspend();
+        replica.Tell(reads, TestActor);
+        replica.Tell(new QueryRequest([.. reads.Queries.Skip(1)]), TestActor);
+        Decide(replica, 2, C(1));
+        replica.Tell(new Withdraw([3]), TestActor);
+        mailbox.Resume(null);
+
+        Assert.Equal([(1L, ""), (2L, "c1"), (4L, "c1")], [Answered(), Answered(), Answered()]);
+        Sync(replica);
         ExpectNothing();
     }
 }

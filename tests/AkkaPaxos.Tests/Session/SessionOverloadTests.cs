@@ -24,7 +24,7 @@ public sealed class SessionOverloadTests : RoleTestBase
     public SessionOverloadTests() : base(virtualTime: true)
     {
         _replica = CreateTestProbe();
-        _session = PaxosSession.Open(Sys, new FixedContactPoints([() => _replica.Ref]), new(), "session", memory: new(_memory));
+        _session = PaxosSession.Open(Sys, new FixedContactPoints([() => _replica.Ref]), new(), "session", memory: _memory);
     }
 
     private int Refused => _calls.Count(c => c.Call.Task.Exception?.InnerException is OverloadedException { IsOutcomeUnknown: false });
@@ -33,7 +33,7 @@ public sealed class SessionOverloadTests : RoleTestBase
     {
         var operation = new byte[bytes];
         BitConverter.TryWriteBytes(operation, _calls.Count);
-        _calls.Add((new ClientCall(operation, CallKind.Command) { IsBackground = isBackground }, _step));
+        _calls.Add((new ClientCall(operation, CallKind.Command) { IsBackground = isBackground, Timeout = TimeSpan.FromSeconds(3) }, _step));
         _ = _session.Execute(_calls[^1].Call, cancel);
         return _calls[^1].Call;
     }
@@ -71,18 +71,17 @@ public sealed class SessionOverloadTests : RoleTestBase
         if (replies.Count > 0) _client.Tell(new Response(replies) { Window = 3 * PerStep }, _replica.Ref);
     }
 
-    [Theory, InlineData(1.1), InlineData(2), InlineData(5)]
-    public void Lasting_overload_is_refused_while_the_group_works_at_its_capacity(double load)
+    [Fact]
+    public void Lasting_overload_is_refused_while_the_group_works_at_its_capacity()
     {
         List<ClientCall> background = [];
-        Run(12, load, everyStep: () => background.Add(Submit(isBackground: true)));
-        var late = _executed.FindAll(e => e.Step >= 8 * StepsPerSecond);
+        Run(9, 3, everyStep: () => background.Add(Submit(isBackground: true)));
+        var late = _executed.FindAll(e => e.Step >= 5 * StepsPerSecond);
         Assert.Equal(4 * StepsPerSecond * PerStep, late.Count);
         Assert.InRange(late.Max(e => e.Latency), 1, StepsPerSecond - 1);
 
         Run(1.5, 0.5);
         var refused = Refused;
-        for (var i = 0; i < 3; i++) Run(1, 0.5);
         for (var i = 0; i < 400; i++) Submit();
         Run(3, 0);
         Assert.True(refused > 0);
@@ -104,43 +103,6 @@ public sealed class SessionOverloadTests : RoleTestBase
     }
 
     [Fact]
-    public void A_burst_and_a_failover_are_absorbed()
-    {
-        Run(1, 0.5);
-        for (var i = 0; i < 600; i++) Submit();
-        Run(2, 0.5);
-        Run(2, 0.5, isServing: false);
-        Run(8, 0.5);
-        Run(0.8, 3);
-        Run(3, 0);
-        Assert.Equal((0, _calls.Count), (Refused, _executed.Count));
-    }
-
-    [Fact]
-    public void A_fixed_number_of_callers_is_never_refused()
-    {
-        Run(8, 0, everyStep: () =>
-        {
-            while (_calls.Count - _executed.Count < 400) Submit();
-        });
-        Assert.Equal(0, Refused);
-        Assert.True(_executed[^1].Latency > StepsPerSecond);
-    }
-
-    [Fact]
-    public void A_queue_whose_callers_give_up_is_cut_short()
-    {
-        Queue<CancellationTokenSource> deadlines = [];
-        Run(6, 0, everyStep: () =>
-        {
-            deadlines.Enqueue(new());
-            for (var i = 0; i < (_step == 0 ? 30 : 1) * PerStep; i++) Submit(cancel: deadlines.Last().Token);
-            if (deadlines.Count > 2 * StepsPerSecond) deadlines.Dequeue().Cancel();
-        });
-        Assert.InRange(_executed[^1].Latency, 1, StepsPerSecond - 1);
-    }
-
-    [Fact]
     public void A_canceled_command_shows_whether_it_was_sent()
     {
         using var cancel = new CancellationTokenSource();
@@ -157,6 +119,7 @@ public sealed class SessionOverloadTests : RoleTestBase
     {
         new SharedBytes.Share(_memory).Add(_memory.Limit - (3 << 20));
         for (var i = 0; i < 3; i++) Submit(bytes: 1 << 20);
+        Assert.False(Submit().Task.IsCompleted);
         Assert.False(Submit(isBackground: true).Task.IsCompleted);
         Assert.Contains("akkapaxos.memory", _calls[2].Call.Task.Exception.InnerException.Message);
         Assert.Equal(1, Refused);

@@ -27,8 +27,15 @@ public sealed class ListMachine : IStateMachine
         return Encoding.UTF8.GetBytes($"{_lines.Count}");
     }
 
+    /// <summary>Runs within each read, for example to let time pass.</summary>
+    public Action? OnQuery { get; set; }
+
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Encoding.UTF8.GetBytes(string.Join(',', _lines));
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
+    {
+        OnQuery?.Invoke();
+        return Encoding.UTF8.GetBytes(string.Join(',', _lines));
+    }
 
     /// <summary>Reads that are answered later; each waits until the test lets it go.</summary>
     public Queue<TaskCompletionSource> Long { get; } = new();

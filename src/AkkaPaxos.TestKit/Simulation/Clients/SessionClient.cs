@@ -59,9 +59,13 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
     }
 
     protected override void Send(Write write, int? replica) =>
-        Send(write, new ClientCall(write.Operation, CallKind.Command) { Epoch = write.Epoch }, replica);
+        Send(write, new ClientCall(write.Operation, CallKind.Command) { Epoch = write.Epoch, Timeout = StatedTimeout }, replica);
 
-    protected override void Send(Read read, int? replica) => Send(read, new ClientCall(read.Query, CallKind.Read), replica);
+    protected override void Send(Read read, int? replica) =>
+        Send(read, new ClientCall(read.Query, CallKind.Read) { Timeout = StatedTimeout }, replica);
+
+    // It is short, so that sessions shrink their windows and refuse queued calls, which must then never be executed (B2).
+    private TimeSpan? StatedTimeout => Settings.IsCalm || !cluster.HasStandardRoles ? null : TimeSpan.FromSeconds(0.3);
 
     private void Send(object operation, ClientCall sent, int? replica)
     {

@@ -13,6 +13,7 @@ internal abstract partial class ClusterWorld
     private readonly Dictionary<string, TimeSpan> _hungUntil = []; // by node
     private readonly Dictionary<string, (string Group, SimulatedProcess Node, TimeSpan Until)> _blocked = []; // by actor path
     private readonly HashSet<string> _throttled = [], _full = []; // permanently
+    private (string[] Nodes, TimeSpan Until) _heldSnapshots = ([], TimeSpan.Zero);
     private readonly Random _disks;
     private readonly SortedDictionary<string, TimeSpan> _failedAt = new(StringComparer.Ordinal); // the last refusal of a write, by node
     private readonly SortedDictionary<string, TimeSpan> _slowUntil = new(StringComparer.Ordinal);
@@ -87,10 +88,18 @@ internal abstract partial class ClusterWorld
     /// <summary>Makes every later write of a node fail.</summary>
     protected void FillDisk(SimulatedNode node) => _full.Add(node.Name);
 
+    /// <summary>Keeps the snapshots of some nodes from making progress until a time.</summary>
+    protected void HoldSnapshots(IEnumerable<SimulatedNode> nodes, TimeSpan until) =>
+        _heldSnapshots = ([.. nodes.Select(node => $"{node.Name}/")], until);
+
+    private TimeSpan SnapshotDelayOf(string path) =>
+        _heldSnapshots.Until > Now && Array.Exists(_heldSnapshots.Nodes, node => path.StartsWith(node, StringComparison.Ordinal))
+            ? _heldSnapshots.Until - Now : Settings.SnapshotDelay * _disks.NextDouble();
+
     // A snapshot's writer runs concurrently, for seconds if the state is a single part. So other actors get turns meanwhile.
     public override TimeSpan TurnDelay(string path) =>
         path.Contains("/writer-", StringComparison.Ordinal)
-            ? Settings.SnapshotDelay * _disks.NextDouble() : PauseOf(path) ?? SlowTurnOf(path) ?? BlockOf(path);
+            ? SnapshotDelayOf(path) : PauseOf(path) ?? SlowTurnOf(path) ?? BlockOf(path);
 
     public override bool DiskFails(SimulatedNode node, out bool stored)
     {

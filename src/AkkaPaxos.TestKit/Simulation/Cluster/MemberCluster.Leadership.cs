@@ -24,9 +24,7 @@ internal sealed partial class MemberCluster
     public void CheckLeadership()
     {
         if (!IsSound || !HadStalls || !Observer.Disks.CanDecide) return;
-        // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
-        for (var until = Now + TimeToDecide; Observer.Disks.AreQuorumsChanging && Now < until && IsSound;)
-            RunTo(Now + _protocol.LeaderTimeout);
+        WaitForQuorums();
         if (Leader() is not { } name) return;
         var (leader, chance) = (Node(name), new SeededChance(Seed, "episode"));
         var stall = new SeededChance(Seed, "stall").Next(2) == 0 ? HungDisk : BlockedReplica;
@@ -42,6 +40,13 @@ internal sealed partial class MemberCluster
             case 5: CheckSharedCause(stall); break;
             default: CheckMasterWork(hasCallers: chance.Next(2) == 0); break;
         }
+    }
+
+    // A node that was just promoted votes only a window later. Until then, every quorum may need the leader's disk.
+    private void WaitForQuorums()
+    {
+        for (var until = Now + TimeToDecide; Observer.Disks.AreQuorumsChanging && Now < until && IsSound;)
+            RunTo(Now + _protocol.LeaderTimeout);
     }
 
     // ---- L1: the healthy majority serves, whatever the others do ----

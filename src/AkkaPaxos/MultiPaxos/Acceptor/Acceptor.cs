@@ -119,7 +119,7 @@ public class Acceptor : JournaledRole
         else if (IsRepeat(pvalue, _durable.Accepted.Find(pvalue.Slot))) SendAccepted(pvalue, commander);
         else if (!MayAccept(pvalue.Ballot, _ballot)) DeferAsync(pvalue, p => SendBallot(p, commander));
         else if (IsRepeat(pvalue, _pending.Find(pvalue.Slot))) DeferAsync(pvalue, p => SendAccepted(p, commander));
-        else if (_pending.ReasonToDrop(pvalue, Journal.MayWrite, _durable.Accepted.Bytes) is { } reason) _context.Dropped.Add(reason);
+        else if (ReasonToDrop(pvalue) is { } reason) _context.Dropped.Add(reason);
         else
         {
             _ballot = pvalue.Ballot;
@@ -130,6 +130,7 @@ public class Acceptor : JournaledRole
                 _pending.Remove(e.PValue);
                 _durable.Apply(e, LastSequenceNr);
                 ReportMemory();
+                _context.Memory.Node.Review(Context.System.Scheduler.MonotonicClock);
                 if (_context.SharesValuesEarly) SendBallot(e.PValue, commander);
                 else SendAccepted(e.PValue, commander);
             }));
@@ -140,6 +141,9 @@ public class Acceptor : JournaledRole
     /// <param name="asked">The pvalue's ballot.</param>
     /// <param name="promised">The acceptor's ballot.</param>
     protected virtual bool MayAccept(Ballot asked, Ballot promised) => asked >= promised;
+
+    private protected virtual DroppedVote? ReasonToDrop(PValue pvalue) =>
+        _pending.ReasonToDrop(pvalue, Journal.MayWrite, _durable.Accepted.Bytes, HighestSlot);
 
     private bool IsRepeat(PValue pvalue, PValue? known)
     {

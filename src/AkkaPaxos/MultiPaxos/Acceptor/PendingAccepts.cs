@@ -17,7 +17,8 @@ internal sealed class PendingAccepts(RoleContext context)
     /// <param name="pvalue">The pvalue.</param>
     /// <param name="isWritable">Whether the journal may be written.</param>
     /// <param name="acceptedBytes">The size of the pvalues that are already durable.</param>
-    public DroppedVote? ReasonToDrop(PValue pvalue, bool isWritable, long acceptedBytes)
+    /// <param name="highestSlot">The highest slot of those.</param>
+    public DroppedVote? ReasonToDrop(PValue pvalue, bool isWritable, long acceptedBytes, long highestSlot)
     {
         if (!isWritable) return DroppedVote.DiskFailed;
         // Without a replica no snapshot truncates the log, which would grow until it fills the memory or the disk.
@@ -27,10 +28,16 @@ internal sealed class PendingAccepts(RoleContext context)
         if (context.Health.IsReceivingState
             && (acceptedBytes / 4 > Math.Max(context.Settings.SnapshotBytes, context.Settings.Memory / 32) || context.Memory.IsLogFull))
             return DroppedVote.ReplicaStopped;
+        if (context.Memory.IsLogFull && CanWaitForRoom(pvalue, highestSlot)) return DroppedVote.LogFull;
         // Values must not pile up in memory behind a slow disk.
         if (_bytes > 0 && _bytes + pvalue.Value.Encoded.Length > context.Settings.UnderWayBytes) return DroppedVote.DiskSlow;
         return null;
     }
+
+    // Snapshots make room, and what they depend on must proceed: a gap keeps replicas from executing what was accepted, a value without
+    // commands begins an epoch or changes the members, and no state is saved until a skip is recorded. A custom replica may never save.
+    private bool CanWaitForRoom(PValue pvalue, long highestSlot) => pvalue.Slot > highestSlot && pvalue.Value.Commands.Count > 0
+        && context.Skips.Planned.IsEmpty && context.Health.HasStandardReplica;
 
     /// <summary>Records that a write has started.</summary>
     public void Add(PValue pvalue)

@@ -56,8 +56,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private IActorRef Snapshotter => _context.Peers.Snapshotter(_context.Self);
 
     // Fetched decisions stay in memory until the replica has saved a snapshot (B1).
-    private bool MustWaitForSnapshot =>
-        _awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory is { IsSaving: true, IsLogFull: true };
+    private bool MustWaitForSnapshot => _awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory.MustWaitForSnapshot;
 
     /// <inheritdoc/>
     protected override void PreStart() => TickLater();

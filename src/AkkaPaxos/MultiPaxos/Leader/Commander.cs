@@ -113,8 +113,9 @@ public class Commander : UntypedActor
 
     private protected virtual void OnDecided() => Context.Stop(Self);
 
+    // The local acceptor may have no room for the value, and the local replica shares it at no cost.
     private bool MayKnow(NodeId node) =>
-        _accepted.Contains(node) || (_pvalue.Value.Encoded.Length > SentAgainBytes && _asked.Contains(node));
+        _accepted.Contains(node) || (_pvalue.Value.Encoded.Length > SentAgainBytes && _asked.Contains(node) && node != _context.Self);
 }
 
 /// <summary>

@@ -23,13 +23,16 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
 
-    /// <inheritdoc cref="ReplicaHealth.Delay"/>
-    public TimeSpan Delay => context.Health.Delay(clock);
+    /// <summary>How long the journal or the replica has not responded, or the replica has waited for its snapshot.</summary>
+    public TimeSpan Delay => new(Math.Max(context.Health.Delay(clock).Ticks, SnapshotDelay.Ticks));
 
     /// <summary>Why it cannot serve, for the log.</summary>
     public string Problem => IsBehind ? "the local replica is far behind"
+        : SnapshotDelay > context.Health.Delay(clock) ? $"the local log has waited for a snapshot for {SnapshotDelay.TotalSeconds:0.0} s"
         : JournalDelay >= ReplicaDelay ? $"the local journal has not answered for {JournalDelay.TotalSeconds:0.0} s"
         : $"the local replica has been blocked for {ReplicaDelay.TotalSeconds:0.0} s";
+
+    private TimeSpan SnapshotDelay => context.Memory.MustWaitForSnapshot ? context.Memory.FullFor(clock.MonotonicClock) : TimeSpan.Zero;
 
     private TimeSpan ReplicaDelay => context.Health.ReplicaDelay(clock);
 

@@ -232,7 +232,9 @@ internal sealed class LeadershipPolicy(
     {
         foreach (var step in CheckReplica()) yield return step;
         if (IsActive && _hasProgressed) _election.Succeeds();
-        (var hasCallers, _hasProgressed) = (_hasProgressed || slots.MayHavePending, false);
+        // A replica that is blocked, or has no room, proposes nothing for the work that waits.
+        var hasCallers = _hasProgressed || slots.MayHavePending || context.Memory.MustWaitForSnapshot || context.HasDueWork();
+        _hasProgressed = false;
         _fitness.Sample();
 
         // A master must renew its lease, and a node that is about to take over counts heartbeats.

@@ -26,6 +26,7 @@ internal sealed class DecisionLog
     private readonly Dictionary<long, ExecutedSlot> _executedSlots = []; // from _lowest to slotOut, for those who read the log
     private long _lowest = 1;
     private long _bytes; // of the values in _decided
+    private long _unexecutedBytes; // the memory of the decisions from slotOut on
     private long _keptBytes; // the memory of the decisions below SnapshotSlot
     private long _stuckSlot; // undecided, with decided slots behind it
     private long _stuckSince;
@@ -83,7 +84,11 @@ internal sealed class DecisionLog
     public SnapshotPace? Pace { get; private set; }
 
     /// <summary>Whether proposals must wait, because the log grows faster than the snapshot that will truncate it is saved.</summary>
-    public bool MustWaitForSnapshot(TimeSpan now) => Pace?.MustWait(Uncaptured) == true || _context.Memory.MustWaitForSnapshot(now);
+    public bool MustWaitForSnapshot => Pace?.MustWait(Uncaptured) == true || _context.Memory.MustWaitForSnapshot;
+
+    /// <summary>Whether a decision's value may be kept (B1). A full log takes commands only if it must execute them to make room.</summary>
+    public bool HasRoomFor(Decision decision) => !_context.Memory.IsLogFull || decision.Value is not { Commands.Count: > 0 }
+        || (decision.Slot == SlotOut && !_context.Memory.MustWaitForSnapshot);
 
     // ---- decisions ----
 
@@ -146,6 +151,8 @@ internal sealed class DecisionLog
         _decided.Add(slot, decision.Value is null ? decision with { Value = value } : decision);
         if (_acceptedLocally.Remove(slot, out var accepted) && decision.Value is not null) ShareValue(accepted);
         _bytes += value.Encoded.Length;
+        _unexecutedBytes += MemoryOf(slot);
+        ReportMemory();
         return true;
     }
 
@@ -224,6 +231,7 @@ internal sealed class DecisionLog
         _context.Health.Reached(SlotOut);
         _executedSlots[decision.Slot] = State.LastSlot with { Value = decision.Value! };
         Uncaptured += value.Encoded.Length;
+        _unexecutedBytes -= MemoryOf(decision.Slot);
         ReportMemory();
         // The roles hear of a configuration before the leader beside the replica may propose for the slots that it governs.
         if (value.IsReconfiguration) _context.Membership.Learn(State.Configurations);
@@ -319,6 +327,7 @@ internal sealed class DecisionLog
         foreach (var old in _decided.Keys.Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys).Where(s => s < SlotOut).ToList())
             Forget(old);
         (_lowest, _keptBytes) = (Math.Max(_lowest, SlotOut), 0);
+        _unexecutedBytes = _decided.Keys.Sum(MemoryOf);
         ReportMemory();
         Highest = Math.Max(Highest, SlotOut - 1);
         _checksums.StartFrom(ComputeChecksum());
@@ -400,7 +409,11 @@ internal sealed class DecisionLog
         var memory = _context.Memory;
         memory.KeptLog.Set(_keptBytes);
         memory.State.Set((State.Application as IReportsMemory)?.MemoryBytes ?? 0);
-        (memory.Unsaved, memory.HasFiles) = (_bytes + ((long)_decided.Count * GroupMemory.SlotOverhead) - _keptBytes, State.HasFiles);
+        memory.HasFiles = State.HasFiles;
+        // A snapshot in progress holds the rows that commands have replaced since its capture.
+        var replaced = Pace is { IsDone: false } ? Math.Min(Uncaptured, memory.State.Used) : 0;
+        memory.Unsaved = _bytes + ((long)_decided.Count * GroupMemory.SlotOverhead) - _keptBytes + replaced;
+        memory.Savable = Doubt is null ? memory.Unsaved - _unexecutedBytes : 0;
     }
 
     private void Forget(long slot)

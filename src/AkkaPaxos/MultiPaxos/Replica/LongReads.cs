@@ -5,15 +5,15 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>Reads that take long: the <see cref="LongReader"/> answers one, and others wait for it.</summary>
 internal sealed class LongReads
 {
-    // Each one may take as long as a read of all keys.
-    private const int MaxWaiting = 64;
-
-    private readonly List<PendingRead> _waiting = [];
+    private readonly ReadQueue _waiting = new();
     private PendingRead? _running;
     private CancellationTokenSource? _cancel;
 
     /// <summary>Whether the reader is answering one.</summary>
     public bool IsBusy => _running is not null;
+
+    /// <summary>Bytes of the reads that wait.</summary>
+    public long Bytes => _waiting.Bytes;
 
     /// <summary>The reader is given this read.</summary>
     /// <returns>Canceled when the read is withdrawn.</returns>
@@ -23,13 +23,10 @@ internal sealed class LongReads
         return _cancel.Token;
     }
 
-    /// <summary>Queues a read; returns false if the queue is full.</summary>
-    public bool TryWait(PendingRead read)
+    /// <summary>Queues a read, unless it is a retry.</summary>
+    public void Enqueue(PendingRead read)
     {
-        if (_running?.IsSame(read) == true || _waiting.Any(read.IsSame)) return true; // a retry
-        if (_waiting.Count >= MaxWaiting) return false;
-        _waiting.Add(read);
-        return true;
+        if (_running?.IsSame(read) != true) _waiting.Enqueue(read);
     }
 
     /// <summary>The reader is done.</summary>
@@ -38,16 +35,14 @@ internal sealed class LongReads
     {
         _cancel?.Dispose();
         (_running, _cancel) = (null, null);
-        if (_waiting is not [var next, ..]) return null;
-        _waiting.RemoveAt(0);
-        return next;
+        return _waiting.Dequeue();
     }
 
     /// <summary>Drops reads that their client has abandoned.</summary>
     public void Withdraw(IActorRef client, IReadOnlySet<long> ids)
     {
         if (_running is { } running && running.IsOneOf(client, ids)) _cancel!.Cancel();
-        _waiting.RemoveAll(r => r.IsOneOf(client, ids));
+        _waiting.Withdraw(client, ids);
     }
 }
 

@@ -11,7 +11,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// </summary>
 /// <remarks>
 /// A linearizable read waits for the slot that the leader names, a long poll until it has a result, and a serializable one for
-/// nothing. A child actor answers those that take long.
+/// nothing. A child actor answers those that take long. The others run in short turns, so decisions never wait behind a backlog (B2).
 /// </remarks>
 internal sealed class Reads
 {
@@ -19,6 +19,8 @@ internal sealed class Reads
     private const long LargeAnswerBytes = 128 << 20;
     // A client retries well before its read has waited for this many forward timeouts, and is forgotten.
     private const int ForwardTimeouts = 10;
+    // No further read starts in a turn after this time.
+    private static readonly TimeSpan MaxTurn = TimeSpan.FromMilliseconds(5);
 
     private readonly IActorContext _replica;
     private readonly RoleContext _context;
@@ -30,11 +32,13 @@ internal sealed class Reads
     private readonly ILoggingAdapter _logger;
     private readonly IActorRef _reader;
     private readonly LinearizableReads _linearizable;
+    private readonly ReadQueue _backlog = new(); // reads that could run, but did not fit into their turn
     private readonly HeldReads _held = new();
     private readonly LongReads _long = new();
     private readonly LargeAnswers _largeAnswers;
     private readonly long _heldTicks;
     private long _tick = 1;
+    private bool _isContinuing; // a ContinueReads is in the mailbox
 
     /// <param name="replica">The replica's own context: its reader is its child.</param>
     /// <param name="context">What the replica was given.</param>
@@ -63,6 +67,7 @@ internal sealed class Reads
         {
             case QueryRequest m: OnRequest(m); return true;
             case ReadIndexResult m: OnReadIndexResult(m); return true;
+            case ContinueReads: AnswerBacklog(); return true;
             case LongAnswer m: OnLongAnswer(m); return true;
             case FetchAnswer m: SendPart(m); return true;
             case Withdraw m: Withdraw([.. m.Ids]); return true;
@@ -82,16 +87,21 @@ internal sealed class Reads
             else if (RequestSize.Problem(query.Operation, _settings.MaxRequestBytes) is { } tooLarge)
                 Refuse(read, QueryStatus.TooLarge, tooLarge);
             else if (query.IsHeld) Hold(read);
+            else if (!HasRoomFor(read, query.Serializable ? RunnableBytes : RunnableBytes + _linearizable.Bytes))
+                Refuse(read, QueryStatus.Overloaded, $"node {_context.Self} has no room for more queued reads");
             else if (query.Serializable) serializable.Add(read);
-            else if (_linearizable.Bytes + query.Operation.Length > _settings.PendingBytes || !_context.Memory.Reads.HasRoom)
-                Refuse(read, QueryStatus.Overloaded, $"{_linearizable.Bytes} bytes of reads are already queued at node {_context.Self}");
             else _linearizable.Add(read);
             ReportMemory();
         }
         Answer(serializable);
     }
 
-    private void ReportMemory() => _context.Memory.Reads.Set(_linearizable.Bytes + _held.Bytes);
+    private long RunnableBytes => _backlog.Bytes + _long.Bytes;
+
+    private bool HasRoomFor(PendingRead read, long bytesAhead) =>
+        bytesAhead == 0 || (bytesAhead + read.Query.Operation.Length <= _settings.PendingBytes && _context.Memory.Reads.HasRoom);
+
+    private void ReportMemory() => _context.Memory.Reads.Set(_linearizable.Bytes + _held.Bytes + RunnableBytes);
 
     // With a disk that the log does not know, the replica may answer from an older state than with the disk before (M2).
     private bool IsKnown => _context.Membership.Latest.Find(_context.Self) is not { Disk.Value: > 0 } member
@@ -106,30 +116,60 @@ internal sealed class Reads
     private void Send(IActorRef client, IReadOnlyList<QueryResult> results) =>
         _link.Tell(NodeId.None, "client", client, new QueryResponse(results, _leadership.Round));
 
+    // Reads skip the backlog's bookkeeping while it is empty.
     private void Answer(List<PendingRead> reads)
     {
         if (reads.Count == 0) return;
-        var first = reads[0].Client;
-        if (reads.TrueForAll(read => ReferenceEquals(read.Client, first))) Answer(first, reads);
-        else
-            foreach (var ofClient in reads.GroupBy(r => r.Client)) Answer(ofClient.Key, [.. ofClient]); // in the order of first reads
+        using var next = InOrderOfClients(reads).GetEnumerator();
+        if (_backlog.IsEmpty) AnswerForOneTurn(() => next.MoveNext() ? next.Current : null);
+        while (next.MoveNext()) _backlog.Enqueue(next.Current);
+        ContinueLater();
     }
 
-    private void Answer(IActorRef client, List<PendingRead> reads)
+    private static IEnumerable<PendingRead> InOrderOfClients(List<PendingRead> reads) =>
+        reads.TrueForAll(read => ReferenceEquals(read.Client, reads[0].Client)) ? reads
+            : reads.GroupBy(read => read.Client).SelectMany(ofClient => ofClient);
+
+    private void AnswerBacklog()
     {
-        var (results, bytes) = (new List<QueryResult>(reads.Count), 0L);
-        foreach (var read in reads)
+        _isContinuing = false;
+        AnswerForOneTurn(_backlog.Dequeue);
+        ContinueLater();
+    }
+
+    // The message queues behind the decisions and withdrawals in the mailbox.
+    private void ContinueLater()
+    {
+        ReportMemory();
+        if (_isContinuing || _backlog.IsEmpty) return;
+        _isContinuing = true;
+        _replica.Self.Tell(new ContinueReads(), _replica.Self);
+    }
+
+    private void AnswerForOneTurn(Func<PendingRead?> takeNext)
+    {
+        var clock = _replica.System.Scheduler;
+        var endsAt = clock.HighResMonotonicClock + MaxTurn;
+        IActorRef client = ActorRefs.Nobody;
+        var (results, bytes) = (new List<QueryResult>(), 0L);
+        do
         {
+            if (takeNext() is not { } read) break;
+            if (results.Count > 0 && !read.Client.Equals(client)) SendResults();
+            client = read.Client;
             if (AnswerAtOnce(read) is not { } result) continue;
-            if (results.Count > 0 && bytes + result.Result.Length > _settings.PageBytes)
-            {
-                Send(client, results);
-                (results, bytes) = ([], 0);
-            }
+            if (results.Count > 0 && bytes + result.Result.Length > _settings.PageBytes) SendResults();
             results.Add(result);
             bytes += result.Result.Length;
         }
-        if (results.Count > 0) Send(client, results);
+        while (clock.HighResMonotonicClock < endsAt);
+        if (results.Count > 0) SendResults();
+
+        void SendResults()
+        {
+            Send(client, results);
+            (results, bytes) = ([], 0);
+        }
     }
 
     private QueryResult? AnswerAtOnce(PendingRead read)
@@ -145,9 +185,8 @@ internal sealed class Reads
         {
             var (answer, work) = _log.State.Read(read.Query.Operation);
             if (work is null) return ResultFor(read, answer);
-            if (!_long.IsBusy) _reader.Tell(new AnswerLong(read, work, _long.Start(read)), _replica.Self);
-            else if (!_long.TryWait(read))
-                Refuse(read, QueryStatus.Overloaded, $"too many long reads are already queued at node {_context.Self}");
+            if (_long.IsBusy) _long.Enqueue(read);
+            else _reader.Tell(new AnswerLong(read, work, _long.Start(read)), _replica.Self);
         }
         catch (Exception e)
         {
@@ -253,8 +292,9 @@ internal sealed class Reads
         while (_long.Next() is { } next)
         {
             if (AnswerAtOnce(next) is { } atOnce) Send(next.Client, [atOnce]); // a read that was long may be short by its turn
-            if (_long.IsBusy) return;
+            if (_long.IsBusy) break;
         }
+        ReportMemory();
     }
 
     // ---- large answers: the client fetches them part by part ----
@@ -283,6 +323,7 @@ internal sealed class Reads
     {
         var client = _replica.Sender;
         _linearizable.Withdraw(client, ids);
+        _backlog.Withdraw(client, ids);
         _long.Withdraw(client, ids);
         _held.Withdraw(client, ids);
         _largeAnswers.Withdraw(client, ids);
@@ -302,6 +343,9 @@ internal sealed class Reads
         ReportMemory();
     }
 }
+
+/// <summary>Replica to itself: answer the next reads of the backlog.</summary>
+internal sealed record ContinueReads : INodeMessage;
 
 /// <summary>A read that a client has asked for.</summary>
 /// <param name="Client">The client.</param>

@@ -73,7 +73,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         switch (message)
         {
             case Request m: _clients.Submit(m.Commands, Sender); ProposeSoon(); break;
-            case Decision m: Decide(m); Perform(); break;
+            case Decision m: Decide(WithinBudget(m)); Perform(); break;
             case Learned m: OnAcceptedLocally(m.PValue); Perform(); break;
             case Flush: Propose(); break;
             case Tick: OnTick(); break;
@@ -106,7 +106,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
                 _proposals.Propose(_slotIn++, Value.Reconfiguration(next), []);
             ProposeBatches(_requests.ForLeader);
         }
-        else if (_requests.Queued > 0 && !_context.Memory.MustWaitForSnapshot(_clock.MonotonicClock)) _routing.ForwardRequests();
+        else if (_requests.Queued > 0) _routing.ForwardRequests();
         ProposeBatches(_requests.ForAllLeaders);
         if (_leadership.IsHere) FillWindow();
         _routing.ConfirmReads();
@@ -117,7 +117,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         while (queue.Peek() is not null)
         {
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
-            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot(_clock.MonotonicClock)) return; // the next tick retries
+            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot) return; // the next tick retries
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
             var batch = _requests.TakeToPropose(queue, _slotIn);
             _proposals.Propose(_slotIn++, Value.Batch([.. batch.Select(p => p.Command)]), batch);
@@ -143,6 +143,10 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         if (_log.Decide(decision)) SettleProposal(decision.Slot);
     }
+
+    // Without room for a value the replica falls behind, and fetches it later. Its own proposals are in memory already.
+    private Decision WithinBudget(Decision decision) =>
+        _log.HasRoomFor(decision) || _proposals.Contains(decision.Slot) ? decision : decision with { Value = null };
 
     // The pvalue may never be chosen. It only supplies the value for a decision that names its slot and ballot.
     private void OnAcceptedLocally(PValue pvalue)
@@ -256,7 +260,9 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <inheritdoc/>
     protected sealed override void OnReceive(object message)
     {
-        _context.Health.BusySince = _clock.MonotonicClock;
+        var now = _clock.MonotonicClock;
+        _context.Health.BusySince = now;
+        _context.Memory.Node.Review(now);
         try
         {
             Handle(message);
@@ -277,7 +283,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         }
         if (!_recovery.IsLoaded)
         {
-            if (message is Flush or LongAnswer) Stash.Stash(); // there is at most one of each, and it is never resent
+            if (message is Flush or LongAnswer or ContinueReads) Stash.Stash(); // each comes once, and is never resent
             else Take(_recovery.HandleWhileLoading(message, Stash));
         }
         else if (!_recovery.TryHold(message, Stash))

@@ -111,7 +111,8 @@ internal sealed class ReplicaActivity(RoleContext context, IActorRef replica, IT
         Tick => HasWaited(context.Settings.LeaderTimeout, now)
             || log.SlotOut - _atLastTick.SlotOut >= HeavySlots || log.Uncaptured - _atLastTick.Bytes >= HeavyBytes,
         Request or Forward or Replica.Flush or Learned or Decision => log.State.Configurations.LatestFrom > log.SlotOut,
-        QueryRequest or ReadIndexResult or LongAnswer or Withdraw or Subscriptions.HasRoom or Progress or JournalChecked => false,
+        QueryRequest or ReadIndexResult or ContinueReads or LongAnswer or Withdraw or Subscriptions.HasRoom => false,
+        Progress or JournalChecked => false,
         GetSnapshot => false, // a backup would wake all groups at once
         _ => !IsRoutine(message),
     };

@@ -23,6 +23,9 @@ internal enum DroppedVote
 
     /// <summary>The local replica has stopped, so nothing truncates the acceptor's log, and that has reached its limit.</summary>
     ReplicaStopped,
+
+    /// <summary>The log has reached its part of the node's memory, and waits for snapshots.</summary>
+    LogFull,
 }
 
 /// <summary>

@@ -5,13 +5,15 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>Divides a node's memory among its purposes, which all groups share (invariant B1). Thread-safe.</summary>
 /// <remarks>
 /// Queues are bounded by <see cref="SharedBytes"/>. A log shrinks only by snapshots, so the budget selects the largest logs until the
-/// others fit. A log that cannot shrink, for example because snapshots fail, therefore does not force snapshots on the other groups.
+/// others fit. If they grow regardless, they become full, and their groups wait. A log that cannot shrink, for example because snapshots
+/// fail, leaves room for the others.
 /// </remarks>
 /// <param name="bytes">The setting <c>akkapaxos.memory</c>.</param>
 /// <param name="snapshotBytes">The largest <c>akkapaxos.snapshot.bytes</c> of the node's groups.</param>
 internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 {
     private const long MiB = 1 << 20;
+    private const int LogsPerFreeRoom = 4; // so one log gets four fifths of the capacity
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly List<GroupMemory> _groups = [];
@@ -19,12 +21,12 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private long _nextReviewTicks = long.MinValue;
     private long _shrinkLogsFrom = long.MaxValue;
     private long _logsFullFrom = long.MaxValue;
-    private volatile int _shrinkingLogs = 1;
     private volatile int _groupsWithFiles = 1;
     private volatile TaskCompletionSource _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private StateLevel _warnedLevel;
 
-    public SharedBytes Calls { get; } = new(bytes / 16);
+    /// <summary>The calls of the node's sessions, until they are answered. A burst in one group may use most of it.</summary>
+    public SharedBytes Calls { get; } = new(bytes / 8, sharePerFreeRoom: 8);
 
     public SharedBytes Requests { get; } = new(bytes / 8);
 
@@ -39,7 +41,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     public SharedBytes Accepted { get; } = new(2 * LogShare(bytes));
 
     /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
-    public string? SpillDirectory { get; init; }
+    public string? SpillDirectory { get; set; }
 
     /// <summary>Logs a warning.</summary>
     public Action<string>? Warn { get; init; }
@@ -47,11 +49,14 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>The size from which a log needs a snapshot.</summary>
     public long ShrinkLogsFrom => Volatile.Read(ref _shrinkLogsFrom);
 
-    /// <summary>The size from which a log should not grow.</summary>
+    /// <summary>The size from which a log must not grow.</summary>
     public long LogsFullFrom => Volatile.Read(ref _logsFullFrom);
 
-    /// <summary>The number of groups whose logs need a snapshot; at least 1.</summary>
-    public int ShrinkingLogs => _shrinkingLogs;
+    /// <summary>What the logs of all groups take.</summary>
+    public long LogBytes => _groups.Sum(group => group.Log);
+
+    /// <summary>The most that all logs together take, apart from a small share that each group can always use.</summary>
+    public long LogCapacity => LogShare(bytes) * 5 / 2;
 
     /// <summary>The number of running groups whose state is in files; at least 1.</summary>
     public int GroupsWithFiles => _groupsWithFiles;
@@ -92,7 +97,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>The use and the limit of each part, for the status.</summary>
     public IReadOnlyList<(string Part, long Used, long Limit)> Parts =>
     [
-        ("state", State.Used, State.Limit), ("log", _groups.Sum(group => group.Log), LogLimit), ("kept_log", KeptLog.Used, KeptLog.Limit),
+        ("state", State.Used, State.Limit), ("log", LogBytes, LogLimit), ("kept_log", KeptLog.Used, KeptLog.Limit),
         ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit), ("answers", Answers.Used, Answers.Limit),
     ];
 
@@ -110,7 +115,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         return _groups[^1];
     }
 
-    /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before they propose.</summary>
+    /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before their logs grow.</summary>
     public void Review(TimeSpan now)
     {
         if (now.Ticks < Volatile.Read(ref _nextReviewTicks)) return; // proposals of all groups would otherwise contend for the lock
@@ -120,6 +125,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
             Volatile.Write(ref _nextReviewTicks, (now + ReviewInterval).Ticks);
             _groupsWithFiles = Math.Max(1, _groups.Count(group => group.HasFiles));
             ReviewLogs();
+            foreach (var group in _groups) group.TrackFullLog(now);
             ReviewState();
         }
         foreach (var group in _groups)
@@ -128,13 +134,11 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     private void ReviewLogs()
     {
-        var (limit, total) = (LogLimit, _groups.Sum(group => group.Log));
-        var from = total > limit ? FirstLogThatExceeds(limit) : long.MaxValue;
-        // If the threshold rose with the smaller logs, it would release the larger ones again, and all would grow in turn.
-        if (total > Accepted.Limit) from = Math.Min(from, _logsFullFrom);
-        Volatile.Write(ref _shrinkLogsFrom, from);
-        Volatile.Write(ref _logsFullFrom, total > Accepted.Limit ? from : long.MaxValue);
-        _shrinkingLogs = Math.Max(1, _groups.Count(group => group.MustShrinkLog));
+        var (limit, total) = (LogLimit, LogBytes);
+        // The rule of SharedBytes. A small log is never full, so a group that has saved its snapshot can always write.
+        var fullFrom = Math.Max(LogsPerFreeRoom * (LogCapacity - total), LogShare(bytes) / Math.Max(1, _groups.Count));
+        Volatile.Write(ref _logsFullFrom, fullFrom);
+        Volatile.Write(ref _shrinkLogsFrom, total > limit ? Math.Min(FirstLogThatExceeds(limit), fullFrom) : long.MaxValue);
     }
 
     private long FirstLogThatExceeds(long room)

@@ -47,6 +47,9 @@ public sealed record RoleContext(
     /// <summary>Where the role says how its journal and snapshots do, for its node to read.</summary>
     public StoreWatch Store { get; init; } = new();
 
+    /// <summary>Whether timers, messages or effects of the group wait for its leader.</summary>
+    internal Func<bool> HasDueWork { get; init; } = static () => false;
+
     /// <summary>Whether the node has begun to shut down.</summary>
     internal Func<bool> IsNodeStopping { get; init; } = static () => false;
 

@@ -2,15 +2,18 @@ namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>Memory that the groups of a node use for one purpose. Thread-safe.</summary>
 /// <remarks>
-/// A share may grow while it is smaller than the free room (Choudhury and Hahne's dynamic threshold). So one busy group gets half of the
-/// limit, many get nearly all of it, and an empty share always has room for one item.
+/// A share may grow while it is smaller than a multiple of the free room (Choudhury and Hahne's dynamic threshold). So one busy group
+/// leaves room for the others, many get nearly all of the limit, and an empty share always has room for one item.
 /// </remarks>
 /// <param name="limit">The bytes of all shares together. The last item of each may exceed it.</param>
-internal sealed class SharedBytes(long limit)
+/// <param name="sharePerFreeRoom">That multiple. With 1, a single share gets half of the limit.</param>
+internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
 {
     private long _used;
 
     public long Limit => limit;
+
+    private long MaxShare => sharePerFreeRoom * (limit - Used);
 
     public long Used => Volatile.Read(ref _used);
 
@@ -22,7 +25,7 @@ internal sealed class SharedBytes(long limit)
         public long Used => Volatile.Read(ref _used);
 
         /// <summary>Whether the owner may add an item of any size.</summary>
-        public bool HasRoom => Used == 0 || Used < pool.Limit - pool.Used;
+        public bool HasRoom => Used == 0 || Used < pool.MaxShare;
 
         public void Add(long bytes)
         {

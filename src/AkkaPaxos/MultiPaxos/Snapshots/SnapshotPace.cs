@@ -20,6 +20,9 @@ internal sealed class SnapshotPace(long heapLimit)
     private long _savedAtLastTick;
     private TimeSpan _stalledFor;
 
+    /// <summary>Whether the snapshot no longer holds the captured state.</summary>
+    public bool IsDone => _isDone;
+
     /// <summary>Passes the snapshot's parts through, and counts their bytes.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Count(IEnumerable<ReadOnlyMemory<byte>> parts)
     {

@@ -25,9 +25,6 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private static readonly TimeSpan SaveAgainAfter = TimeSpan.FromSeconds(10);
     // After this long without a chunk from the peer, a download gives way to the local replica's snapshots.
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(10);
-    // After this long a snapshot no longer holds up proposals, because its disk or the state machine may hang. It is multiplied by the
-    // number of the node's logs that must shrink, whose snapshots share the disk and the processors.
-    private static readonly TimeSpan MaxHoldTime = TimeSpan.FromSeconds(5);
     private const string Replica = "replica"; // the snapshots' persistence id is the replica's
 
     private readonly RoleContext _context;
@@ -45,7 +42,6 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private bool _isTaking;                  // the replica is asked for its state
     private bool _isTakingExport;            // for an export
     private TimeSpan? _saveAgainAt;          // when to retry, if the last snapshot could not be saved
-    private TimeSpan? _pendingSince;         // when the next snapshot became due or was captured; null if none is pending
     private readonly List<(IActorRef Caller, long SlotOut)> _requests = []; // SaveSnapshotNow
     private long _executed = 1;              // the highest slotOut of the replica
     private long _truncatedBelow = 1;
@@ -149,7 +145,6 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private void Started()
     {
-        _context.Memory.IsSaving = false;
         _journal.Recovered();
         _schedule.Stagger();
         TickLater();
@@ -210,10 +205,6 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         var memory = _context.Memory;
         memory.SnapshotBytes = _stored.HasFiles ? 0 : _stored.Latest.Size;
         memory.Node.Review(Now);
-        var isPending = _writer is not null ? _job == Job.Snapshot
-            : memory.NeedsOwnSnapshot && _executed > _stored.Slot && _saveAgainAt is null;
-        _pendingSince = isPending ? _pendingSince ?? Now : null;
-        memory.IsSaving = Now - _pendingSince < MaxHoldTime * memory.Node.ShrinkingLogs;
         memory.WantedSnapshot = memory.MustShrinkLog && _truncatedBelow < _executed ? (_truncatedBelow + _executed + 1) / 2 : 0;
     }
 
@@ -267,7 +258,6 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         var encode = _stored.Latest.Size <= SnapshotCheck.MaxBytes ? captured.EncodeChecked : null;
         Write(Job.Snapshot, _stored.NewSnapshot(captured.SlotOut), captured with { Encode = encode ?? captured.Encode });
         _schedule.OnCaptured(captured.SlotOut, Now);
-        (_context.Memory.IsSaving, _pendingSince) = (true, Now);
     }
 
     // ---- saving and downloading ----
@@ -336,7 +326,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         }
         if (written.LogBytes is { } logBytes) _stored.Retention.EndSnapshot(saved, logBytes);
         else _server.ReleaseRetained();
-        (_stored.Latest, _stored.IsUnreadable, _saveAgainAt, _pendingSince) = (saved, false, null, null);
+        (_stored.Latest, _stored.IsUnreadable, _saveAgainAt) = (saved, false, null);
         _schedule.OnSaved(saved.SlotOut);
         OwnReplica.Tell(new SnapshotSaved(saved.SlotOut), Self);
         _context.Health.SnapshotProblem = null;
@@ -380,7 +370,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             _journal.Failed(what, failed.Cause);
             return;
         }
-        var problem = $"{failure.Message}; the node keeps serving, and its log grows until a release with a fix is deployed";
+        var problem = $"{failure.Message}; the node keeps serving until its log is full, so deploy a release with a fix";
         if (_context.Health.SnapshotProblem is null) Log.Error(failed.Cause.InnerException, "node {0}: {1}", _context.Self, problem);
         _context.Health.SnapshotProblem = problem;
     }

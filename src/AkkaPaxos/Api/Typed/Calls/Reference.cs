@@ -93,8 +93,9 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
             {
                 var operation = call.ToByteArray();
                 call.Content = ByteString.Empty; // the memory budget counts only one copy
-                return read is not null ? group.Query(operation, read == ReadConsistency.Local, deadline.Token)
-                    : group.Runtime.Session.Execute(submitted = new(operation, CallKind.Command) { Epoch = epoch ?? 0 }, deadline.Token);
+                var sent = new ClientCall(operation, KindOf(read)) { Epoch = epoch ?? 0, Timeout = timeout };
+                if (read is null) submitted = sent;
+                return group.Runtime.Session.Execute(sent, deadline.Token);
             }
         }
         catch (OverloadedException)
@@ -119,6 +120,13 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
                 new("call", call.Name), new("outcome", outcome), PaxosMeter.NodeTag(first.Settings.NodeId.Value));
         }
     }
+
+    private static CallKind KindOf(ReadConsistency? read) => read switch
+    {
+        null => CallKind.Command,
+        ReadConsistency.Local => CallKind.SerializableRead,
+        _ => CallKind.Read,
+    };
 
     private static void ReportReusedKey(Proto.Call call, Paxos group, CommandOptions? options)
     {

@@ -17,6 +17,9 @@ internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : I
 
     public void Repeat(Func<Task> step) => _running.Add(Waiter.Run(() => RepeatAsync(step)));
 
+    /// <summary>Lets a stalled leader know when a loop waits for it. The loops cannot ask a replica that is blocked.</summary>
+    public void ReportDueWork(Func<bool> isDue) => group.AddDueWork(isDue);
+
     /// <summary>The answers of the local replica to a long poll. They end whenever it replaces its state.</summary>
     public virtual IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query) =>
         group.Subscriptions.Add(query, () => group.Replica, Stopping, Waiter.WaitToRead);

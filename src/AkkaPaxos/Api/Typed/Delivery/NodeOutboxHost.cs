@@ -32,7 +32,8 @@ internal sealed class NodeOutboxHost(Paxos group, CancellationToken stopping) : 
     public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal)
     {
         var bytes = new Call { OutboxQuery = query }.ToByteArray();
-        var answer = await WithDeadlineAsync(group, deadline => group.Query(bytes, isLocal, deadline)).ConfigureAwait(false);
+        var read = new ClientCall(bytes, isLocal ? CallKind.SerializableRead : CallKind.Read) { IsBackground = true };
+        var answer = await WithDeadlineAsync(group, deadline => group.Runtime.Session.Execute(read, deadline)).ConfigureAwait(false);
         // A replica of an earlier release has no outbox.
         return Reply.Parser.ParseFrom(answer.Span).Outbox ?? new() { MessageTotals = new(), EffectTotals = new() };
     }

@@ -22,6 +22,7 @@ internal sealed class OutboxService(IOutboxHost host, BackgroundLoops loops)
     {
         var courier = new Courier(host, _messages.Signal) { AllowsRenamedReceivers = AllowsRenamedReceivers };
         var runner = new EffectRunner(host, contract, handle, _effects.Signal) { VerifiesValues = VerifiesValues };
+        loops.ReportDueWork(() => _work != OutboxWork.None);
         loops.Repeat(WatchAsync);
         loops.Repeat(() => PollAsync(OutboxWork.Messages, _messages, courier.PollAsync));
         loops.Repeat(() => PollAsync(OutboxWork.Effects, _effects, () => runner.PollAsync(loops.Stopping)));

@@ -1,0 +1,190 @@
+namespace AkkaPaxos.Node;
+
+/// <summary>The calls of a session that share a queue and a window. Each kind has its own, so that none crowds out another.</summary>
+internal enum LaneKind
+{
+    /// <summary>Commands that continue accepted work. They are never refused for lateness.</summary>
+    Background,
+    Commands,
+    LargeCommands,
+    Reads,
+    LargeReads,
+
+    /// <summary>Serializable reads, which must not wait for those that need a majority.</summary>
+    LocalReads,
+    LargeLocalReads,
+}
+
+/// <summary>One queue of a session, and the rule by which its calls are refused (invariant B2).</summary>
+/// <remarks>
+/// Calls wait in order for room in the window. One is refused only if it cannot be served within its deadline, so a burst waits.
+/// <para>
+/// The lane is overloaded if a deadline is missed although the group has been serving all along, and the queue is still long. Until the
+/// queue is empty, it is then cut to half a window, because every call would otherwise wait for its whole timeout.
+/// </para>
+/// </remarks>
+/// <param name="maxBytes">The maximum bytes of operations in flight; a larger one is sent alone.</param>
+/// <param name="refuse">Fails a call as not executed.</param>
+internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
+{
+    // More than the interval of Sweep, so that a refusal precedes the caller's timeout.
+    private static readonly TimeSpan RefusalLead = TimeSpan.FromMilliseconds(150);
+
+    private readonly CallWindow _window = new();
+    private Queue<ClientCall> _waiting = new();
+    private int _inFlight;
+    private long _sent;
+    private long _highestAnswered;
+    private long _answeredTick;
+    private TimeSpan? _answeredAt;
+    private TimeSpan _servingSince;
+    private TimeSpan _overloadedUpTo; // the longest timeout for which the lane is overloaded; zero if it is not
+    private bool _wereMostAbandoned;
+
+    // Since the last sweep:
+    private TimeSpan _missedTimeout;
+    private int _served;
+    private int _abandoned;
+
+    public int Waiting => _waiting.Count;
+
+    public long BytesInFlight { get; private set; }
+
+    public void Add(ClientCall call) => _waiting.Enqueue(call);
+
+    public void AddFirst(IEnumerable<ClientCall> calls) => _waiting = new(calls.Concat(_waiting));
+
+    /// <summary>Returns the next call to send, or null. Those before it that are abandoned or too late leave the queue.</summary>
+    public ClientCall? FindNext(TimeSpan now)
+    {
+        while (_waiting.TryPeek(out var call))
+        {
+            if (!TryDismiss(call, now)) return call;
+            _waiting.Dequeue();
+        }
+        _overloadedUpTo = TimeSpan.Zero;
+        return null;
+    }
+
+    public bool HasRoomFor(ClientCall call) =>
+        _inFlight < _window.Size && (BytesInFlight == 0 || BytesInFlight + call.Operation.Length <= maxBytes);
+
+    /// <summary>Takes the call that <see cref="FindNext"/> returned; null if its caller has given up meanwhile.</summary>
+    public ClientCall? TakeNext(TimeSpan now)
+    {
+        var call = _waiting.Dequeue();
+        call.LeaveQueue();
+        if (!call.TryMarkSent())
+        {
+            call.ReleaseMemory();
+            return null;
+        }
+        call.Ordinal = ++_sent;
+        BytesInFlight += call.Operation.Length;
+        _window.OnSent(call, ++_inFlight, now);
+        return call;
+    }
+
+    /// <summary>A replica has answered a call. Call it before the caller gets the answer.</summary>
+    public void OnAnswered(ClientCall call, TimeSpan now, long tick)
+    {
+        if (!IsServing(now)) _servingSince = now;
+        _answeredAt = now;
+        _answeredTick = tick;
+        _highestAnswered = Math.Max(_highestAnswered, call.Ordinal);
+        if (call.Task.IsCompleted) CountAbandoned(call);
+        else _served++;
+        Release(call);
+        _window.OnAnswered(call, now);
+    }
+
+    /// <summary>A call that was sent needs no answer any more.</summary>
+    public void OnWithdrawn(ClientCall call)
+    {
+        CountAbandoned(call);
+        Release(call);
+        _window.OnWithdrawn(call);
+    }
+
+    /// <summary>The tick from which a call's resend timeout counts. It is not lost while only earlier calls are being answered.</summary>
+    public long AwaitedSince(ClientCall call) =>
+        call.SentAt >= 0 && call.Ordinal > _highestAnswered ? Math.Max(call.SentAt, _answeredTick) : call.SentAt;
+
+    /// <summary>Removes the calls that are abandoned or cannot be served in time. Call it at every tick.</summary>
+    public void Sweep(TimeSpan now)
+    {
+        RemoveWhere(call => TryDismiss(call, now));
+        DetectOverload();
+        if (_overloadedUpTo > TimeSpan.Zero && IsServing(now)) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize));
+    }
+
+    /// <summary>Takes all calls that wait.</summary>
+    public List<ClientCall> TakeWaiting()
+    {
+        List<ClientCall> calls = [.. _waiting];
+        _waiting.Clear();
+        return calls;
+    }
+
+    private void DetectOverload()
+    {
+        var timeToDrain = _window.Latency * _waiting.Count / Math.Max(_inFlight, 1);
+        if (_missedTimeout > _overloadedUpTo && timeToDrain > _missedTimeout / 2) _overloadedUpTo = _missedTimeout;
+        // A token or a client's connection may hide a deadline. A single interval may only show one caller that cancels its burst.
+        if (_served + _abandoned > 0)
+        {
+            if (_wereMostAbandoned && _abandoned > _served) _overloadedUpTo = TimeSpan.MaxValue;
+            _wereMostAbandoned = _abandoned > _served;
+        }
+        if (_waiting.Count == 0) _overloadedUpTo = TimeSpan.Zero;
+        _missedTimeout = TimeSpan.Zero;
+        _served = _abandoned = 0;
+    }
+
+    // Without answers the cause is no overload, and the caller's timeout reports it.
+    private bool IsServing(TimeSpan now) => now - _answeredAt <= CallWindow.TargetLatency + _window.Latency;
+
+    private bool TryDismiss(ClientCall call, TimeSpan now)
+    {
+        if (call.Task.IsCompleted)
+        {
+            CountAbandoned(call);
+            call.LeaveQueue();
+            call.ReleaseMemory();
+            return true;
+        }
+        if (call.Timeout is not { } timeout || call.IsBackground || !IsTooLate(now - call.ArrivedAt, timeout) || !IsServing(now))
+            return false;
+        if (call.ArrivedAt >= _servingSince && timeout > _missedTimeout) _missedTimeout = timeout;
+        refuse(call);
+        return true;
+    }
+
+    private bool IsTooLate(TimeSpan waited, TimeSpan timeout) =>
+        waited > timeout / 2 && waited + (1.25 * _window.Latency) + RefusalLead > timeout;
+
+    private void RefuseOldest(int count) => RemoveWhere(call =>
+    {
+        if (count <= 0 || call.IsBackground || !call.MayGiveUpWithin(_overloadedUpTo)) return false;
+        count--;
+        refuse(call);
+        return true;
+    });
+
+    private void RemoveWhere(Func<ClientCall, bool> tryRemove)
+    {
+        for (var left = _waiting.Count; left > 0; left--)
+            if (_waiting.Dequeue() is var call && !tryRemove(call)) _waiting.Enqueue(call);
+    }
+
+    private void CountAbandoned(ClientCall call)
+    {
+        if (call.ArrivedAt >= _servingSince) _abandoned++;
+    }
+
+    private void Release(ClientCall call)
+    {
+        _inFlight--;
+        BytesInFlight -= call.Operation.Length;
+    }
+}

@@ -1,0 +1,195 @@
+using AkkaPaxos.Node;
+using static System.TimeSpan;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>The queues of sessions, against a node that serves 1,000 calls a second in their order of arrival (invariant B2).</summary>
+public sealed class CallLanesTests
+{
+    private const int PerStep = 10;
+    private const int StepsPerSecond = 100;
+    private static readonly byte[] Small = new byte[10], Large = new byte[1 << 20];
+
+    private readonly List<CallLanes> _sessions = [];
+    private readonly Queue<(CallLanes Session, ClientCall Call, TimeSpan ReadyAt)> _sent = [];
+    private readonly List<ClientCall> _calls = [];
+    private readonly List<(TimeSpan At, TimeSpan Latency, ClientCall Call)> _served = [];
+    private readonly PriorityQueue<ClientCall, TimeSpan> _deadlines = new();
+    private readonly CancellationToken _token = new CancellationTokenSource().Token;
+    private CallKind _kind = CallKind.Command;
+    private TimeSpan _distance;
+    private int _step;
+
+    public CallLanesTests() => AddSessions(1);
+
+    private TimeSpan Now => FromSeconds(1) * _step / StepsPerSecond;
+
+    private int Refused => _calls.Count(call => call.Task.IsFaulted);
+
+    private void AddSessions(int count) =>
+        _sessions.AddRange(Enumerable.Range(0, count).Select(_ => new CallLanes(new(), new ClientCalls(new()))));
+
+    private ClientCall Call(double timeout = 10, byte[] operation = null, CallKind? kind = null, bool isStated = true)
+    {
+        var call = new ClientCall(operation ?? Small, kind ?? _kind) { Timeout = isStated ? FromSeconds(timeout) : null, ArrivedAt = Now };
+        if (!isStated) call.Cancellation = _token.Register(() => { });
+        _sessions[_calls.Count % _sessions.Count].Add(call);
+        _calls.Add(call);
+        _deadlines.Enqueue(call, Now + FromSeconds(timeout));
+        return call;
+    }
+
+    private void Burst(int count)
+    {
+        for (var i = 0; i < count; i++) Call();
+    }
+
+    private void Run(double seconds, double load = 0, bool isServing = true, Action call = null)
+    {
+        for (var end = _step + (seconds * StepsPerSecond); _step < end; _step++)
+        {
+            for (var i = 0; i < load * PerStep; i++) (call ?? (() => Call()))();
+            while (_deadlines.TryPeek(out var late, out var at) && at <= Now) _deadlines.Dequeue().TrySetCanceled();
+            foreach (var session in _sessions) Send(session);
+            if (isServing) Serve();
+        }
+    }
+
+    private void Send(CallLanes session)
+    {
+        if (_step % 10 == 0) session.Sweep(Now);
+        while ((session.TakeCommand(Now) ?? session.TakeRead(Now)) is { } call) _sent.Enqueue((session, call, Now + _distance));
+    }
+
+    // A large call takes as long as a hundred small ones.
+    private void Serve()
+    {
+        for (var i = 0; i < PerStep && _sent.TryPeek(out var next) && next.ReadyAt <= Now; i++)
+        {
+            if (next.Call.Operation.Length == Large.Length && (i > 0 || _step % 10 > 0)) return;
+            var (session, call, _) = _sent.Dequeue();
+            session[call].OnAnswered(call, Now, _step / 10);
+            if (!call.Task.IsCompleted) _served.Add((Now, Now - call.ArrivedAt, call));
+            call.Answer(default);
+        }
+    }
+
+    private int ServedBetween(double from, double to) => _served.Count(call => call.At >= FromSeconds(from) && call.At < FromSeconds(to));
+
+    [Theory]
+    [InlineData(1, false, 2), InlineData(1, false, 5), InlineData(1, true, 5), InlineData(8, false, 5), InlineData(8, true, 5)]
+    public void Lasting_overload_is_refused_and_the_group_serves_at_its_capacity(int groups, bool isRead, double load)
+    {
+        AddSessions(groups - 1);
+        _kind = isRead ? CallKind.Read : CallKind.Command;
+        const int seconds = 12;
+
+        Run(seconds, load, call: () => Call(timeout: 5));
+        Run(2);
+        var next = Call();
+        Run(0.02);
+
+        Assert.InRange(ServedBetween(0, seconds), 800 * seconds, 1000 * seconds);
+        Assert.Equal(2000, ServedBetween(seconds - 2, seconds));
+        Assert.True(next.Task.IsCompletedSuccessfully);
+        Assert.InRange(_calls.Count(call => call.Task.IsCanceled), 0, _calls.Count / 20);
+        Assert.DoesNotContain(_calls, call => call.WasSent && call.Task.IsFaulted);
+    }
+
+    [Fact]
+    public void Overload_is_also_refused_if_only_a_token_shows_the_deadline()
+    {
+        Run(10, 5, call: () => Call(timeout: 3, isStated: false));
+        Assert.InRange(ServedBetween(7, 10), 2400, 3000);
+    }
+
+    [Fact]
+    public void Bursts_that_fit_their_deadline_are_served_in_order_however_the_queue_grows()
+    {
+        Run(2, 4.5);
+        Run(8);
+        Burst(8500);
+        Run(12, 0.1);
+        Assert.True(_calls.SequenceEqual(_served.Select(served => served.Call)));
+    }
+
+    [Fact]
+    public void Only_the_excess_of_a_burst_is_refused_and_not_the_calls_behind_it()
+    {
+        Burst(12_000);
+        Run(15, 0.1);
+        Assert.InRange(Refused, 2000, 3500);
+        Assert.DoesNotContain(_calls, call => call.ArrivedAt > FromSeconds(2) && call.Task.IsFaulted);
+    }
+
+    [Fact]
+    public void Neither_a_short_timeout_nor_a_canceled_burst_makes_other_calls_fail()
+    {
+        Burst(5000);
+        var impatient = Call(timeout: 1);
+        var canceled = Enumerable.Range(0, 3000).Select(_ => Call()).ToList();
+        Run(2);
+        canceled.ForEach(call => call.TrySetCanceled());
+        Run(4);
+        Assert.IsType<OverloadedException>(impatient.Task.Exception?.InnerException);
+        Assert.Equal((1, 5000), (Refused, _served.Count));
+    }
+
+    [Fact]
+    public void An_outage_is_no_overload_and_the_calls_that_outlast_it_are_served()
+    {
+        Run(1, 0.5);
+        Run(12, 0.5, isServing: false);
+        Assert.Equal(0, Refused);
+        Run(20, 0.5);
+        Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(6)), call => Assert.True(call.Task.IsCompletedSuccessfully));
+    }
+
+    [Fact]
+    public void A_slow_disk_or_a_distant_leader_keeps_its_throughput()
+    {
+        Run(1, 0.5);
+        _distance = FromSeconds(0.9);
+        Run(20, 0.5);
+        Assert.Equal(0, Refused);
+        Assert.InRange(_served[^1].Latency, _distance, 2 * _distance);
+    }
+
+    [Fact]
+    public void A_small_command_overtakes_a_bulk_load_only_after_a_while()
+    {
+        List<ClientCall> inOrder = [.. Enumerable.Range(0, 5).Select(_ => Call(operation: Large)), Call()];
+        Run(1);
+        Assert.Equal(inOrder, _served.Select(served => served.Call));
+
+        for (var i = 0; i < 200; i++) Call(operation: Large);
+        Run(15, 0.1);
+        Assert.InRange(Refused, 90, 120);
+        Assert.All(_calls.Where(call => call.Operation.Length == Small.Length), call => Assert.False(call.Task.IsFaulted));
+        Assert.All(_served.Where(served => served.Call.Operation.Length == Small.Length),
+            served => Assert.InRange(served.Latency.TotalSeconds, 0, 1));
+    }
+
+    [Fact]
+    public void Reads_that_wait_for_a_majority_hold_up_no_local_read()
+    {
+        _kind = CallKind.Read;
+        Run(1, 0.5);
+        Run(11, 0.05, isServing: false);
+        var local = Call(kind: CallKind.SerializableRead);
+        Run(0.01, isServing: false);
+        Assert.True(local.WasSent);
+    }
+
+    [Fact]
+    public void A_call_is_not_resent_while_only_earlier_ones_are_answered()
+    {
+        Burst(3);
+        Run(0.01, isServing: false);
+        var lane = _sessions[0][_calls[0]];
+        lane.OnAnswered(_calls[0], Now, tick: 7);
+        Assert.Equal(7, lane.AwaitedSince(_calls[1]));
+        lane.OnAnswered(_calls[2], Now, tick: 9);
+        Assert.Equal(0, lane.AwaitedSince(_calls[1]));
+    }
+}
