@@ -3,7 +3,6 @@ using Microsoft.Extensions.Hosting;
 namespace AkkaPaxos.Hosting.Tests.Guest;
 
 /// <summary>The command <c>paxos recover</c> of a service whose node uses the application's journal.</summary>
-[Trait("Circle", "outer")]
 public sealed class RecoverInPlaceTests : GuestTestBase
 {
     [Fact]

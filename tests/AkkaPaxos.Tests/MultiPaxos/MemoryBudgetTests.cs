@@ -90,6 +90,17 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
+    public void A_recovery_warns_above_the_limit_for_state_and_is_refused_only_if_it_would_exhaust_the_heap()
+    {
+        _groups[0].State.Set(40 * MiB);
+        Assert.Null(RecoveryCoordinator.MemoryWarning(_budget.State, 10 * MiB));
+        Assert.Contains("100 MiB, and its limit is 51 MiB, so", RecoveryCoordinator.MemoryWarning(_budget.State, 60 * MiB));
+        Assert.Throws<PlacementRefusedException>(() => RecoveryCoordinator.MemoryWarning(_budget.State, 70 * MiB));
+        _groups[0].State.Set(120 * MiB);
+        Assert.Null(RecoveryCoordinator.MemoryWarning(_budget.State, -MiB)); // a roll-back to less state
+    }
+
+    [Fact]
     public void Groups_with_files_share_the_caches_and_write_ahead_logs()
     {
         foreach (var group in _groups[..32]) group.HasFiles = true;

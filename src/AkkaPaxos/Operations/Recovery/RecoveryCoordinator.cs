@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 using Proto = AkkaPaxos.Placement.Proto;
 
 namespace AkkaPaxos.Node;
@@ -57,6 +59,7 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
             .Union(lost.Where(name => name == ClusterMap.PlacementGroup)).ToHashSet();
         foreach (var group in status.Groups.Where(group => names.Contains(group.Name)).Select(group => Map.Groups[group.Name]))
             if (await PlanAsync(group, lost.Contains(group.Name)).ConfigureAwait(false) is { } step) _steps.Add(step);
+        CheckMemory();
         var missing = _steps.SelectMany(step => step.Group.Voters).Except(_responsive).Order().Select(id => Map.Nodes[id]).ToList();
         if (missing.Count > 0) _warnings.Add($"these count as permanently lost: {string.Join(", ", missing)}");
         var recovered = _steps.ConvertAll(step => step.Group.Name);
@@ -169,6 +172,29 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
             replicas.Add(new(holder, answer.Identity, new(answer.FoundingEpoch, answer.EndSlot, answer.Epoch, time)));
         }
         return (replicas, absent);
+    }
+
+    // All groups from the backup start on this node, and move only afterwards.
+    private void CheckMemory()
+    {
+        var restored = _steps.Where(step => step.Plan.IsFromBackup).Select(step => node[step.Group.Name]).Where(IsInMemory).ToList();
+        var added = restored.Sum(group =>
+            _backup!.Info.Groups.First(saved => saved.Name == group.Settings.Group).Bytes - group.Memory.State.Used);
+        if (MemoryWarning(node.Memory.State, added) is { } warning) _warnings.Add(warning);
+
+        static bool IsInMemory(GroupRuntime group) => group.Settings.NewStateMachine() is IReportsMemory and not IDurableStateMachine;
+    }
+
+    /// <summary>Null unless restored state exceeds the node's limit.</summary>
+    /// <exception cref="PlacementRefusedException">It would exhaust the heap, which is about twice that limit.</exception>
+    internal static string? MemoryWarning(SharedBytes state, long added)
+    {
+        if (added <= 0 || state.Used + added <= state.Limit) return null;
+        var excess = $"the groups from the backup would bring this node's state to {(state.Used + added) >> 20} MiB, and its limit is "
+            + $"{state.Limit >> 20} MiB";
+        return state.Used + added > 2 * state.Limit
+            ? throw Refuse($"{excess}; name fewer groups and recover the others on another node, or add memory")
+            : $"{excess}, so its groups refuse to grow until some have moved";
     }
 
     private void RequireRestorable(GroupSet set, string group)
