@@ -184,15 +184,15 @@ public sealed class PaxosClientTests : TestKit
     [Fact]
     public void A_renewal_is_not_refused_when_other_commands_are()
     {
-        var memory = new SharedBytes.Share(new(1));
-        memory.Add(1);
         var client = new PaxosClient(PaxosSession.Open(Sys, new FixedContactPoints([() => _first.Ref]),
-            new SessionSettings { RetryAfter = 3 * Patience, RetryAfterMax = 3 * Patience }, "full", memory: memory));
+            new SessionSettings { RetryAfter = 3 * Patience, RetryAfterMax = 3 * Patience }, "full", memory: new(1)));
         _store.Apply(KvOperations.Encode(new Operation { LeaseGrant = new() { ID = 1, TTL = 60 } }));
+        _ = client.PutAsync(new() { Key = Key }); // it stays unanswered, and fills the memory
+        OpenSession(_first, 1);
+        Next(_first);
         Assert.Throws<OverloadedException>(() => Result(client.PutAsync(new() { Key = Key })));
         var renewal = client.LeaseKeepAliveOnceAsync(new() { ID = 1 });
         Answer(_first);
-        OpenSession(_first, 1);
         Execute(_first, Assert.Single(Next(_first).Commands));
         Assert.Equal(60, Result(renewal).TTL);
     }

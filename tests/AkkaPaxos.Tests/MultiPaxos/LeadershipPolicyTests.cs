@@ -140,6 +140,15 @@ public class LeadershipPolicyTests
         Assert.Empty(Asked(policy, 2 * Second));
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Leader_stays_while_its_journal_is_read_only_if_a_write_has_failed(bool hasFailed)
+    {
+        var (policy, journal) = (Active(), _context.Health.AcceptorJournal = new StoreWatch { Clock = _clock });
+        if (hasFailed) journal.Failed("the disk is full", _clock.Now);
+        journal.Starts(TimeSpan.MaxValue, _clock.Now);
+        Assert.Equal(hasFailed, Asked(policy, 3 * Second).Count == 0);
+    }
+
     [Fact]
     public void Stalled_leader_asks_once_a_timer_is_due()
     {

@@ -24,7 +24,13 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
 
     /// <summary>How long the journal or the replica has not responded, or the replica has waited for its snapshot.</summary>
-    public TimeSpan Delay => new(Math.Max(context.Health.Delay(clock).Ticks, SnapshotDelay.Ticks));
+    public TimeSpan Delay => Longer(context.Health.Delay(clock), SnapshotDelay);
+
+    /// <summary>
+    /// The delay for which a leader hands over. A journal that is reread after a failed write does not hang, and the other disks may be
+    /// full too: a successor would then preempt this leader, and never finish phase 1.
+    /// </summary>
+    public TimeSpan Stall => context.Health.AcceptorJournal?.IsRereading == true ? Longer(ReplicaDelay, SnapshotDelay) : Delay;
 
     /// <summary>Why it cannot serve, for the log.</summary>
     public string Problem => IsBehind ? "the local replica is far behind"
@@ -37,6 +43,8 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     private TimeSpan ReplicaDelay => context.Health.ReplicaDelay(clock);
 
     private TimeSpan JournalDelay => context.Health.JournalDelay(clock);
+
+    private static TimeSpan Longer(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
     /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
     public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);

@@ -28,7 +28,7 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
     public Lead? OnActiveTick(Ballot ballot, long tick, bool hasCallers)
     {
         if (++_activeTicks == _pause) _pause = MinPause;
-        var (delay, cannotPropose) = (fitness.Delay, fitness.IsBehind || context.Health.IsHalted);
+        var (delay, cannotPropose) = (fitness.Stall, fitness.IsBehind || context.Health.IsHalted);
         var isStalled = delay >= fitness.Limit && clock.MonotonicClock + (Fitness.Memory * delay) >= _toleratesUntil;
         _stalledTicks = isStalled || cannotPropose ? _stalledTicks + 1 : 0;
         // One tick may only follow a pause of the whole process. A successor insists for two timeouts.

@@ -91,6 +91,15 @@ public sealed class StoreWatch
         }
     }
 
+    /// <summary>Whether the role is recovering again, because a write has failed.</summary>
+    internal bool IsRereading
+    {
+        get
+        {
+            lock (_lock) return IsReading && _failure is not null;
+        }
+    }
+
     /// <summary>How long calls have been pending without any completing; zero if there are none.</summary>
     /// <param name="now">The time.</param>
     public TimeSpan Waits(DateTimeOffset now)
