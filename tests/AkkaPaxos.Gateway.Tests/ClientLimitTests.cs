@@ -46,8 +46,10 @@ public sealed class ClientLimitTests() : GatewayTestBase("gateway { max-txn-ops 
         slow.Client.Send(Encoding.ASCII.GetBytes(head));
         await slow.Client.ReceiveAsync(new byte[100]);
         slow.Client.Send(new byte[500_000]); // enough for half an hour at Kestrel's minimum rate
-        Assert.Contains("too many requests", await PostJson("/v3/kv/put", """{"key":"YQ=="}"""));
-        await Eventually.Holds(async () => (await PostJson("/v3/kv/put", """{"key":"YQ=="}""")).Contains("header"));
+        var large = $$"""{"key":"YQ==","value":"{{new string('A', 8000)}}"}""";
+        Assert.Contains("too many requests", await PostJson("/v3/kv/put", large));
+        Assert.Contains("header", await PostJson("/v3/kv/put", """{"key":"YQ=="}""")); // small requests have a reserve
+        await Eventually.Holds(async () => (await PostJson("/v3/kv/put", large)).Contains("header"));
     }
 
     [Fact]

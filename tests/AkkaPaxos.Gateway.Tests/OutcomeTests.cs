@@ -76,8 +76,10 @@ public sealed class OutcomeTests : IAsyncLifetime
         var (budget, write) = (new CallBudget(10_000), new PutRequest());
         using var reader = budget.Begin();
         reader.TakeForResponse(new RangeRequest(), 10_000);
+        budget.Begin().TakeForRequest(1250); // the reserve for small requests
         Assert.Throws<OverloadedException>(() => budget.Begin().TakeForRequest(1));
-        Assert.Throws<OverloadedException>(() => budget.Begin().TakeForResponse(new TxnRequest(), 1));
+        budget.Begin().TakeForResponse(new TxnRequest(), 100);
+        Assert.Throws<OverloadedException>(() => budget.Begin().TakeForResponse(new TxnRequest(), 5000));
         using (var writer = budget.Begin())
         {
             writer.TakeForResponse(write, 10_000);

@@ -77,6 +77,12 @@ internal static class DirectedFaults
             Partitions = null,
             Injections = [FaultInjection.Parse("send:Accept,from=2s/skew:self/drop:self,after=1s,for=5s")],
         })),
+        (["ignores-log-limit"], run => Simulate(run,
+            calm => calm with { Protocol = calm.Protocol! with { Memory = MemberCluster.TinyBudget } }, cluster =>
+            {
+                cluster.Quiet();
+                using (cluster.World.Driver.Enter()) cluster.World.CheckLogLimit();
+            })),
         (["leads-while-stalled"], Episode(world => world.CheckStalledLeader("hung-disk"))),
         (["leads-while-behind"], Episode(world => world.CheckFaultyMinority(
             world.Nodes[world.Leader()!], [world.Nodes[FollowerOf(world)]], "far behind", "move"))),

@@ -15,13 +15,14 @@ internal sealed class CallWindow
     public static readonly TimeSpan TargetLatency = TimeSpan.FromSeconds(1);
 
     private const int InitialSize = 1024;
-    private const int TargetsPerTimeout = 4;
+    // A slow disk raises the latency too, but needs large batches. So a node's groups together may always send this many commands.
+    private const int MinCommandsPerNode = 256;
+    private const double Growth = 1.5;
 
     private ClientCall? _timed;
     private TimeSpan _sentAt;
-    private int _inFlight;          // when the timed call was sent, including it
-    private TimeSpan _unqueued;     // the latency without a queue, which a smaller window cannot reduce
-    private TimeSpan _lastLatency;
+    private int _inFlight; // when the timed call was sent, including it
+    private (int InFlight, TimeSpan Latency) _previous;
 
     public int Size { get; private set; } = InitialSize;
 
@@ -44,15 +45,15 @@ internal sealed class CallWindow
         if (call != _timed) return;
         _timed = null;
         var latency = now - _sentAt;
-        Latency = latency < _lastLatency ? latency : _lastLatency;
-        _lastLatency = latency;
-        if (_inFlight <= MinSize || latency < _unqueued) _unqueued = latency;
+        // Each measurement takes longer than the last while a queue builds up, so the window must not wait for the target.
+        var isQueueGrowing = _previous.InFlight > 0 && _inFlight > Growth * _previous.InFlight && latency > Growth * _previous.Latency;
+        Latency = latency < _previous.Latency ? latency : _previous.Latency;
+        _previous = (_inFlight, latency);
 
-        var wanted = call.Timeout / TargetsPerTimeout is { } share && share < TargetLatency ? share : TargetLatency;
-        var target = new TimeSpan(Math.Max(wanted.Ticks, 2 * _unqueued.Ticks));
-        var served = (int)Math.Clamp(_inFlight * (double)target.Ticks / Math.Max(latency.Ticks, 1), MinSize, int.MaxValue);
-        // Without a queue, the group may serve many more than that.
-        Size = latency > 2 * _unqueued ? served : Math.Max(Size, served);
+        var target = call.Timeout / 2 is { } half && half < TargetLatency ? half : TargetLatency;
+        var min = call.Kind == CallKind.Command ? Math.Max(MinSize, MinCommandsPerNode * call.LanesShareOfNode) : MinSize;
+        var served = (int)Math.Clamp(Math.Ceiling(_inFlight * (double)target.Ticks / Math.Max(latency.Ticks, 1)), min, int.MaxValue);
+        Size = isQueueGrowing || Latency > target ? served : Math.Max(Size, served);
     }
 
     /// <summary>A call has left without an answer. Its caller may have a shorter deadline than the target.</summary>

@@ -108,6 +108,9 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Whether a replica may have a second copy of it.</summary>
     public bool WasResent { get; set; }
 
+    /// <summary>The part of the node's pending calls that are in its lane, from 0 to 1; 1 if they are not counted.</summary>
+    public double LanesShareOfNode => _memory?.Fraction ?? 1;
+
     private bool IsLarge => IsExpensive || Operation.Length > MaxSmallBytes;
 
     /// <summary>Whether its caller may stop waiting within a time. One that has only a token may do so at any time, or never.</summary>

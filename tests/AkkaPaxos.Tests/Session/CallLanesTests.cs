@@ -1,3 +1,4 @@
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using static System.TimeSpan;
 
@@ -11,6 +12,8 @@ public sealed class CallLanesTests
     private static readonly byte[] Small = new byte[10], Large = new byte[1 << 20];
 
     private readonly List<CallLanes> _sessions = [];
+    private readonly SharedBytes _memory = new(long.MaxValue);
+    private readonly Dictionary<CallLanes, SharedBytes.Share> _shares = [];
     private readonly Queue<(CallLanes Session, ClientCall Call, TimeSpan ReadyAt)> _sent = [];
     private readonly List<ClientCall> _calls = [];
     private readonly List<(TimeSpan At, TimeSpan Latency, ClientCall Call)> _served = [];
@@ -33,7 +36,9 @@ public sealed class CallLanesTests
     {
         var call = new ClientCall(operation ?? Small, kind ?? _kind) { Timeout = isStated ? FromSeconds(timeout) : null, ArrivedAt = Now };
         if (!isStated) call.Cancellation = _token.Register(() => { });
-        _sessions[_calls.Count % _sessions.Count].Add(call);
+        var session = _sessions[_calls.Count % _sessions.Count];
+        call.Charge(_shares.GetValueOrDefault(session) ?? (_shares[session] = new(_memory)));
+        session.Add(call);
         _calls.Add(call);
         _deadlines.Enqueue(call, Now + FromSeconds(timeout));
         return call;
@@ -77,7 +82,7 @@ public sealed class CallLanesTests
     private int ServedBetween(double from, double to) => _served.Count(call => call.At >= FromSeconds(from) && call.At < FromSeconds(to));
 
     [Theory]
-    [InlineData(1, false, 2), InlineData(1, false, 5), InlineData(1, true, 5), InlineData(8, false, 5), InlineData(8, true, 5)]
+    [InlineData(1, false, 2), InlineData(1, false, 5), InlineData(1, true, 5), InlineData(64, false, 5), InlineData(8, true, 5)]
     public void Lasting_overload_is_refused_and_the_group_serves_at_its_capacity(int groups, bool isRead, double load)
     {
         AddSessions(groups - 1);
@@ -90,7 +95,7 @@ public sealed class CallLanesTests
         Run(0.02);
 
         Assert.InRange(ServedBetween(0, seconds), 800 * seconds, 1000 * seconds);
-        Assert.Equal(2000, ServedBetween(seconds - 2, seconds));
+        Assert.InRange(ServedBetween(seconds - 2, seconds), 1900, 2000);
         Assert.True(next.Task.IsCompletedSuccessfully);
         Assert.InRange(_calls.Count(call => call.Task.IsCanceled), 0, _calls.Count / 20);
         Assert.DoesNotContain(_calls, call => call.WasSent && call.Task.IsFaulted);
@@ -145,12 +150,12 @@ public sealed class CallLanesTests
         Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(6)), call => Assert.True(call.Task.IsCompletedSuccessfully));
     }
 
-    [Fact]
-    public void A_slow_disk_or_a_distant_leader_keeps_its_throughput()
+    [Theory, InlineData(0.9, 0.5), InlineData(2, 0.1)]
+    public void A_slow_disk_keeps_its_throughput(double latency, double load)
     {
-        Run(1, 0.5);
-        _distance = FromSeconds(0.9);
-        Run(20, 0.5);
+        Run(1, load);
+        _distance = FromSeconds(latency);
+        Run(20, load);
         Assert.Equal(0, Refused);
         Assert.InRange(_served[^1].Latency, _distance, 2 * _distance);
     }

@@ -24,6 +24,9 @@ internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
 
         public long Used => Volatile.Read(ref _used);
 
+        /// <summary>Its part of what all shares use, from 0 to 1.</summary>
+        public double Fraction => Math.Min(1, (double)Used / Math.Max(1, pool.Used));
+
         /// <summary>Whether the owner may add an item of any size.</summary>
         public bool HasRoom => Used == 0 || Used < pool.MaxShare;
 
