@@ -49,7 +49,7 @@ internal sealed partial class SimulationReport(Terminal terminal)
     /// <summary>Names the invariants of a variant that no run of the campaign has checked, and what no run has reached.</summary>
     internal static void WarnOfUnchecked(TextWriter text, SimulationCase run, Campaign campaign)
     {
-        string[] invariants = [.. InvariantNames.Standard, "S3", "L2", "D1"];
+        string[] invariants = [.. InvariantNames.Standard, "S3", "L2", "B1", "D1"];
         var gaps = invariants.Where(name => !campaign.Checks.ContainsKey(name) || EvidenceRules.Missing(name, campaign.Seen) is not null)
             .GroupBy(name => run.Exempt.Contains(name) ? null : EvidenceRules.Missing(name, campaign.Seen));
         foreach (var same in run.Roles is null ? [] : gaps)
