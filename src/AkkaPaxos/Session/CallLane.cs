@@ -114,8 +114,12 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
     public void Sweep(TimeSpan now)
     {
         RemoveWhere(call => TryDismiss(call, now));
-        DetectOverload();
-        if (_overloadedUpTo > TimeSpan.Zero && IsServing(now)) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize));
+        if (IsServing(now)) DetectOverload();
+        else _wereMostAbandoned = false;
+        if (_waiting.Count == 0 || !IsServing(now)) _overloadedUpTo = TimeSpan.Zero;
+        _missedTimeout = TimeSpan.Zero;
+        _served = _abandoned = 0;
+        if (_overloadedUpTo > TimeSpan.Zero) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize));
     }
 
     /// <summary>Takes all calls that wait.</summary>
@@ -131,14 +135,9 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         var timeToDrain = _window.Latency * _waiting.Count / Math.Max(_inFlight, 1);
         if (_missedTimeout > _overloadedUpTo && timeToDrain > _missedTimeout / 2) _overloadedUpTo = _missedTimeout;
         // A token or a client's connection may hide a deadline. A single interval may only show one caller that cancels its burst.
-        if (_served + _abandoned > 0)
-        {
-            if (_wereMostAbandoned && _abandoned > _served) _overloadedUpTo = TimeSpan.MaxValue;
-            _wereMostAbandoned = _abandoned > _served;
-        }
-        if (_waiting.Count == 0) _overloadedUpTo = TimeSpan.Zero;
-        _missedTimeout = TimeSpan.Zero;
-        _served = _abandoned = 0;
+        if (_served + _abandoned == 0) return;
+        if (_wereMostAbandoned && _abandoned > _served) _overloadedUpTo = TimeSpan.MaxValue;
+        _wereMostAbandoned = _abandoned > _served;
     }
 
     // Without answers the cause is no overload, and the caller's timeout reports it.

@@ -103,7 +103,8 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
         return null;
     }
 
-    private static T Publish<T>(ref T? place, T created) where T : class => Interlocked.CompareExchange(ref place, created, null) ?? created;
+    private static T Publish<T>(ref T? place, T created) where T : class =>
+        Interlocked.CompareExchange(ref place, created, null) ?? created;
 
     // A cancelled command stays pending, as it may have been sent. A cancelled read needs no answer.
     private void Cancel(object? state, CancellationToken token)

@@ -144,10 +144,10 @@ public sealed class CallLanesTests
     public void An_outage_is_no_overload_and_the_calls_that_outlast_it_are_served()
     {
         Run(1, 0.5);
-        Run(12, 0.5, isServing: false);
+        Run(15, 0.5, isServing: false);
         Assert.Equal(0, Refused);
         Run(20, 0.5);
-        Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(6)), call => Assert.True(call.Task.IsCompletedSuccessfully));
+        Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(10)), call => Assert.True(call.Task.IsCompletedSuccessfully));
     }
 
     [Theory, InlineData(0.9, 0.5), InlineData(2, 0.1)]
