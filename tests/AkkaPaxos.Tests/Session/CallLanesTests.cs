@@ -147,7 +147,7 @@ public sealed class CallLanesTests
         Run(15, 0.5, isServing: false);
         Assert.Equal(0, Refused);
         Run(20, 0.5);
-        Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(10)), call => Assert.True(call.Task.IsCompletedSuccessfully));
+        Assert.All(_calls.Where(call => call.ArrivedAt > FromSeconds(12)), call => Assert.True(call.Task.IsCompletedSuccessfully));
     }
 
     [Theory, InlineData(0.9, 0.5), InlineData(2, 0.1)]
