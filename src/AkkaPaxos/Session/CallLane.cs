@@ -19,8 +19,8 @@ internal enum LaneKind
 /// <remarks>
 /// Calls wait in order for room in the window. One is refused only if it cannot be served within its deadline, so a burst waits.
 /// <para>
-/// The lane is overloaded if a deadline is missed although the group has been serving all along, and the queue is still long. Until the
-/// queue is empty, it is then cut to half a window, because every call would otherwise wait for its whole timeout.
+/// The lane is overloaded if a deadline is missed although the group has been serving all along, and the queue is still long. It is then
+/// cut to half a window, because every call would otherwise wait for its whole timeout. That ends after a round trip without a cut.
 /// </para>
 /// </remarks>
 /// <param name="maxBytes">The maximum bytes of operations in flight; a larger one is sent alone.</param>
@@ -38,7 +38,9 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
     private long _answeredTick;
     private TimeSpan? _answeredAt;
     private TimeSpan _servingSince;
+    private TimeSpan _lastTimeout;
     private TimeSpan _overloadedUpTo; // the longest timeout for which the lane is overloaded; zero if it is not
+    private TimeSpan _cutAt;
     private bool _wereMostAbandoned;
 
     // Since the last sweep:
@@ -50,7 +52,14 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
 
     public long BytesInFlight { get; private set; }
 
-    public void Add(ClientCall call) => _waiting.Enqueue(call);
+    private TimeSpan MaxRoundTrip => CallWindow.TargetLatency + _window.Latency;
+
+    public void Add(ClientCall call)
+    {
+        // An empty queue alone proves nothing: one batch of answers empties a queue that was just cut, whatever the load.
+        if (_waiting.Count == 0 && call.ArrivedAt - _cutAt > MaxRoundTrip) _overloadedUpTo = TimeSpan.Zero;
+        _waiting.Enqueue(call);
+    }
 
     public void AddFirst(IEnumerable<ClientCall> calls) => _waiting = new(calls.Concat(_waiting));
 
@@ -62,7 +71,6 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
             if (!TryDismiss(call, now)) return call;
             _waiting.Dequeue();
         }
-        _overloadedUpTo = TimeSpan.Zero;
         return null;
     }
 
@@ -90,6 +98,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
     {
         if (!IsServing(now)) _servingSince = now;
         _answeredAt = now;
+        _lastTimeout = call.Timeout ?? TimeSpan.Zero;
         _answeredTick = tick;
         _highestAnswered = Math.Max(_highestAnswered, call.Ordinal);
         if (call.Task.IsCompleted) CountAbandoned(call);
@@ -116,10 +125,10 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         RemoveWhere(call => TryDismiss(call, now));
         if (IsServing(now)) DetectOverload();
         else _wereMostAbandoned = false;
-        if (_waiting.Count == 0 || !IsServing(now)) _overloadedUpTo = TimeSpan.Zero;
+        if (!IsServing(now)) _overloadedUpTo = TimeSpan.Zero;
         _missedTimeout = TimeSpan.Zero;
         _served = _abandoned = 0;
-        if (_overloadedUpTo > TimeSpan.Zero) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize));
+        if (_overloadedUpTo > TimeSpan.Zero) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize), now);
     }
 
     /// <summary>Takes all calls that wait.</summary>
@@ -140,8 +149,9 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         _wereMostAbandoned = _abandoned > _served;
     }
 
-    // Without answers the cause is no overload, and the caller's timeout reports it.
-    private bool IsServing(TimeSpan now) => now - _answeredAt <= CallWindow.TargetLatency + _window.Latency;
+    // Without answers the cause is no overload, and the caller's timeout reports it. But groups that compete for threads answer in
+    // bursts, and a pause of less than half the timeout does not explain a missed deadline.
+    private bool IsServing(TimeSpan now) => now - _answeredAt is { } pause && (pause <= MaxRoundTrip || pause < _lastTimeout / 2);
 
     private bool TryDismiss(ClientCall call, TimeSpan now)
     {
@@ -162,10 +172,11 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
     private bool IsTooLate(TimeSpan waited, TimeSpan timeout) =>
         waited > timeout / 2 && waited + (1.25 * _window.Latency) + RefusalLead > timeout;
 
-    private void RefuseOldest(int count) => RemoveWhere(call =>
+    private void RefuseOldest(int count, TimeSpan now) => RemoveWhere(call =>
     {
         if (count <= 0 || call.IsBackground || !call.MayGiveUpWithin(_overloadedUpTo)) return false;
         count--;
+        _cutAt = now;
         refuse(call);
         return true;
     });

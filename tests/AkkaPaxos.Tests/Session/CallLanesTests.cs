@@ -102,6 +102,44 @@ public sealed class CallLanesTests
     }
 
     [Fact]
+    public void Overload_does_not_end_because_a_batch_of_answers_empties_the_queue()
+    {
+        AddSessions(63);
+        Run(8, 5, call: () => Call(timeout: 5));
+        var session = _sessions[0];
+        var sent = _sent.ToList();
+        _sent.Clear();
+        foreach (var each in sent.OrderBy(each => each.Session != session)) _sent.Enqueue(each);
+        Run(0.03);
+        Assert.False(session.HasWaiting);
+
+        Run(2, 5, call: () => Call(timeout: 5));
+        Assert.InRange(session.WaitingCommands, 1, 30);
+    }
+
+    [Fact]
+    public void Overload_is_refused_although_the_group_answers_in_bursts()
+    {
+        for (var i = 0; i < 4; i++)
+        {
+            Run(2.5, 2, isServing: false);
+            Run(3, 2);
+        }
+        Assert.InRange(_sessions[0].WaitingCommands, 0, 1500);
+    }
+
+    [Fact]
+    public void A_burst_right_after_an_overload_is_served()
+    {
+        Run(8, 5, call: () => Call(timeout: 5));
+        Run(2, 0.1);
+        var refused = Refused;
+        for (var i = 0; i < 3000; i++) Call(timeout: 5);
+        Run(4);
+        Assert.Equal(refused, Refused);
+    }
+
+    [Fact]
     public void Overload_is_also_refused_if_only_a_token_shows_the_deadline()
     {
         Run(10, 5, call: () => Call(timeout: 3, isStated: false));
