@@ -64,6 +64,26 @@ public sealed class HelmChartTests : KubernetesProcesses
     });
 
     [FactWithHelm]
+    public Task Service_gets_a_memory_limit_unless_it_may_have_data_that_needs_more() => WithApi(async api =>
+    {
+        Assert.Equal("1Gi", await LimitAfter("resources.requests.memory=128Mi"));
+        Assert.Equal("3Gi", await LimitAfter("resources.requests.memory=3Gi"));
+        Assert.Equal("5Gi", await LimitAfter("resources.limits.memory=5Gi"));
+        Assert.Null(await LimitAfter("replicas=3"));
+        Assert.Contains("no memory limit", await Succeeds(Helm("get", "notes", "service")));
+        await Succeeds(Helm("uninstall", "service"));
+        Assert.Null(await LimitAfter("backup.claim=files,restore.file=a"));
+        Assert.DoesNotContain("limits",
+            await Succeeds(Helm("template", Repository.PathOf("deploy/helm/service"), "--set=image=app,admin.image=cli")));
+
+        async Task<string?> LimitAfter(string values)
+        {
+            var pod = (await Deploy(api, "service", values))["StatefulSet"].Single()["spec"]!["template"]!["spec"]!;
+            return (string?)pod["containers"]![0]!["resources"]!["limits"]?["memory"];
+        }
+    });
+
+    [FactWithHelm]
     public Task Service_is_initialized_drained_and_scaled_out_over_the_drained_volume() => WithApi(async api =>
     {
         var installed = await Deploy(api, "service", "replicas=3");

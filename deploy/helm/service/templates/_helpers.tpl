@@ -41,6 +41,29 @@
 {{- dig "spec" "resources" "requests" "storage" .Values.storage.size $live }}
 {{- end }}
 
+{{/*
+Not empty if the memory limit follows the request. Existing or restored data may need more, and `helm template`, whose lookups are empty,
+cannot tell whether there is any.
+*/}}
+{{- define "service.limitsMemory" -}}
+{{- $isLive := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $isEmpty := and $isLive .Release.IsInstall (eq (include "service.volumes" .) "0") }}
+{{- $wasLimited := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "metadata" "labels" "akkapaxos/memory-limit" "" }}
+{{- $resources := .Values.resources | default dict }}
+{{- $hasOnlyRequest := and ($resources.requests).memory (not ($resources.limits).memory) }}
+{{- if and (or $isEmpty $wasLimited) $hasOnlyRequest (not (include "service.restoreFile" .)) }}request{{ end }}
+{{- end }}
+
+{{- define "service.resources" -}}
+{{- $resources := .Values.resources | default dict | deepCopy }}
+{{- if include "service.limitsMemory" . }}
+{{- $request := $resources.requests.memory }}
+{{- $limit := toString $request | regexMatch "^([0-9]{1,3}Mi?|0[.][0-9]+Gi?)$" | ternary "1Gi" $request }}
+{{- $_ := set $resources "limits" (set ($resources.limits | default dict) "memory" $limit) }}
+{{- end }}
+{{- toJson $resources }}
+{{- end }}
+
 {{- define "service.claimSpec" -}}
 accessModes: [ReadWriteOnce]
 {{- with .Values.storage.className }}

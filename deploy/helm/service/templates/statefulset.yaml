@@ -8,6 +8,9 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
+  {{- with include "service.limitsMemory" . }}
+  labels: { akkapaxos/memory-limit: {{ . }} }
+  {{- end }}
   {{- with include "service.restoreFile" . }}
   annotations: { akkapaxos/restoring: {{ quote . }} }
   {{- end }}
@@ -78,7 +81,7 @@ spec:
             httpGet: { path: {{ quote .Values.probes.ready }}, port: probes }
             periodSeconds: 5
             timeoutSeconds: 5
-          resources: {{ toJson .Values.resources }}
+          resources: {{ include "service.resources" . }}
           securityContext: {{ include "service.restricted" . }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/akkapaxos }
