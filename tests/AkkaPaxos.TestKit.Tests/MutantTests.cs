@@ -54,7 +54,7 @@ public sealed class ProtocolMutantTests : MutantTests
     private static readonly string[] Rules =
     [
         "A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1", "S2", "S3", "M1", "M2", "M3", "E1", "E2", "E3",
-        "U1", "U2", "L1", "L2", "B1", "D1", "linearizability", "liveness", "failure",
+        "U1", "U2", "L1", "L2", "B1", "B2", "D1", "linearizability", "liveness", "failure",
     ];
 
     [Fact]

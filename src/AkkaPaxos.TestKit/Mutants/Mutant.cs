@@ -100,6 +100,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Replica<DecidesWhatItLearned>("decides-what-it-learned", "R2", "treats a value that its own acceptor accepted as decided"),
         Replica<ReadsLocally>("reads-locally", "linearizability", "answers queries from its local state, however stale"),
         Replica<ReadsTooEarly>("reads-too-early", "linearizability", "requests the read index from the leader but does not wait for it"),
+        Replica<RunsBacklogAtOnce>("runs-backlog-at-once", "B2", "runs its whole backlog of queries before the next decision"),
         Replica<ProposesBeyondWindow>("proposes-beyond-window", "R4", "proposes for slots beyond the window"),
         Replica<ExecutesUnlikeOthers>("executes-unlike-others", "R3", "has a state machine whose outcome depends on the node"),
         Replica<SkipsReplayCheck>("skips-replay-check", "U1", "does not compare what it replays with the digests in its journal"),

@@ -229,3 +229,12 @@ internal sealed class NeverCatchesUp(RoleContext context) : Fetcher(context)
         if (message is not Decisions) base.OnReceive(message);
     }
 }
+
+/// <summary>This replica works off its backlog of queries without looking at its mailbox (B2).</summary>
+internal sealed class RunsBacklogAtOnce(RoleContext context) : Replica(context)
+{
+    protected override void OnCommand(object message)
+    {
+        for (var turns = message is ContinueReads ? 100 : 1; turns > 0; turns--) base.OnCommand(message);
+    }
+}

@@ -82,6 +82,9 @@ internal sealed class ApplicationFaults(Action<StoreCall, bool> injected, Poison
     /// <summary>The call that gets a storage error the next time; null for none.</summary>
     public StoreCall? FailingCall { get; set; }
 
+    /// <summary>Is called for each query that runs, to make it take time.</summary>
+    public Action? OnQuery { get; set; }
+
     /// <summary>The number of queries that threw and whose callers have not been told.</summary>
     public int UnreportedQueries { get; set; }
 

@@ -163,6 +163,7 @@ public sealed class SimulatedCluster
         if (minOperations == 0) return;
         _world.CheckEachDisk();
         _world.CheckEachReplica();
+        if (_world.HasQueryOverload) _world.CheckQueryOverload();
         if (_world.HasTinyBudget) _world.CheckLogLimit();
         else _world.CheckLeadership();
     }

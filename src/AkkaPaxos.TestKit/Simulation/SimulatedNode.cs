@@ -215,6 +215,9 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name, Action<In
 
     public TimeSpan MonotonicClock => _rateChange.Clock + ((World.Driver.Now - _rateChange.At) / TimerRate);
 
+    /// <summary>The time that the running turn has taken. Virtual time itself passes only between turns.</summary>
+    public TimeSpan TimeInTurn { get; set; }
+
     /// <summary>Changes the clock's speed. It does not jump, and each timer stays due at the same time by that clock.</summary>
     public void SetTimerRate(double rate)
     {

@@ -14,7 +14,7 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 
     public override TimeSpan MonotonicClock => _system.Life?.Node.MonotonicClock ?? TimeSpan.Zero;
 
-    public override TimeSpan HighResMonotonicClock => MonotonicClock;
+    public override TimeSpan HighResMonotonicClock => MonotonicClock + (_system.Life?.Node.TimeInTurn ?? TimeSpan.Zero);
 
     protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message,
         IActorRef sender, ICancelable cancelable) =>

@@ -83,6 +83,7 @@ internal class SimulatedStore(string node, ClusterObserver observer, Application
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => Bytes(w =>
     {
         Inject(StoreCall.Query);
+        faults.OnQuery?.Invoke();
         CheckUnchanged("answers a query from");
         var call = SimulatedCalls.DecodeRead(query.Span);
         var state = _sequences.GetValueOrDefault(_executions.SequencesOf(call)[0]);
