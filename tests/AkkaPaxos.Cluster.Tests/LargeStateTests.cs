@@ -10,14 +10,14 @@ namespace AkkaPaxos.Cluster.Tests;
 [Trait("Circle", "outer")]
 public sealed class LargeStateTests(ITestOutputHelper output) : RealProcesses
 {
-    private const long StateBytes = 4 * ServiceSoak.HeapBytes;
+    private const long HeapBytes = ServiceSoak.DefaultHeapMiB << 20, StateBytes = 4 * HeapBytes;
     private const int DocumentBytes = 16 << 10, Accounts = (int)(StateBytes / DocumentBytes);
 
     [Fact]
     public async Task Four_times_the_heap_is_written_listed_backed_up_moved_and_restarted()
     {
         var program = await ServiceProgram.BuildAsync(Repository.Folder, default);
-        using var cluster = new ServiceCluster(program, Folder, ServiceSoak.HeapBytes, "--OnDisk=true");
+        using var cluster = new ServiceCluster(program, Folder, HeapBytes, "--OnDisk=true");
         await cluster.StartAsync(default);
         var (first, backup, clock) = (cluster.Nodes[0], Path.Combine(Folder, "backup"), Stopwatch.StartNew());
 

@@ -14,7 +14,7 @@ public sealed class ServiceSoakTests(ITestOutputHelper output) : RealProcesses
     {
         var program = await ServiceProgram.BuildAsync(Repository.Folder, default);
 
-        var (early, end) = await ServiceSoak.RunAsync(program, Folder, heaps: 10, default);
+        var (early, end) = await ServiceSoak.RunAsync(program, Folder, ServiceSoak.DefaultHeapMiB, heaps: 10, default);
 
         output.WriteLine($"{early}\n{end}");
         Assert.Empty(end.GrownSince(early, ServiceSoak.Limit));

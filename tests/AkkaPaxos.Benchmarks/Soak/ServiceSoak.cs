@@ -8,16 +8,16 @@ namespace AkkaPaxos.Benchmarks;
 /// The first node has the callers and is never restarted, so that a leak shows in its memory. In every fifth of the run one of the others
 /// is killed under load.
 /// </remarks>
-internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
+internal sealed class ServiceSoak(ServiceCluster cluster, long commandBytes)
 {
-    public const long HeapBytes = 256 << 20;
+    public const int DefaultHeapMiB = 256;
 
     /// <summary>How many times its value after the first fifth a figure may be at the end.</summary>
     public const double Limit = 1.3;
 
     private const int Accounts = 500, DocumentBytes = 40 << 10, Phases = 5;
 
-    private readonly int _commandsPerPhase = (int)(heaps * HeapBytes / DocumentBytes * 4 / 3 / Phases);
+    private readonly int _commandsPerPhase = (int)(commandBytes / DocumentBytes * 4 / 3 / Phases);
 
     private ServiceNode Caller => cluster.Nodes[0];
 
@@ -25,11 +25,13 @@ internal sealed class ServiceSoak(ServiceCluster cluster, int heaps)
     /// <param name="heaps">How many times the heap's size the commands have in all.</param>
     /// <exception cref="InvalidOperationException">A node has exited, or has failed a command for too long.</exception>
     /// <exception cref="TimeoutException">Work was lost or repeated, or a node does not become ready.</exception>
-    public static async Task<(Footprint Early, Footprint End)> RunAsync(string program, string folder, int heaps, CancellationToken cancel)
+    public static async Task<(Footprint Early, Footprint End)> RunAsync(
+        string program, string folder, int heapMiB, int heaps, CancellationToken cancel)
     {
-        using var cluster = new ServiceCluster(program, folder, HeapBytes);
+        var heapBytes = (long)heapMiB << 20;
+        using var cluster = new ServiceCluster(program, folder, heapBytes);
         await cluster.StartAsync(cancel);
-        var soak = new ServiceSoak(cluster, heaps);
+        var soak = new ServiceSoak(cluster, heaps * heapBytes);
         await soak.Caller.PostAsync($"/watch?accounts={Accounts}", cancel);
         var early = await soak.MeasureAsync(await soak.WriteAsync(0, cancel), cancel);
         for (var phase = 1; phase < Phases - 1; phase++) await soak.WriteAsync(phase, cancel);

@@ -17,7 +17,8 @@ internal static class SoakCommand
         var clients = Options.Number("--clients", "The store: number of concurrent closed-loop clients.", 256, 1, 100_000);
         var valueSize = Options.Number("--value-size", "The store: value size in bytes.", 256, 0, 1 << 20);
         var set = new Option<string[]>("--set") { Description = "The store: key=value, a HOCON setting for every node. Repeatable." };
-        var heaps = Options.Number("--heaps", "The service: total size of its commands, in multiples of its 256 MiB heap.", 10, 1, 10_000);
+        var heaps = Options.Number("--heaps", "The service: total size of its commands, in multiples of its heap.", 10, 1, 10_000);
+        var heap = Options.Number("--heap", "The service: the limit of each node's heap, in MiB.", ServiceSoak.DefaultHeapMiB, 64, 1 << 20);
         var only = new Option<string?>("--only")
         {
             Description = "fast: the store with default settings; sql: the store with hocon/sql.conf; service: a service that is built "
@@ -34,7 +35,7 @@ internal static class SoakCommand
                 + $"store to {StoreSoak.Limit} times its value after the first tenth, for the service to {ServiceSoak.Limit} times its "
                 + "value after the first fifth.")
         {
-            commands, keys, clients, valueSize, set, heaps, only, directory,
+            commands, keys, clients, valueSize, set, heap, heaps, only, directory,
         };
         soak.SetAction(async (parsed, cancel) =>
         {
@@ -49,7 +50,7 @@ internal static class SoakCommand
             {
                 var (early, end) = kind == "service"
                     ? await ServiceSoak.RunAsync(await ServiceProgram.BuildAsync(Environment.CurrentDirectory, cancel),
-                        Path.Combine(folder, kind), parsed.GetValue(heaps), cancel)
+                        Path.Combine(folder, kind), parsed.GetValue(heap), parsed.GetValue(heaps), cancel)
                     : await StoreSoak.RunAsync(plan, kind, kind == "sql" ? [.. LocalCluster.Sql, .. settings] : settings, cancel);
                 foreach (var point in (Footprint[])[early, end])
                     table.AddRow(kind, $"{point.Commands:N0}", $"{point.PerSecond:N0}", $"{point.Disk / MiB:N1}",

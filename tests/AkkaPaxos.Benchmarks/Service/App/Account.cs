@@ -22,6 +22,8 @@ internal sealed record Mail;
 
 internal sealed record GetCommands : IQuery<long>;
 
+internal sealed record GetReport(int Milliseconds) : IQuery<long>;
+
 internal sealed record GetTotals : IQuery<Totals>;
 
 /// <summary>The state of one account, or the sum over many.</summary>
@@ -75,6 +77,11 @@ internal abstract class Account<TSelf> : ReplicatedEntity where TSelf : Account<
         Command<Delete>((_, context) => context.DeleteEntity());
         Command<Credit>((_, _) => balance.Value++);
         Query<GetCommands, long>(_ => commands.Value);
+        Query<GetReport, long>(report =>
+        {
+            Thread.Sleep(report.Milliseconds);
+            return balance.Value;
+        });
         Query<GetTotals, Totals>(_ => new Totals(1, commands.Value, balance.Value, document.Value?.Length ?? 0));
 
         void Debit()

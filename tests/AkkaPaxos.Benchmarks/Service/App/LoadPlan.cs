@@ -18,8 +18,11 @@ internal enum Operation
     /// <summary>Sets a timer that is due in a day.</summary>
     Remind,
 
-    /// <summary>Occupies the group for 2 ms.</summary>
+    /// <summary>Occupies the group for <see cref="LoadPlan.Milliseconds"/>.</summary>
     Compute,
+
+    /// <summary>The same as a query.</summary>
+    Report,
 
     Delete,
 }
@@ -39,6 +42,8 @@ internal sealed record LoadPlan(Operation Operation)
     public int Accounts { get; init; }
 
     public int Rows { get; init; }
+
+    public int Milliseconds { get; init; } = 2;
 
     /// <summary>The size of a document or a row.</summary>
     public int Bytes { get; init; } = 200;

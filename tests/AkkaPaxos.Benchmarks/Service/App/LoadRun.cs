@@ -42,12 +42,12 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
 
     private async Task OfferAsync()
     {
-        List<Task> pending = [];
+        Queue<Task> pending = [];
         for (; HasTime && _started < plan.Count; await Task.Delay(2))
         {
-            pending.RemoveAll(call => call.IsCompletedSuccessfully);
+            while (pending.TryPeek(out var oldest) && oldest.IsCompletedSuccessfully) await pending.Dequeue();
             while (_started < Math.Min(plan.Count, _clock.Elapsed.TotalSeconds * plan.Rate))
-                pending.Add(SubmitAsync(plan.From + _started++));
+                pending.Enqueue(SubmitAsync(plan.From + _started++));
         }
         await Task.WhenAll(pending);
     }
@@ -62,7 +62,8 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
         {
             try
             {
-                await account.SubmitAsync(command, options);
+                if (plan.Operation == Operation.Report) await account.QueryAsync(new GetReport(plan.Milliseconds));
+                else await account.SubmitAsync(command, options);
                 Interlocked.Increment(ref _acknowledgedByMs[(int)Math.Min((_clock.Elapsed - began).TotalMilliseconds, MaxLatencyMs)]);
                 return;
             }
@@ -83,7 +84,7 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
         Operation.AddRows => new SetRows((long)number * LoadPlan.RowsPerCommand, LoadPlan.RowsPerCommand, RandomText()),
         Operation.SetRow => new SetRows(Random.Shared.Next(plan.Rows), 1, RandomText()),
         Operation.Remind => new Remind($"{number}", TimeSpan.FromDays(1)),
-        Operation.Compute => new Compute(2),
+        Operation.Compute => new Compute(plan.Milliseconds),
         Operation.Delete => new Delete(),
         _ => new Save(RandomText()),
     };
