@@ -81,10 +81,11 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
                 yield return $"{node} gets no groups of {other.Set}, because its commands or stored types differ; roll its release back";
             else if (others.FirstOrDefault() is { } largest && !HasRoom(node.Id, BytesOf(largest)))
                 yield return $"{node} has too little disk space for another group of {largest.Set}; enlarge its disk{OrDrain(node)}";
-            else if (others.FirstOrDefault(group => !HasMemoryFor(node.Id, group, MaxFillForRepair) && IsBlocked(group)) is { } waiting)
+            else if (others.FirstOrDefault(group => !HasMemoryFor(node.Id, group, MaxFillForRepair)
+                && (NeedsVoter(group) || !group.Voters.All(answers.ContainsKey)) && IsBlocked(group)) is { } waiting)
                 yield return $"group {waiting.Name} cannot move to {node}, because that has too little memory for its state; add a node, "
                     + "give this one more memory, or delete state";
-            else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && IsBlocked(group)) is { } newer)
+            else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && NeedsVoter(group) && IsBlocked(group)) is { } newer)
                 yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group's nodes; "
                     + "finish the deployment";
         }
@@ -104,13 +105,13 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
         int? VersionOf(NodeId id, string set) => _releases.GetValueOrDefault((id, set))?.Version;
     }
 
-    // It needs another voter, and no node may receive it.
-    private bool IsBlocked(GroupRecord group) => !group.IsMoving && NeedsVoter(group)
+    // No node may receive it.
+    private bool IsBlocked(GroupRecord group) => !group.IsMoving
         && !map.Nodes.Values.Any(node => !node.IsDraining && answers.ContainsKey(node.Id) && node.Sets.Contains(group.Set)
             && !group.Involves(node.Id) && MayReceive(node.Id, group) && HasMemoryFor(node.Id, group, MaxFillForRepair));
 
     private bool NeedsVoter(GroupRecord group) => group.Voters.Count < map.Sets[group.Set].Replicas
-        || group.Voters.Any(node => map.Nodes[node].IsDraining || !answers.ContainsKey(node));
+        || group.Voters.Any(node => map.Nodes[node].IsDraining);
 
     private Proto.Condition? ConditionOf(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.Condition;
 

@@ -28,7 +28,7 @@ internal sealed class Planner
     private Dictionary<NodeId, int> _load = []; // of each node that may keep groups
     private List<NodeId> _receivers = [];
     private bool _usesZones;
-    private double _maxFill = NodeFitness.MaxFillForRepair;
+    private double _maxFill;
 
     /// <summary>A change of one replica. It lacks a source or a destination if the number of replicas is wrong.</summary>
     private sealed record Step(GroupRecord Group, NodeId? From, NodeId? To)
@@ -58,8 +58,9 @@ internal sealed class Planner
     public static Proto.Plan PlanOf(GroupRecord group, IEnumerable<NodeId> nodes) =>
         new() { Group = group.Name, ChangedAt = group.ChangedAt, Nodes = { nodes.ToProto() } };
 
-    private List<GroupRecord> BeginSet(GroupSet set, Dictionary<NodeId, int> load)
+    private List<GroupRecord> BeginSet(GroupSet set, Dictionary<NodeId, int> load, double maxFill)
     {
+        _maxFill = maxFill;
         var hosts = _capacity.HostsOf(set);
         (_load, _receivers, _usesZones) = (load, [.. hosts.Select(node => node.Id).Where(IsReachable)], Capacity.UsesZones(set, hosts));
         return [.. _map.GroupsOf(set)];
@@ -68,7 +69,7 @@ internal sealed class Planner
     /// <returns>The load of each node after the repairs.</returns>
     private Dictionary<NodeId, int> PlanRepairs(GroupSet set)
     {
-        var groups = BeginSet(set, _capacity.HostsOf(set).ToDictionary(node => node.Id, _ => 0));
+        var groups = BeginSet(set, _capacity.HostsOf(set).ToDictionary(node => node.Id, _ => 0), NodeFitness.MaxFillForRepair);
         foreach (var node in groups.SelectMany(group => group.Target)) AddLoad(node, 1);
 
         // A node that has not registered yet may have data to adopt.
@@ -83,8 +84,7 @@ internal sealed class Planner
 
     private void PlanBalance(GroupSet set, Dictionary<NodeId, int> load)
     {
-        var groups = BeginSet(set, load);
-        _maxFill = NodeFitness.MaxFillForBalance;
+        var groups = BeginSet(set, load, NodeFitness.MaxFillForBalance);
         var movable = groups.FindAll(IsMovable);
         foreach (var group in movable.Where(group => IsBalancing(group) && _awaited.Overlaps(Participants(group, group.Target))))
             Cancel(group);
