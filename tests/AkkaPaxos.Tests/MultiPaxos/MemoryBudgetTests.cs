@@ -66,6 +66,25 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
+    public void Writes_do_not_wait_for_a_snapshot_that_the_state_machine_cannot_take()
+    {
+        _groups[3].Unsaved = _groups[3].Savable = _groups[4].Unsaved = _groups[4].Savable = 40 * MiB;
+        _groups[3].HasFaultySnapshots = true;
+        Review();
+        Assert.Equal([4], Where(group => group.IsLogFull || group.MustWaitForSnapshot));
+    }
+
+    [Theory, InlineData(256, 0, 1), InlineData(336, 0, 0), InlineData(384, 256, 1), InlineData(413, 256, 0)]
+    public void A_container_that_is_too_small_for_the_groups_is_reported_once(long mib, int groupsOnDisk, int warnings)
+    {
+        var budget = new MemoryBudget(192 * MiB) { Warn = _warnings.Add, ContainerBytes = mib * MiB };
+        for (var i = 0; i < 256; i++) budget.AddGroup(() => { }).HasFiles = i < groupsOnDisk;
+        budget.Review(TimeSpan.Zero);
+        budget.Review(TimeSpan.FromSeconds(1));
+        Assert.Equal(warnings, _warnings.Count);
+    }
+
+    [Fact]
     public void With_plenty_of_memory_the_logs_follow_the_state()
     {
         var budget = new MemoryBudget(64L << 30);

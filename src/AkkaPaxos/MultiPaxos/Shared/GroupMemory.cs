@@ -14,6 +14,7 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     private long _snapshotBytes;
     private long _wantedSnapshot;
     private volatile bool _hasFiles;
+    private volatile bool _hasFaultySnapshots;
 
     public MemoryBudget Node => node;
 
@@ -53,11 +54,14 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>Whether the replica is running a state machine with its own files.</summary>
     public bool HasFiles { get => _hasFiles; set => _hasFiles = value; }
 
+    /// <summary>Whether the state machine's own code fails its snapshots, so that waiting would never make room.</summary>
+    public bool HasFaultySnapshots { get => _hasFaultySnapshots; set => _hasFaultySnapshots = value; }
+
     /// <summary>Whether the node's logs exceed their limit, and this is one of the largest.</summary>
     public bool MustShrinkLog => Log >= node.ShrinkLogsFrom;
 
     /// <summary>Whether the log has reached its hard limit. The acceptor then takes no new commands.</summary>
-    public bool IsLogFull => Log >= node.LogsFullFrom;
+    public bool IsLogFull => Log >= node.LogsFullFrom && !HasFaultySnapshots;
 
     /// <summary>Whether the replica must take no new commands, because the log is full and its own snapshot will make room.</summary>
     public bool MustWaitForSnapshot => IsLogFull && 2 * Savable >= Log;

@@ -24,6 +24,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private volatile int _groupsWithFiles = 1;
     private volatile TaskCompletionSource _stateFull = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private StateLevel _warnedLevel;
+    private bool _hasWarnedOfContainer;
 
     /// <summary>The calls of the node's sessions, until they are answered. A burst in one group may use most of it.</summary>
     public SharedBytes Calls { get; } = new(bytes / 8, sharePerFreeRoom: 8);
@@ -42,6 +43,9 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
     public string? SpillDirectory { get; set; }
+
+    /// <inheritdoc cref="Heap.ContainerBytes"/>
+    public long ContainerBytes { get; init; } = Heap.ContainerBytes;
 
     /// <summary>Logs a warning.</summary>
     public Action<string>? Warn { get; init; }
@@ -127,6 +131,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
             ReviewLogs();
             foreach (var group in _groups) group.TrackFullLog(now);
             ReviewState();
+            ReviewContainer();
         }
         foreach (var group in _groups)
             if (group.MustShrinkLog) group.Wake();
@@ -146,6 +151,16 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         foreach (var log in _groups.Select(group => group.Log).Order())
             if ((room -= log) < 0) return log;
         return long.MaxValue;
+    }
+
+    // The formula of docs/limits.md without state. The kernel would end the process, and nothing would be logged then.
+    private void ReviewContainer()
+    {
+        const int BaseMiB = 336;
+        if (_hasWarnedOfContainer || (ContainerBytes / MiB) + 1 >= BaseMiB + (GroupsWithFiles * 3 / 10)) return;
+        _hasWarnedOfContainer = true;
+        Warn?.Invoke($"this process has about {ContainerBytes / MiB} MiB of memory, but a node under load needs {BaseMiB} MiB, plus "
+            + "0.3 MiB per group on disk and 4 times its state in memory; raise the container's limit, or it may be killed");
     }
 
     private void ReviewState()

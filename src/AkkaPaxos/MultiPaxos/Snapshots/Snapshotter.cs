@@ -330,6 +330,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         _schedule.OnSaved(saved.SlotOut);
         OwnReplica.Tell(new SnapshotSaved(saved.SlotOut), Self);
         _context.Health.SnapshotProblem = null;
+        _context.Memory.HasFaultySnapshots = false;
         AnswerRequests();
         DeleteSnapshots(new SnapshotSelectionCriteria(_stored.Number));
         if (before.Place > 0 && before != _stored.Retention.Snapshot)
@@ -344,6 +345,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (Sender.Equals(_writer))
         {
             _writer = null;
+            _context.Memory.HasFaultySnapshots = failed.Cause is SnapshotFailedException;
             if (_job == Job.Download) (_stored.Partial, _stored.MustSweep) = (null, true);
             if (_job == Job.Sweep)
             {
@@ -370,7 +372,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
             _journal.Failed(what, failed.Cause);
             return;
         }
-        var problem = $"{failure.Message}; the node keeps serving until its log is full, so deploy a release with a fix";
+        var problem = $"{failure.Message}; the node keeps serving, and its log grows until a release with a fix is deployed";
         if (_context.Health.SnapshotProblem is null) Log.Error(failed.Cause.InnerException, "node {0}: {1}", _context.Self, problem);
         _context.Health.SnapshotProblem = problem;
     }
