@@ -207,6 +207,9 @@ public sealed class EntityCommandTests(EntityCommandTests.Service service) : ICl
         {
             await Output($"snapshot save {file}");
             Assert.Equal(new(0, Exported, "exported 1 line\n"), await CommandLine.Run("entity", "export", "Diary", "--backup", file));
+            using var summary = new StringWriter();
+            var closedPipe = new Terminal(null, Stream.Null, TextWriter.Null, summary) { IsOutputClosed = () => true };
+            Assert.Equal((0, ""), (await Program.Run(["entity", "export", "--backup", file], closedPipe), $"{summary}"));
             Assert.Contains("the types are", (await CommandLine.Run("entity", "export", "Dairy", "--backup", file)).Error);
             await File.WriteAllBytesAsync(file, (await File.ReadAllBytesAsync(file))[..^1]);
             var damaged = await CommandLine.Run("entity", "export", "--backup", file);

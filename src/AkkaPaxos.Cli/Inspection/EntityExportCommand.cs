@@ -40,8 +40,19 @@ internal static class EntityExportCommand
             {
                 Prefix = parsed.GetValue(prefix) ?? "",
                 Inboxes = parsed.GetValue(work) ? new() : null,
+                Flushed = () =>
+                {
+                    if (terminal.IsOutputClosed()) throw new OperationCanceledException();
+                },
             };
-            Export(file, name, export, terminal);
+            try
+            {
+                Export(file, name, export, terminal);
+            }
+            catch (OperationCanceledException) when (terminal.IsOutputClosed())
+            {
+                // The reader has all that it wants.
+            }
             return 0;
         }));
         return command;

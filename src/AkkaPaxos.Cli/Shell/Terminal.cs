@@ -25,11 +25,15 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     /// <summary>The environment variables that are not empty, in which commands look for those of etcd and etcdctl.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>Whether the reader of standard output has gone, as <c>head</c> does. The runtime ignores that when it writes.</summary>
+    public Func<bool> IsOutputClosed { get; init; } = static () => false;
+
     /// <summary>The standard streams of this process.</summary>
     public static Terminal OfProcess() => new(
         IsInputOpen() ? Console.OpenStandardInput() : null, Console.OpenStandardOutput(), Console.Out, Console.Error,
         isInteractive: !Console.IsInputRedirected, showsProgress: !Console.IsErrorRedirected)
     {
+        IsOutputClosed = IsPipeBroken,
         Variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Where(variable => variable.Value is not "")
             .OrderBy(variable => $"{variable.Key}").ToDictionary(variable => $"{variable.Key}", variable => $"{variable.Value}"),
     };
@@ -68,6 +72,18 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
 
     [DllImport("libc", ExactSpelling = true)]
     private static extern int fcntl(int descriptor, int command);
+
+    private static bool IsPipeBroken()
+    {
+        const short Writable = 4, ErrorOrHangUp = 8 | 16; // POLLOUT, POLLERR, POLLHUP
+        var request = new PollRequest(Descriptor: 1, Writable, Result: 0);
+        return !OperatingSystem.IsWindows() && poll(ref request, 1, 0) > 0 && (request.Result & ErrorOrHangUp) != 0;
+    }
+
+    private readonly record struct PollRequest(int Descriptor, short Events, short Result);
+
+    [DllImport("libc", ExactSpelling = true)]
+    private static extern int poll(ref PollRequest requests, nuint count, int timeoutMs);
 
     /// <summary>Writes a line that may have text from the service's users.</summary>
     public void WriteEscaped(string line) => Text.WriteLine(Node.PlainText.Escape(line));

@@ -20,6 +20,9 @@ internal sealed class EntityExport : IDisposable
     public EntityExport(Stream output) =>
         (_output, _json) = (output, new(_buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }));
 
+    /// <summary>Is called after each write to the output. It may throw to end the export.</summary>
+    public Action? Flushed { get; init; }
+
     /// <summary>Only entities whose id starts with it are written.</summary>
     public string Prefix { get; init; } = "";
 
@@ -174,6 +177,7 @@ internal sealed class EntityExport : IDisposable
     {
         _json.Flush();
         _output.Write(_buffer.WrittenSpan);
+        Flushed?.Invoke();
         _buffer.ResetWrittenCount();
     }
 
