@@ -45,7 +45,8 @@ internal static class OutboxCommands
             + (groups.Sum(group => group.Parked.Sum(type => type.Count)) is > 0 and var parked ? $"; {parked} parked" : "")
             + (groups.Sum(group => group.Expired) is > 0 and var expired ? $"; {expired} parked items were deleted at a limit" : "")
             + (groups.SelectMany(group => group.Parked).Where(type => type.IsPaused).Select(type => type.Name).Distinct().ToList()
-                is [_, ..] paused ? $"; paused: {string.Join(", ", paused)}" : "");
+                is [_, ..] paused ? $"; paused: {string.Join(", ", paused)}" : "")
+            + (backlogs.Find(backlog => backlog.WaitsFor is not null) is { } waiting ? $"; waiting: {waiting.WaitsFor}" : "");
     }
 
     private static Command Status(Terminal terminal)
@@ -102,8 +103,10 @@ internal static class OutboxCommands
     private static string Describe(ParkedItem item) =>
         $"{item.Id} {JsonNamingPolicy.CamelCase.ConvertName($"{item.Kind}")} {Subject(item.Name, item.EntityId, item.Group)}"
         + (item.Receiver is null ? "" : $" to {item.Receiver}{(item.ReceiverId is null ? "" : $" \"{item.ReceiverId}\"")}")
-        + $", parked {item.ParkedAt:u}: {item.Content[..Math.Min(item.Content.Length, MaxShownContent)]}"
-        + $"{(item.Content.Length > MaxShownContent ? "..." : "")}: {item.Error ?? "paused"}";
+        + $", parked {item.ParkedAt:u}: {Shorten(item.Content)}{(item.Reply is null ? "" : $" with reply {Shorten(item.Reply)}")}"
+        + $": {item.Error ?? "paused"}";
+
+    private static string Shorten(string content) => content.Length > MaxShownContent ? $"{content[..MaxShownContent]}..." : content;
 
     private static string Subject(string name, string entity, string group) =>
         $"{name}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")} in group {group}";

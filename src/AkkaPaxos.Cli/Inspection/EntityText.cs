@@ -54,6 +54,7 @@ internal sealed class EntityText(Terminal terminal)
         {
             Line($"  {item.State} {item.Kind}{(item.Timer is null ? "" : $" \"{item.Timer}\"")} {item.Name} {Show(item.Content)} "
                 + (item.Receiver is null ? $"of {Name(item.Owner)}" : $"from {Name(item.Owner)} to {Name(item.Receiver)}"));
+            if (item.Reply is not null) Line($"    reply {Show(item.Reply)}");
             if (item.Error is not null) Line($"    {item.Error}");
             (string Label, string? Value)[] details =
                 [("id", item.Id?.ToString()), ("since", item.Since?.ToString("u")), ("due", item.Due?.ToString("u")),

@@ -39,7 +39,7 @@ internal sealed class OutboxPages(AdministeredNode node, HttpAnswers answers)
     public async Task Parked(HttpContext context)
     {
         var parked = (await Open(context)).ListParkedAsync(TypeIn(context), context.RequestAborted);
-        var (items, hasMore, problem) = await List(context, parked, item => item.Content.Length);
+        var (items, hasMore, problem) = await List(context, parked, item => item.Content.Length + (item.Reply?.Length ?? 0));
         await answers.Answer(context, new ParkedReport(items, hasMore, problem), GatewayJson.Default.ParkedReport);
     }
 

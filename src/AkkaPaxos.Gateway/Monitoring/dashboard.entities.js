@@ -37,6 +37,8 @@ function actionsOf(item, stale) {
 function workSection(title, work, values, view) {
   const details = item => wrap('div', '', `${item.kind}${item.timer ? ` "${visible(item.timer)}"` : ''} `, element('b', `${item.name} `),
     valueOf(item.content, link('Show all', 'entity', { ...item.owner, stale: values.stale, full: true })),
+    item.reply && wrap('div', '', 'reply ',
+      valueOf(item.reply, link('Show all', 'entity', { ...item.owner, stale: values.stale, full: true }))),
     item.error && element('div', visible(item.error), 'bad data'),
     element('div',
       [item.since && `since ${moment(item.since)}`, item.due && `due ${moment(item.due)}`, item.traceId && `trace ${item.traceId}`]

@@ -3,12 +3,13 @@ using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace AkkaPaxos.Hosting;
 
 /// <summary>
 /// Ties a node to its host's lifetime. The node starts before other hosted services and stops after them, unless its actor system is the
-/// host's own. Master services start after all of them, and stop first.
+/// host's own. Master services start after all of them, and stop first, followed by the effects.
 /// </summary>
 internal sealed class NodeService : IHostedLifecycleService, IDisposable
 {
@@ -16,6 +17,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
     private ActorSystem? _ownSystem;
+    private INodeOutboxes? _outboxes;
     private MasterRunner[] _masters = [];
     private Task _background = Task.CompletedTask;
 
@@ -34,6 +36,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         ScopedServices.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
         var node = NodeExtension.Of(system).Node;
+        _outboxes = node.Outboxes;
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
         {
             _ownSystem = system;
@@ -64,7 +67,11 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         _ = _stopping.CancelAsync();
+        // An effect that hangs must leave time for the web server's requests and the final snapshot.
+        using var forEffects = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (ShutdownTimeout() is var timeout && timeout != Timeout.InfiniteTimeSpan) forEffects.CancelAfter(timeout * 2 / 3);
         await _background.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_outboxes is not null) await _outboxes.DrainEffectsAsync(forEffects.Token).ConfigureAwait(false);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -74,6 +81,12 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
 
     // A host may be disposed without being stopped.
     public void Dispose() => _ = _stopping.CancelAsync();
+
+    // A reference to the package that has HostOptions would force its version on every application.
+    private TimeSpan ShutdownTimeout() =>
+        Type.GetType("Microsoft.Extensions.Hosting.HostOptions, Microsoft.Extensions.Hosting") is { } type
+        && _services.GetService(typeof(IOptions<>).MakeGenericType(type)) is IOptions<object> options
+            ? (TimeSpan)type.GetProperty("ShutdownTimeout")!.GetValue(options.Value)! : TimeSpan.FromSeconds(30);
 
     private void StopHost(IHostApplicationLifetime host, CoordinatedShutdown shutdown)
     {

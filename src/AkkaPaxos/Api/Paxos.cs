@@ -47,7 +47,7 @@ public sealed class Paxos : IExtension
         (Runtime, _node, _session) = (group, node, group.Session);
         var system = group.Node.System;
         var archive = new LogArchive(system, Settings);
-        _log = new(() => new PaxosLog(() => group.Replica, () => group.ReplicaGone, system.WhenTerminated, archive));
+        _log = new(() => new PaxosLog(group, archive));
         Upkeep = machine?.KeepUp(this, system.Settings.Config,
             e => group.Logger.Error(e, "background maintenance of the state machine failed"));
         if (Upkeep is { } upkeep) system.RegisterOnTermination(() => _ = upkeep.DisposeAsync());

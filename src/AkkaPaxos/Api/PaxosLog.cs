@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka;
-using Akka.Actor;
 using Akka.Streams.Dsl;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 
@@ -13,18 +13,25 @@ namespace AkkaPaxos.Node;
 /// <param name="EndsSlot">Whether it is the last operation of its slot, so that a reader can resume from the next slot.</param>
 public sealed record LoggedOperation(AppliedAt At, ReadOnlyMemory<byte> Operation, bool EndsSlot);
 
-/// <summary>A log reader needs a slot that this node has truncated after a snapshot.</summary>
-/// <param name="slot">The slot that the reader needs.</param>
-/// <param name="firstKept">The lowest slot that the node keeps.</param>
-public sealed class LogTruncatedException(long slot, long firstKept) : PaxosException(
-    $"slot {slot} has been truncated: this node's log starts at slot {firstKept}; restart from the current state, and raise "
-    + "akkapaxos.snapshot.keep-slots and snapshot.bytes if readers lag this far behind")
+/// <summary>A log reader needs a slot that this node has truncated after a snapshot, or that a recovery has replaced.</summary>
+public sealed class LogTruncatedException : PaxosException
 {
-    /// <summary>The slot that the reader needs.</summary>
-    public long Slot { get; } = slot;
+    /// <summary>Creates the exception for a truncated slot.</summary>
+    /// <param name="slot">The slot that the reader needs.</param>
+    /// <param name="firstKept">The lowest slot that the node keeps.</param>
+    public LogTruncatedException(long slot, long firstKept) : this(slot, firstKept,
+        $"slot {slot} has been truncated: this node's log starts at slot {firstKept}; restart from the current state, and raise "
+        + "akkapaxos.snapshot.keep-slots and snapshot.bytes if readers lag this far behind")
+    {
+    }
 
-    /// <summary>The lowest slot that the node keeps.</summary>
-    public long FirstKept { get; } = firstKept;
+    internal LogTruncatedException(long slot, long firstKept, string message) : base(message) => (Slot, FirstKept) = (slot, firstKept);
+
+    /// <summary>The slot that the reader needs.</summary>
+    public long Slot { get; }
+
+    /// <summary>The lowest slot that the node keeps; 1 after a recovery, when that is not known yet.</summary>
+    public long FirstKept { get; }
 }
 
 /// <summary>
@@ -34,18 +41,24 @@ public sealed class LogTruncatedException(long slot, long firstKept) : PaxosExce
 public sealed class PaxosLog
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private readonly Func<IActorRef> _replica;
-    private readonly Func<Task<NodeFailedException>> _failed;
+    private readonly GroupRuntime _group;
     private readonly Task _terminated;
     private readonly LogArchive _archive;
 
-    internal PaxosLog(Func<IActorRef> replica, Func<Task<NodeFailedException>> failed, Task terminated, LogArchive archive) =>
-        (_replica, _failed, _terminated, _archive) = (replica, failed, terminated, archive);
+    internal PaxosLog(GroupRuntime group, LogArchive archive)
+    {
+        _group = group;
+        _terminated = group.Node.System.WhenTerminated;
+        _archive = archive;
+    }
+
+    // Only a placed group can be recovered while this node runs.
+    private long PlacedEpoch => _group.Settings.Placed?.View.Record?.Epoch ?? 0;
 
     /// <summary>Streams the executed operations from a slot, then each new one, until the node stops.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
     /// <param name="cancellation">Cancels the read.</param>
-    /// <exception cref="LogTruncatedException">The next slot has been truncated. Slots are never skipped.</exception>
+    /// <exception cref="LogTruncatedException">The next slot has been truncated, or the group was recovered meanwhile.</exception>
     /// <exception cref="NodeFailedException">The group's replica has stopped.</exception>
     /// <exception cref="IOException">The slots from before the last clean stop cannot be read from disk.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The slot is not positive.</exception>
@@ -53,8 +66,10 @@ public sealed class PaxosLog
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(fromSlot);
-        while (await Page(fromSlot, cancellation).ConfigureAwait(false) is { } page)
+        var history = PlacedEpoch;
+        while (await Page(fromSlot, history, cancellation).ConfigureAwait(false) is { } page)
         {
+            if (PlacedEpoch is var epoch && History.IsSame(history, epoch)) history = epoch;
             var slots = fromSlot < page.FirstKept ? await _archive.ReadAsync(fromSlot, cancellation).ConfigureAwait(false) : page.Slots;
             if (fromSlot < page.FirstKept && slots.Count == 0) throw new LogTruncatedException(fromSlot, page.FirstKept);
             foreach (var slot in slots)
@@ -71,18 +86,27 @@ public sealed class PaxosLog
     public Source<LoggedOperation, NotUsed> Source(long fromSlot) => Akka.Streams.Dsl.Source.From(() => ReadAsync(fromSlot));
 
     // The result is null once the node has ended. A replica that starts, or loads a snapshot, is waited for.
-    private async Task<LogPage?> Page(long fromSlot, CancellationToken cancellation)
+    private async Task<LogPage?> Page(long fromSlot, long history, CancellationToken cancellation)
     {
-        var failed = _failed();
+        var failed = _group.ReplicaGone;
         while (!failed.IsCompleted && !_terminated.IsCompleted)
         {
             cancellation.ThrowIfCancellationRequested();
-            var asked = Waiter.RealTime.Ask<LogPage>(_replica(), new ReadLog(fromSlot), cancellation);
+            var asked = Waiter.RealTime.Ask<LogPage>(_group.Replica, new ReadLog(fromSlot), cancellation);
             if (await Task.WhenAny(asked, failed, _terminated).ConfigureAwait(false) != asked) break;
+            RequireSameHistory(fromSlot, history);
             if (await asked.ConfigureAwait(false) is { } page) return page;
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
         cancellation.ThrowIfCancellationRequested();
+        RequireSameHistory(fromSlot, history);
         return failed is { IsCompleted: true, Result: { ReplicaFailure: not null } or { IsElsewhere: true } } ? throw failed.Result : null;
+    }
+
+    private void RequireSameHistory(long fromSlot, long history)
+    {
+        if (!History.IsSame(history, PlacedEpoch))
+            throw new LogTruncatedException(fromSlot, 1, $"group {_group.Settings.Group} was recovered or rolled back, so slots before "
+                + $"{fromSlot} may have been undone; discard what you built from its log, and restart from the current state");
     }
 }

@@ -22,6 +22,9 @@ internal enum ProtocolVersion
 
     /// <summary>Members have attributes and can be added as voters. A write to the store can carry the limit of its response.</summary>
     MemberAttributes = 7,
+
+    /// <summary>The third revision of the rules of typed state machines.</summary>
+    ThirdTypedRevision = 8,
 }
 
 /// <summary>
@@ -33,7 +36,10 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.MemberAttributes;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.ThirdTypedRevision;
+
+    private static readonly ProtocolVersion[] TypedRevisions =
+        [ProtocolVersion.TypedRevision, ProtocolVersion.SecondTypedRevision, ProtocolVersion.ThirdTypedRevision];
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
@@ -52,7 +58,7 @@ internal sealed class ClusterVersion(Membership membership)
     public bool HasTypedRevision => IsAtLeast(ProtocolVersion.TypedRevision);
 
     /// <summary>The highest revision of those rules that a typed state machine may switch to.</summary>
-    public int TypedRevision => IsAtLeast(ProtocolVersion.SecondTypedRevision) ? 2 : HasTypedRevision ? 1 : 0;
+    public int TypedRevision => TypedRevisions.Count(IsAtLeast);
 
     /// <summary>Whether the key-value store may get transactions with more than 128 operations.</summary>
     public bool HasLargeTransactions => IsAtLeast(ProtocolVersion.TypedRevision);

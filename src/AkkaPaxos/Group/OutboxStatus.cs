@@ -34,4 +34,8 @@ public sealed record ParkedBacklog(string Name, long Count, bool IsPaused);
 /// <param name="Messages">Their number.</param>
 /// <param name="Bytes">Their stored size.</param>
 /// <param name="OldestAge">The time since the first of them was sent.</param>
-public sealed record MessageBacklog(string Receiver, long Messages, long Bytes, TimeSpan OldestAge);
+public sealed record MessageBacklog(string Receiver, long Messages, long Bytes, TimeSpan OldestAge)
+{
+    /// <summary>The upgrade or release that the first message or its reply waits for; otherwise null.</summary>
+    public string? WaitsFor { get; init; }
+}

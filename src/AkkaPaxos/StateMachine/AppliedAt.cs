@@ -27,6 +27,9 @@ public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Ti
     /// <summary>Whether the group has <see cref="GroupVersion.ParkingRevision"/>.</summary>
     internal bool KeepsWork => Revision >= GroupVersion.ParkingRevision;
 
+    /// <summary>Whether the group has <see cref="GroupVersion.OutcomeRevision"/>.</summary>
+    internal bool TracksOutcomes => Revision >= GroupVersion.OutcomeRevision;
+
     /// <summary>In an upgrade, the setting <c>akkapaxos.verify-values</c> of the node that submitted its record.</summary>
     internal bool VerifiesUpgrade { get; init; }
 }

@@ -35,7 +35,10 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The revision that gives an absent property its initializer also with a source-generated JSON contract (U3).</summary>
     public const int InitializerRevision = 2;
 
-    public const int LatestRevision = ParkingRevision;
+    /// <summary>The revision that tracks the outcomes of effects (X3), converts messages, and fences a replaced history.</summary>
+    public const int OutcomeRevision = 3;
+
+    public const int LatestRevision = OutcomeRevision;
 
     /// <summary>
     /// The rules by which a typed state machine executes commands. Revision 0 is that of release 6e401e89. Revision 1, of release 9942fe50,

@@ -60,6 +60,33 @@ public sealed class EffectTests : BuilderTestBase
         public void Dispose() => IsDisposed = true;
     }
 
+    public sealed class SlowPrinter(TaskCompletionSource started, IHostApplicationLifetime host) : IEffectHandler<Print>
+    {
+        public async Task<ICommand?> HandleAsync(Print effect, EffectContext context, CancellationToken cancellationToken)
+        {
+            started.TrySetResult();
+            await Task.Delay(Timeout.Infinite, host.ApplicationStopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(effect.Price, cancellationToken);
+            return new Printed(1);
+        }
+    }
+
+    [Theory, InlineData(500, 60, 1), InlineData(Timeout.Infinite, 1, 0)]
+    public async Task A_stopping_host_lets_effects_finish_within_its_shutdown_timeout(int milliseconds, int timeoutSeconds, int printed)
+    {
+        var started = new TaskCompletionSource();
+        var host = await Start(paxos => paxos.AddStateMachine<Till>().AddEffect<Print, SlowPrinter>().Services.AddSingleton(started)
+            .Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(timeoutSeconds)), InMemory);
+        await host.Services.GetRequiredService<IReplicated<Till>>().SubmitAsync(new Charge(milliseconds), Patient);
+        await Eventually.Holds(() => started.Task.IsCompleted);
+        var till = (Till)PaxosOf(host).Runtime.RunningState!.Application;
+
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        await host.StopAsync();
+
+        Assert.Equal(1 - printed, till.Executor.Outbox.Effects.Totals.Pending);
+    }
+
     private void Declare(PaxosBuilder paxos) =>
         paxos.AddStateMachine<Till>().AddEntities<Customer>("customers", 2).AddEffect<Print, Printer>().Services.AddSingleton(_paper);
 

@@ -44,6 +44,6 @@ internal sealed class DepositLoad<T> where T : Account
         Assert.Equal(_acknowledged.Order(), found.SelectMany(numbers => numbers).Order());
     }
 
-    private static IReplicated<T> AccountOf(IHost host, int number) =>
+    public static IReplicated<T> AccountOf(IHost host, int number) =>
         host.Services.GetRequiredService<IReplicatedEntities<T>>()[$"account-{number % Accounts}"];
 }

@@ -93,6 +93,32 @@ public sealed class GroupRecoveryTests
     }
 
     [Fact]
+    public async Task After_a_roll_back_a_watcher_starts_over_and_a_log_reader_fails()
+    {
+        using var deadline = new CancellationTokenSource(2 * PlacedCluster.Timeout);
+        await using var cluster = NewCluster<Account>();
+        await cluster.StartAll(1, 2, 3);
+        await cluster.SpreadOver(1, 2, 3);
+        var account = DepositLoad<Account>.AccountOf(cluster[1], 0);
+        await account.SubmitAsync(new Deposit(1));
+        var options = new GroupRecoveryOptions { Groups = ["accounts"], Backup = await Save(cluster, 1), RollsBack = true };
+        for (var number = 2; number <= 300; number++) await account.SubmitAsync(new Deposit(number));
+        await using var watch = account.WatchAsync(new GetDeposits(), deadline.Token).GetAsyncEnumerator();
+        await watch.MoveNextAsync();
+        var log = Paxos.Get(cluster[1].Services.GetRequiredService<ActorSystem>(), "accounts-1").Log;
+        var reading = log.ReadAsync(10_000, deadline.Token).GetAsyncEnumerator().MoveNextAsync().AsTask();
+
+        await cluster.Placement(1).RecoverGroupsAsync(options);
+
+        Assert.Contains("rolled back", (await Assert.ThrowsAsync<LogTruncatedException>(() => reading)).Message);
+        await watch.MoveNextAsync();
+        Assert.Equal([1], watch.Current);
+        await account.SubmitAsync(new Deposit(7));
+        await watch.MoveNextAsync();
+        Assert.Equal([1, 7], watch.Current);
+    }
+
+    [Fact]
     public async Task Serving_groups_are_rolled_back_twice_to_a_backup_of_their_own_cluster_only()
     {
         var (saved, later) = (new DepositLoad<Account>(), new DepositLoad<Account>());

@@ -28,6 +28,10 @@ public sealed class ApplicationSimulatorTests
     }
 
     [Fact]
+    public void A_seed_with_a_payment_provider_and_a_roll_back_keeps_the_books() =>
+        Assert.True(Billing.Run(2) is { Conflicts: > 0, Parked: > 0 });
+
+    [Fact]
     public void A_seed_gives_the_same_run()
     {
         Assert.Equal(Fingerprint(), Fingerprint());
@@ -109,6 +113,18 @@ public sealed class ApplicationSimulatorTests
         return Record.Exception(() => run.Execute(Trader.AnyTrade)) is SimulationFailedException e && Regex.IsMatch(e.Message, expected);
     });
 
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData("ids by position", " has the id of ")]
+    [InlineData("impatient", "X3: a new leader has repeated")]
+    [InlineData("certain", "its success is not parked|captured, but declined")]
+    [InlineData("late success dropped", "its success is not parked")]
+    [InlineData("any reply", "the invariant \"books\" is false")]
+    [InlineData("unfenced", "after the restore of a backup, X1: ")]
+    public void Seeds_with_a_payment_provider_catch_the_mutant(string flaw, string expected) => Assert.Contains(Enumerable.Range(1, 30),
+        seed => Record.Exception(() => Billing.Run(seed, host => new FlawedHost(host, flaw))) is SimulationFailedException e
+            && Regex.IsMatch(e.Message, expected));
+
     // A change that closely follows another wakes nothing.
     private sealed class SleepyLoops(GroupRuntime group, Action<Exception> failed) : BackgroundLoops(group, failed)
     {
@@ -128,6 +144,8 @@ public sealed class ApplicationSimulatorTests
     {
         public string Group => host.Group;
 
+        public Contract Contract => host.Contract;
+
         public Waiter Waiter => host.Waiter;
 
         public DateTimeOffset Now => host.Now;
@@ -140,8 +158,14 @@ public sealed class ApplicationSimulatorTests
 
         public Task<int> CountGroupsAsync(string receiver) => host.CountGroupsAsync(receiver);
 
+        public (long Own, long Receiver) EpochsInMap(ChannelId receiver) => host.EpochsInMap(receiver);
+
         public async Task<Reply> SubmitAsync(Call call, ChannelId? to)
         {
+            if (flaw == "ids by position" && call.Envelope is not null) call.HasContentIds = false;
+            if (flaw == "unfenced") call.History = 0;
+            if (flaw == "late success dropped") call.Attempt = null;
+            if (flaw == "certain" && call.Attempt is not null) call.Outcome?.IsCertain = true;
             // A backup does not suspend delivery.
             if (flaw == "unheld" && call.OutboxChange is { Hold: not null } or { Release.Length: > 0 })
                 return new Reply { Receipt = Receipt.Done };
@@ -166,6 +190,8 @@ public sealed class ApplicationSimulatorTests
         public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal)
         {
             var view = await host.QueryAsync(query, isLocal).ConfigureAwait(false);
+            if (flaw == "impatient") view.TracksOutcomes = false;
+            foreach (var batch in view.Batches.Where(_ => flaw == "any reply")) batch.Version = Contract.Version;
             // The first two messages of a batch change places.
             foreach (var messages in view.Batches.Select(batch => batch.Rows))
                 if (flaw == "reordered" && messages.Count > 1) (messages[0], messages[1]) = (messages[1], messages[0]);

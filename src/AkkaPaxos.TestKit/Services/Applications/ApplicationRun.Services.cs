@@ -17,6 +17,7 @@ internal sealed partial class ApplicationRun
     private static readonly TimeSpan MaxCaptureDelay = TimeSpan.FromMilliseconds(800);
 
     private readonly HashSet<(PlacedNode, ObservedGroup)> _served = [];
+    private readonly Dictionary<PlacedNode, NodeEffects> _effects = [];
     private readonly List<(ObservedGroup Group, int Position)[]> _backups = [];
     private bool _firesTimers = true;
     private long _firedTimers;
@@ -36,8 +37,10 @@ internal sealed partial class ApplicationRun
     private void Serve(PlacedNode node, ObservedGroup group)
     {
         var (host, runtime) = (HostOf(node, group), node[PlacedNameOf(group)]);
-        new OutboxService(host, NewLoops(runtime, OnFailure))
-            .Start(group.Contract, (effect, context, _) => PerformAsync(node, group, effect, context));
+        if (!_effects.TryGetValue(node, out var effects))
+            _effects[node] = effects = new(2 * (ulong)_effects.Count, _groups.Select(each => each.Contract),
+                (effect, context, _) => PerformAsync(node, effect, context));
+        new OutboxService(host, NewLoops(runtime, OnFailure)).Start(effects);
         new TimerService(host, new PausableLoops(runtime, OnFailure, () => _firesTimers)).Start();
 
         void OnFailure(Exception e) => Cluster.Observer.Violated("failure", $"{e}");
@@ -66,18 +69,20 @@ internal sealed partial class ApplicationRun
         _callers.Remove(node);
     }
 
-    private async Task<ICommand?> PerformAsync(PlacedNode node, ObservedGroup group, object effect, EffectContext context)
+    private async Task<ICommand?> PerformAsync(PlacedNode node, object effect, EffectContext context)
     {
         await TravelAsync().ConfigureAwait(false);
-        var answer = await _ledger.PerformAsync(group.Name, _application.Effects, effect, context).ConfigureAwait(false);
+        await PayAsync(node, effect, context).ConfigureAwait(false);
+        var answer = await _ledger.PerformAsync(_application.Effects, effect, context).ConfigureAwait(false);
         await TravelAsync().ConfigureAwait(false);
+        _successes.Add((node, context));
         return answer;
 
         // The request to the outside system may be lost, and so may its response.
         async Task TravelAsync()
         {
             await node.Waiter.Delay(MaxEffectDelay * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
-            if (_random.Next(AttemptsPerFailure) > 0) return;
+            if (_isCalm || _random.Next(AttemptsPerFailure) > 0) return;
             Cluster.Faults.Count("failed-effect");
             throw new IOException("the simulation has dropped the connection");
         }
@@ -104,9 +109,7 @@ internal sealed partial class ApplicationRun
         {
             await node.Waiter.Delay(MaxCaptureDelay * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
             await HostOf(node, group).QueryAsync(new OutboxQuery(), isLocal: false).ConfigureAwait(false);
-            var copy = group.Copy();
-            _machines.Add(copy.Replica);
-            return (copy, _ledger.Position);
+            return (CopyOf(group), _ledger.Position);
         }
     }
 
@@ -116,21 +119,31 @@ internal sealed partial class ApplicationRun
         {
             var ledger = _ledger.CutAt(backup.ToDictionary(part => part.Group.Name, part => part.Position));
             RestoredPending += ledger.PendingCount;
-            var again = backup[0].Group.Copy();
-            _machines.Add(again.Replica);
-            var restored = new RestoredBackup(_application, [.. backup.Select(part => part.Group)], ledger)
-            {
-                HasOperator = HasOperator,
-                Decorate = Decorate,
-            };
-            if ((restored.Run() ?? (HasOperator ? restored.RollBack(again, generate) : null)) is { } problem)
-                _problem = $"after the restore of a backup, {problem}";
+            var again = CopyOf(backup[0].Group);
+            var restored = Restore([.. backup.Select(part => part.Group)], ledger);
+            var problem = Provider is null ? restored.Run()
+                : restored.Replace(Restore(_groups.ConvertAll(CopyOf), DeliveryLedger.Disabled()), generate, _random);
+            if (HasOperator) problem ??= restored.RollBack(again, generate);
+            if (problem is not null) _problem = $"after the restore of a backup, {problem}";
             ThrowIfFailed();
         }
+
+        RestoredBackup Restore(List<ObservedGroup> groups, DeliveryLedger ledger) =>
+            new(_application, groups, ledger) { HasOperator = HasOperator, Decorate = Decorate, Provider = Provider };
+    }
+
+    private ObservedGroup CopyOf(ObservedGroup group)
+    {
+        var copy = group.Copy();
+        _machines.Add(copy.Replica);
+        return copy;
     }
 
     private IOutboxHost HostOf(PlacedNode node, ObservedGroup group) => Decorate(new SimulatedOutboxHost(
-        group, _groups, node.Waiter, () => node.Machine.Node.Clock, (target, call, kind) => CallAsync(node, target, call, kind)));
+        group, _groups, node.Waiter, () => node.Machine.Node.Clock, (target, call, kind) => CallAsync(node, target, call, kind))
+    {
+        EpochInMap = target => node.Map?.Groups.GetValueOrDefault(PlacedNameOf(target))?.Epoch ?? 0,
+    });
 
     private async Task<Reply> CallAsync(PlacedNode node, ObservedGroup group, Call call, CallKind kind)
     {

@@ -89,7 +89,7 @@ internal sealed partial class ApplicationRun : IDisposable
 
     private bool NeedsOperator => HasOperator && _groups.Exists(group => group.Replica.Parked.Types.Any());
 
-    private string? Problem => _problem ?? _ledger.Problem ?? Cluster.Observer.Violation?.ToString();
+    private string? Problem => _problem ?? _ledger.Problem ?? Provider?.Problem ?? Cluster.Observer.Violation?.ToString();
 
     private DateTimeOffset? NextTimer => _groups.Select(group => group.NextTimer).Where(due => due < Horizon).Min();
 
@@ -116,6 +116,7 @@ internal sealed partial class ApplicationRun : IDisposable
         }
         faults.End();
         Finish();
+        if (Provider is not null) CheckPayments(Provider, () => generate(commands, _state));
         RestoreBackups(state => generate(commands, state));
         return _checks.GroupBy(check => check.Latest.Release.Contract.Machine, check => check.Log)
             .ToDictionary(logs => logs.Key, logs => logs.MaxBy(log => log.Count)!);

@@ -3,7 +3,7 @@ using AkkaPaxos.Typed.Proto;
 namespace AkkaPaxos.TestKit;
 
 /// <summary>
-/// Checks X1 and X2 by comparing what handlers have sent and emitted with what has run or is parked. It matches messages by content and
+/// Checks X1 to X3 by comparing what handlers have sent and emitted with what has run or is parked. It matches messages by content and
 /// order, and ignores the inboxes and settlements with which the product tracks them.
 /// </summary>
 internal sealed class DeliveryLedger
@@ -17,6 +17,7 @@ internal sealed class DeliveryLedger
     private readonly List<Message> _unparked = [];
     private readonly Dictionary<(string Group, long Sequence), Effect> _effects = [];
     private readonly List<Effect> _pendingEffects = [];
+    private readonly HashSet<Guid> _parkedSuccesses = [];
 
     private bool IsDisabled { get; init; }
 
@@ -94,17 +95,18 @@ internal sealed class DeliveryLedger
     });
 
     /// <summary>Runs the fake of an effect, which is synchronous, and records its outcome.</summary>
-    public async Task<ICommand?> PerformAsync(string group, EffectSetup fakes, object content, EffectContext context)
+    public async Task<ICommand?> PerformAsync(EffectSetup fakes, object content, EffectContext context)
     {
         try
         {
             var answer = await fakes.RunAsync(content, context, CancellationToken.None).ConfigureAwait(false);
-            Add(group, ledger => ledger.RecordSuccess(group, context, answer is not null));
+            if (Find(context) is { } effect) Add(effect.Group, ledger => ledger.RecordSuccess(context, answer is not null));
+            else if (!IsDisabled) Problem ??= $"X1: effect {context.Id} ran, but no group has emitted it";
             return answer;
         }
         catch (Exception e)
         {
-            if (Find(group, context) is { } effect) effect.LastError = $"; its fake threw {e.GetType().Name}: {e.Message}";
+            if (Find(context) is { } effect) effect.LastError = $"; its fake threw {e.GetType().Name}: {e.Message}";
             throw;
         }
     }
@@ -115,8 +117,16 @@ internal sealed class DeliveryLedger
             || !(effect.HasSucceeded || call.Outcome?.Failure is not null) || effect.Stored.Entity != call.Entity)
             return $"the answer {RecordedEntry.SubjectOf(call)} was executed twice, or without its effect";
         effect.IsAnswered = true;
+        effect.IsCompensated = call.Outcome is not null;
         return null;
     });
+
+    public void OnLateSuccess(Call call) => _parkedSuccesses.Add(new((call.OutboxChange?.LateSuccess.Id ?? call.Lineage).Span));
+
+    /// <summary>Why a success that a handler has returned counts as dropped; null if it does not.</summary>
+    public string? WhyDropped(EffectContext success) =>
+        Find(success) is { IsCompensated: true } effect && !_parkedSuccesses.Contains(success.Id)
+            ? $"{effect} was compensated, and its success is not parked" : null;
 
     public void OnEffectParked(string group, long sequence) => Add(group, ledger =>
     {
@@ -132,21 +142,21 @@ internal sealed class DeliveryLedger
             : $"{effect} was deleted before {(effect.HasSucceeded ? "its answer was executed" : "it had succeeded")}";
     });
 
-    private string? RecordSuccess(string group, EffectContext context, bool hasAnswer)
+    private string? RecordSuccess(EffectContext context, bool hasAnswer)
     {
-        if (Find(group, context) is not { } effect) return $"effect {context.Id} ran, but group {group} has not emitted it";
-        effect.HasSucceeded = true;
+        var effect = Find(context)!;
+        // The answer may name the number that the effect had before a retry.
+        foreach (var same in _effects.Values.Where(other => other.Stored.Id == effect.Stored.Id)) same.HasSucceeded = true;
         effect.NeedsNoAnswer |= !hasAnswer;
         // A former leader may still run an effect that was parked and retried meanwhile.
         if (effect.Stored.FirstSequence > 0) return null;
         var earlier = _pendingEffects.Find(other =>
-            other.Group == group && other.Queue == effect.Queue && other.Stored.Sequence < context.Sequence);
+            other.Group == effect.Group && other.Queue == effect.Queue && other.Stored.Sequence < context.Sequence);
         return earlier is null ? null : $"{effect} ran before {earlier} had completed";
     }
 
     // A retry gives an effect a new number.
-    private Effect? Find(string group, EffectContext context) =>
-        _effects.Values.LastOrDefault(effect => effect.Group == group && new Guid(effect.Stored.Id.Span) == context.Id);
+    private Effect? Find(EffectContext context) => _effects.Values.LastOrDefault(effect => new Guid(effect.Stored.Id.Span) == context.Id);
 
     private void Add(string group, Func<DeliveryLedger, string?> apply)
     {
@@ -176,6 +186,8 @@ internal sealed class DeliveryLedger
         public bool NeedsNoAnswer { get; set; }
 
         public bool IsAnswered { get; set; }
+
+        public bool IsCompensated { get; set; }
 
         public string LastError { get; set; } = "";
 

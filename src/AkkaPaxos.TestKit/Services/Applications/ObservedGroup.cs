@@ -12,7 +12,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
 {
     private HashSet<string> _messages = [];
     private List<long> _effects = [];
-    private HashSet<ParkedId> _parked = [];
+    private List<ParkedEntry> _parked = [];
 
     public LocalReplica Replica => replica;
 
@@ -62,6 +62,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
             else if (call.FailureOf is not null || call.ReplyTo is not null) ledger.OnConcluded(Name, call);
             else if (call.AnswerTo > 0) ledger.OnAnswered(Name, call);
         }
+        if (entry.Reply.IsLate) ledger.OnLateSuccess(entry.Call!);
         var parked = ReportParked(entry, ledger);
         ReportMessages(entry, ledger);
         ReportEffects(entry, parked, ledger);
@@ -99,16 +100,25 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
     private List<ParkedEntry> ReportParked(RecordedEntry entry, DeliveryLedger ledger)
     {
         var items = replica.Parked.Items.ToList();
-        var added = items.FindAll(item => !_parked.Contains(item.Id));
+        var added = items.ExceptBy(_parked.Select(item => item.Id), item => item.Id).ToList();
         foreach (var item in added.Where(item => item.Message is not null)) ledger.OnMessageParked(Name, item.Message);
         var hasFailed = entry is { IsRejected: true, Call: { Envelope: null, OutboxChange: null } }
             && (entry.HasTakenTimer || entry.Reply.Receipt == Receipt.Failed);
         if (hasFailed && entry.At.KeepsWork && !added.Exists(item => item.Command?.Content == entry.Call!.Content))
             ledger.OnDropped(Name, $"{entry.Subject} has failed, but is not parked");
-        var taken = entry.Call?.RetryOf ?? entry.Call?.OutboxChange?.Requeue;
-        if (_parked.Except(items.Select(item => item.Id)).Count(id => !id.Equals(taken)) > entry.Reply.Expired.Count)
+        var removed = _parked.ExceptBy(items.Select(item => item.Id), item => item.Id);
+        if (removed.Count(item => !MayRemove(entry, item)) > entry.Reply.Expired.Count)
             ledger.OnDropped(Name, $"parked work has disappeared with {entry.Subject}");
-        _parked = [.. items.Select(item => item.Id)];
+        _parked = items;
         return added;
+    }
+
+    // A retry takes an item, a late success completes an effect, and a handler may delete a timer's entity.
+    private static bool MayRemove(RecordedEntry entry, ParkedEntry item)
+    {
+        if (item.Id.Equals(entry.Call?.RetryOf ?? entry.Call?.OutboxChange?.Requeue)) return true;
+        if (item.Effect is { } effect) return effect.Id == (entry.Call?.OutboxChange?.LateSuccess?.Id ?? entry.Call?.Lineage);
+        var mayHaveDeleted = entry.Call is null || (entry.HasSucceeded && entry.Call.Entity == item.Command?.Entity);
+        return item.Kind == ParkedEntry.Types.Kind.Timer && mayHaveDeleted;
     }
 }

@@ -16,6 +16,11 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
 {
     public string Group => own.Name;
 
+    public Contract Contract => own.Contract;
+
+    /// <summary>A group's epoch in the node's cluster map.</summary>
+    public required Func<ObservedGroup, long> EpochInMap { get; init; }
+
     public Waiter Waiter => waiter;
 
     public DateTimeOffset Now => clock();
@@ -24,7 +29,7 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
     public ILoggingAdapter Log => NoLogger.Instance;
 
     public Task<Reply> SubmitAsync(Call call, ChannelId? to) =>
-        send(to is null ? own : groups.First(group => group.Channel.Equals(to)), call, CallKind.Command);
+        send(to is null ? own : GroupOf(to), call, CallKind.Command);
 
     public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal) =>
         (await send(own, new() { OutboxQuery = query }, isLocal ? CallKind.SerializableRead : CallKind.Read).ConfigureAwait(false)).Outbox;
@@ -34,4 +39,8 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
     public Contract ContractOf(string receiver) => groups.First(group => group.Contract.Name == receiver).Contract;
 
     public Task<int> CountGroupsAsync(string receiver) => Task.FromResult(groups.First(group => group.Contract.Name == receiver).Count);
+
+    public (long Own, long Receiver) EpochsInMap(ChannelId receiver) => (EpochInMap(own), EpochInMap(GroupOf(receiver)));
+
+    private ObservedGroup GroupOf(ChannelId channel) => groups.First(group => group.Channel.Equals(channel));
 }

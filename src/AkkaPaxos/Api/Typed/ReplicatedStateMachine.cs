@@ -121,7 +121,7 @@ public abstract class ReplicatedStateMachine
     /// <summary>
     /// Registers the conversion of pending timers to a version, which runs before that version's <see cref="OnUpgrade"/> step. If a version
     /// replaces a property of a pending timer's command, the upgrade fails without one. It also converts the onReply and onFailure
-    /// commands of messages, and parked commands.
+    /// commands of messages, parked commands, and messages that arrive in the old form. For those it cannot use collections.
     /// </summary>
     /// <param name="version">The version, from 2.</param>
     /// <param name="convert">Receives a timer's command, with its removed properties, and returns the one to execute instead.</param>

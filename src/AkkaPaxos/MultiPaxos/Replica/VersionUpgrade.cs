@@ -17,7 +17,9 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
     private int _logged = 1;
 
     /// <summary>Whether an upgrade is imminent, so that client calls wait for it.</summary>
-    public bool IsAwaited => Target().Version > Version.Attempted || (IsRevisionDue && log.State.IsUnused);
+    /// <remarks>A recovered group starts with one member, and needs the latest revision to fence its replaced history.</remarks>
+    public bool IsAwaited => Target().Version > Version.Attempted
+        || (IsRevisionDue && (log.State.IsUnused || context.Membership.Latest.Members is [_]));
 
     /// <summary>Why the group is not at the version of this release, if an upgrade failed; otherwise null.</summary>
     public string? Warning => Version.Failure is { } failure && Version.Supported >= Version.Attempted

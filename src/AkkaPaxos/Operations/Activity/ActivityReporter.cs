@@ -107,6 +107,7 @@ internal sealed class ActivityReporter(PaxosNode node) : UntypedActor, IWithTime
                 Leader = Ballot.OfEpoch(group.Health.LeaderEpoch).Leader.Value,
                 KnowsOutbox = outbox is not null,
                 Parked = outbox?.Parked.Sum(type => type.Count) ?? 0,
+                HasPause = outbox?.Parked.Any(type => type.IsPaused) == true,
                 FailingEffects = outbox?.FailingEffects ?? 0,
                 DelayedMessages =
                     outbox?.Backlogs.Where(backlog => backlog.OldestAge >= DelayedAfter).Sum(backlog => backlog.Messages) ?? 0,

@@ -31,7 +31,7 @@ public sealed record RestoreOptions
     /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
     /// if a cluster has already been started from the same state.
     /// </summary>
-    public long EpochIncrement { get; init; } = 1_000_000;
+    public long EpochIncrement { get; init; } = Consensus.History.SkippedRounds;
 
     /// <summary>How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both.</summary>
     public long RevisionIncrement { get; init; } = 1_000_000_000;

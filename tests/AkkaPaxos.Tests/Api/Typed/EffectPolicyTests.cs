@@ -45,7 +45,7 @@ public sealed class EffectPolicyTests
             await RunAsync(_ => throw new IOException("closed"), TimeSpan.FromMinutes(minutes));
             Assert.Equal(attempts, _attempts.Count);
         }
-        Assert.Equal("IOException: closed", Assert.Single(_shop.A.Parked).Reason.Message);
+        Assert.Equal("IOException: closed (an attempt may have succeeded)", Assert.Single(_shop.A.Parked).Reason.Message);
         await _shop.A.RetryParkedAsync();
         await RunAsync(Succeed);
         Assert.Equal(3, _attempts.Count);

@@ -63,6 +63,8 @@ public sealed class EffectRunnerTests
         await PollAsync(finished.SetResult);
         _handle = Answer;
         await PollAsync();
+        _group.Driver.Wait(TimeSpan.FromSeconds(1));
+        await PollAsync();
         Emit("a", 2);
         late.SetResult(new Mailed(1));
         await finished.Task;
@@ -203,14 +205,9 @@ public sealed class EffectRunnerTests
     private Task<bool> ChangeAsync(Calls.StoredEffect effect, Calls.EffectChange.Types.Kind kind) =>
         _group.ChangeAsync(new() { Effect = new() { Kind = kind, Entity = effect.Entity, Sequence = effect.Sequence } });
 
-    // With a new runner, as after a failover.
-    private async Task PollAsync(Action? finished = null)
+    private Task<EffectRunner> PollAsync(Action? finished = null) => _group.RunEffectsAsync((effect, context) =>
     {
-        var runner = new EffectRunner(_group, _group.Driver.Machine.Contract, (effect, context, _) =>
-        {
-            _attempts.Add((((Mail)effect).Number, context));
-            return _handle(((Mail)effect).Number);
-        }, finished ?? (() => { }));
-        for (var i = 0; i < 3; i++) await runner.PollAsync(default);
-    }
+        _attempts.Add((((Mail)effect).Number, context));
+        return _handle(((Mail)effect).Number);
+    }, finished);
 }

@@ -10,16 +10,16 @@ public sealed class HandlerThreadsTests
     public async Task Threads_are_reused()
     {
         HashSet<Thread> used = [];
-        for (var i = 0; i < 200; i++) used.Add(await _threads.RunAsync(() => Thread.CurrentThread, default));
+        for (var i = 0; i < 200; i++) used.Add(await _threads.RunAsync(() => Thread.CurrentThread));
         Assert.InRange(used.Count, 1, 100);
-        Assert.Same(TaskScheduler.Default, await _threads.RunAsync(() => TaskScheduler.Current, default));
+        Assert.Same(TaskScheduler.Default, await _threads.RunAsync(() => TaskScheduler.Current));
     }
 
     [Fact]
     public async Task Blocked_handlers_do_not_delay_others()
     {
         using var barrier = new Barrier(20);
-        var calls = Enumerable.Range(0, 20).Select(_ => _threads.RunAsync(() => barrier.SignalAndWait(TimeSpan.FromMinutes(1)), default));
+        var calls = Enumerable.Range(0, 20).Select(_ => _threads.RunAsync(() => barrier.SignalAndWait(TimeSpan.FromMinutes(1))));
         Assert.DoesNotContain(false, await Task.WhenAll(calls));
     }
 }

@@ -9,6 +9,11 @@ namespace AkkaPaxos.Tests.Typed;
 /// <summary>One group without a cluster, whose calls are executed at once.</summary>
 internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, List<LocalOutbox> service) : Waiter, IOutboxHost
 {
+    private ulong _nodes;
+    private TimeSpan _waited;
+
+    public (long Own, long Receiver)? StaleMap { get; set; }
+
     public Driver<ReplicatedStateMachine> Driver { get; set; } = new(machine);
 
     public bool IsDown { get; set; }
@@ -24,9 +29,11 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public string Group { get; set; } = name;
 
+    public Contract Contract => Driver.Machine.Contract;
+
     public Waiter Waiter => this;
 
-    public override TimeSpan Now => Driver.At.Time - DateTimeOffset.UnixEpoch;
+    public override TimeSpan Now => Driver.At.Time - DateTimeOffset.UnixEpoch + _waited;
 
     DateTimeOffset IOutboxHost.Now => Driver.At.Time;
 
@@ -54,6 +61,25 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public Task<int> CountGroupsAsync(string receiver) =>
         Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));
+
+    public (long Own, long Receiver) EpochsInMap(Calls.ChannelId receiver) =>
+        StaleMap ?? (Driver.At.Epoch, GroupsOf(receiver.Receiver)[receiver.Group].Driver.At.Epoch);
+
+    /// <summary>The effects of another process.</summary>
+    public NodeEffects NewNode(Func<object, EffectContext, Task<ICommand?>> handle) =>
+        new(_nodes += 2, [Contract], (effect, context, _) => handle(effect, context));
+
+    /// <summary>Polls a new runner, as after a failover. It waits for the attempts of earlier ones, which renew nothing.</summary>
+    public async Task<EffectRunner> RunEffectsAsync(Func<object, EffectContext, Task<ICommand?>> handle, Action? wake = null)
+    {
+        var runner = new EffectRunner(this, NewNode(handle), wake ?? (() => { }));
+        for (var i = 0; i < 5; i++)
+        {
+            await runner.PollAsync(default);
+            _waited += EffectRunner.RenewalTimeout;
+        }
+        return runner;
+    }
 
     /// <summary>Runs a new courier, as after a failover.</summary>
     public async Task DeliverAsync(int polls = 6, bool allowRenamed = false)

@@ -224,9 +224,7 @@ public sealed class MaintenanceTests : IDisposable
         Assert.Equal((1, 0), (group.Backlog, group.Driver.Query(new Importer.Count())));
 
         group.BeforeSubmit = call => group.Driver.Wait(call.AnswerTo > 0 && ++answers == 3 ? MemoryAlarm.Lifetime : default);
-        var runner = new EffectRunner(group, group.Driver.Machine.Contract,
-            (_, _, _) => Task.FromResult<ICommand>(new Importer.Save(++effects)), () => { });
-        await runner.PollAsync(default);
+        await group.RunEffectsAsync((_, _) => Task.FromResult<ICommand>(new Importer.Save(++effects)));
         await group.DeliverAsync();
         Assert.Equal((0, 1, 3, 2), (group.Backlog, effects, answers, group.Driver.Query(new Importer.Count())));
     }
@@ -272,6 +270,6 @@ public sealed class MaintenanceTests : IDisposable
         foreach (var revision in new[] { 1, 2, 1 }) version.Execute(GroupVersion.RevisionRecord(revision), default);
         Assert.Equal((2, 1), (version.Revision, version.Attempted));
         Assert.False(TimeReset.IsRecord(GroupVersion.RevisionRecord(2)));
-        Assert.Throws<UnsupportedVersionException>(() => version.Execute(GroupVersion.RevisionRecord(3), default));
+        Assert.Throws<UnsupportedVersionException>(() => version.Execute(GroupVersion.RevisionRecord(4), default));
     }
 }

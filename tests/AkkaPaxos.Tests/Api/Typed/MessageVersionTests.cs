@@ -51,6 +51,22 @@ public sealed class MessageVersionTests
     }
 
     [Fact]
+    public async Task A_message_is_converted_only_if_its_receiver_cannot_read_it()
+    {
+        var rate = _wallet.Value<int>("rate");
+        _wallet.ConvertTimers<Same>(2, _ => new Same(0));
+        _wallet.ConvertTimers<Replaced>(2, old => old with { Amount = old.Cents / 100 });
+        _wallet.ConvertTimers<Required>(2, old => old with { To = $"{rate.Value}" });
+        Send(new Replaced(100));
+        await _group.DeliverAsync();
+        Send(new Same(1), new Replaced(300), new Required("memo"));
+        _group.Driver.Upgrade(2);
+        await _group.DeliverAsync();
+        Assert.Equal([new Replaced(100), new Same(1), new Replaced(0, 3)], _wallet.Received);
+        Assert.Contains("OnUpgradeTimer<Required>, using no collections", Assert.Single(_group.Parked).Reason.Message);
+    }
+
+    [Fact]
     public async Task Only_a_changed_message_waits_for_its_receivers_upgrade()
     {
         _group.Driver.Upgrade(2);

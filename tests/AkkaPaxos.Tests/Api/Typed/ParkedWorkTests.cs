@@ -2,6 +2,7 @@ using AkkaPaxos.StateMachine;
 using AkkaPaxos.Typed;
 using static AkkaPaxos.Tests.Typed.Shop;
 using Kind = AkkaPaxos.Typed.Proto.ParkedEntry.Types.Kind;
+using Table = AkkaPaxos.Typed.Proto.WorkRequest.Types.Table;
 
 namespace AkkaPaxos.Tests.Typed;
 
@@ -141,10 +142,54 @@ public sealed class ParkedWorkTests
         foreach (var name in (string[])["kept", "canceled"]) _shop.Call(context => context.Schedule(name, TimeSpan.Zero, new Then(name)));
         _shop.FireTimers();
         _shop.Call(context => Assert.True(context.CancelTimer("canceled")));
+        var nextDue = _shop.A.Driver.Machine.Executor.Timers.WatchNextDue();
+        Assert.Equal(Timers.Never, BitConverter.ToInt64(nextDue(false)!.Value.Span));
+        Assert.Empty(_shop.A.Driver.TimersDueIn(TimeSpan.FromDays(1)));
+        var stuck = new AkkaPaxos.Typed.Proto.Inspect { Limit = 9, Work = new() { Table = Table.Timers } };
+        Assert.Single(new StateInspector(_shop.A.Driver.Machine.Store, stuck).Read(_shop.A.Driver.At).Work);
+
         await _shop.A.ChangeAsync(new() { Resume = nameof(Then) });
-        _shop.A.Driver.Wait(TimeSpan.FromSeconds(30));
+        Assert.Equal(_shop.A.Driver.At.Time.ToUnixTimeMilliseconds(), BitConverter.ToInt64(nextDue(false)!.Value.Span));
         _shop.FireTimers();
         Assert.Equal((1, 0, 0), (_shop.Count("kept"), _shop.Count("canceled"), _shop.A.Parked.Count));
+    }
+
+    [Theory, InlineData(2), InlineData(3)]
+    public async Task Deleting_an_entity_cancels_its_parked_timers_and_nothing_else(int parkedAtRevision)
+    {
+        List<LocalOutbox> service = [];
+        service.Add(new("customers", new Customer(), service));
+        var (group, driver, latest) = (service[0], service[0].Driver, service[0].Driver.At.Revision);
+        driver.At = driver.At with { Revision = parkedAtRevision };
+        foreach (var id in (string[])["bob", "ann"])
+        {
+            driver.Entity = id;
+            driver.Submit(new Then("subscribe"));
+        }
+        foreach (var timer in driver.TimersDueIn(TimeSpan.Zero)) driver.Apply(timer);
+        await group.DeliverAsync();
+        driver.At = driver.At with { Revision = latest };
+
+        driver.Submit(new Then("erase"));
+
+        Assert.Equal(["bob", "bob's message", "ann's message"],
+            group.Parked.Select(item => item.Command?.Entity ?? $"{item.Message.Sender}'s message"));
+        Assert.All(group.Parked, item => Assert.EndsWith("outer ---> System.IO.IOException: inner", Replies.Describe(item.Reason)));
+    }
+
+    private sealed class Customer : ReplicatedEntity
+    {
+        public Customer()
+        {
+            Sends<Customer, Then>();
+            Command<Then>((then, context) =>
+            {
+                if (then.Name == "bug") throw new FormatException("outer", new IOException("inner"));
+                context.Schedule("renew", TimeSpan.Zero, new Then("bug"));
+                if (then.Name == "erase") context.DeleteEntity();
+                else context.Send<Customer>("shop", new Then("bug"));
+            });
+        }
     }
 
     [Fact]

@@ -92,7 +92,6 @@ internal sealed class Shop
     public async Task RunEffectsAsync(Func<object, EffectContext, Task<ICommand?>> handle, TimeSpan after = default)
     {
         A.Driver.Wait(after);
-        var runner = new EffectRunner(A, A.Driver.Machine.Contract, (effect, context, _) => handle(effect, context), () => { });
-        for (var i = 0; i < 5; i++) await runner.PollAsync(default);
+        await A.RunEffectsAsync(handle);
     }
 }

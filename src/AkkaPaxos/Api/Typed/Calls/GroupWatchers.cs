@@ -52,26 +52,26 @@ internal sealed class GroupWatchers(Paxos group)
 
     private async Task PollAsync()
     {
-        var (fromSlot, checkedAt) = (0L, (long?)null);
+        var (position, checkedAt) = (new Proto.Watch(), (long?)null);
         while (KeepPolling())
         {
             var isCheck = checkedAt is not { } at || Stopwatch.GetElapsedTime(at) >= CheckInterval;
             if (isCheck) checkedAt = Stopwatch.GetTimestamp();
-            var changes = await ReadAsync(fromSlot, isCheck).ConfigureAwait(false);
-            // A recovered group may have gone back.
-            Wake(isCheck && changes?.NextSlot < fromSlot ? null : changes);
+            var changes = await ReadAsync(position, isCheck).ConfigureAwait(false);
+            Wake(changes);
             // Only a check makes another replica start recording.
             if (changes is not { MayBeAny: false }) checkedAt = null;
-            fromSlot = changes?.NextSlot ?? fromSlot;
+            if (changes is not null) position.FromSlot = changes.NextSlot;
+            if (changes is { History: > 0 }) position.History = changes.History;
             await Task.Delay(changes is null ? CheckInterval : MinInterval).ConfigureAwait(false);
         }
         Wake(null);
     }
 
     // Returns null if the call fails, or if the replica runs release 9942fe50, which does not know it.
-    private async Task<Proto.Changes?> ReadAsync(long fromSlot, bool isLinearizable)
+    private async Task<Proto.Changes?> ReadAsync(Proto.Watch position, bool isLinearizable)
     {
-        var query = new Proto.Call { Changes = new() { FromSlot = fromSlot } }.ToByteArray();
+        var query = new Proto.Call { Changes = position }.ToByteArray();
         using var deadline = new CancellationTokenSource(2 * Query.HeldAtMost);
         try
         {

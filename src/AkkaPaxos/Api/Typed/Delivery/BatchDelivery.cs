@@ -15,15 +15,16 @@ internal sealed class BatchDelivery(IOutboxHost host)
     private readonly ConcurrentDictionary<(string Receiver, string Name, int Version), MessageVersions> _versions = [];
 
     /// <summary>The settlement of a batch that has made no progress.</summary>
-    public static Settlement Waiting(Batch batch, int depth) =>
-        new() { Through = new() { Channel = batch.Channel, Sequence = batch.State.Settled }, WaitDepth = depth };
+    public static Settlement Waiting(Batch batch, int depth, string waitsFor = "") =>
+        new() { Through = new() { Channel = batch.Channel, Sequence = batch.State.Settled }, WaitDepth = depth, WaitsFor = waitsFor };
 
     /// <returns>What the sender should record, if anything, and why the channel should pause, if it should.</returns>
     public async Task<(Settlement? Settlement, string? Problem)> DeliverAsync(Batch batch, int count)
     {
+        var history = host.HistoryOfReceiver(batch);
         // The session puts concurrent calls into one request, and usually into one slot. Those that overtake others are sent again.
         var replies = await Task.WhenAll(batch.Messages.Take(count).Select((message, index) =>
-            host.ExecuteAsync("message", Address(message, batch, index), batch.Channel))).ConfigureAwait(false);
+            host.ExecuteAsync("message", Address(message, batch, index, history), batch.Channel))).ConfigureAwait(false);
         if (replies[0].Receipt == Receipt.NotTaken) return Wait(batch, replies[0]);
         if (replies[0].FollowsGap)
             host.Log.Error("group {0} and {1} were restored from different moments, so messages between them were lost or repeated; "
@@ -33,8 +34,14 @@ internal sealed class BatchDelivery(IOutboxHost host)
         List<Task<Reply>> conclusions = [];
         foreach (var (reply, message) in replies.TakeWhile(reply => reply.Receipt != Receipt.NotTaken).Zip(batch.Messages))
         {
+            if (message.OnReply is not null
+                && ReplyFormats.WhyUnreadable(host, batch, message.Call, Replies.OutcomeOf(reply).Result) is { } why)
+            {
+                if (settlement.Through is not null) break;
+                return Wait(batch, new() { Message = why, OtherRelease = true, IsDeferred = true });
+            }
             settlement.Through = new() { Channel = batch.Channel, Sequence = message.Call.Envelope.Sequence };
-            if (Conclude(message, reply, settlement) is { } conclusion) conclusions.Add(conclusion);
+            if (Conclude(message, reply, settlement, batch.History) is { } conclusion) conclusions.Add(conclusion);
             if (settlement.Reasons.Count > 0 && settlement.CalculateSize() >= MaxSettlementBytes) break;
         }
         var outcomes = await Task.WhenAll(conclusions).ConfigureAwait(false);
@@ -58,11 +65,13 @@ internal sealed class BatchDelivery(IOutboxHost host)
     private static (Settlement?, string?) Wait(Batch batch, Reply reply)
     {
         var depth = Math.Min(reply.WaitDepth, Admission.MaxWaitDepth);
-        return (depth == batch.State.WaitDepth ? null : Waiting(batch, depth),
-            depth > batch.State.WaitDepth ? null : WhyNotTaken(reply, batch));
+        var why = WhyNotTaken(reply, batch);
+        var waitsFor = reply.OtherRelease ? why : "";
+        var isRecorded = depth == batch.State.WaitDepth && waitsFor == batch.State.WaitsFor;
+        return (isRecorded ? null : Waiting(batch, depth, waitsFor), depth > batch.State.WaitDepth ? null : why);
     }
 
-    private Call Address(StoredMessage message, Batch batch, int index)
+    private Call Address(StoredMessage message, Batch batch, int index, long history)
     {
         var (call, receiver) = (message.Call, batch.Channel.Receiver);
         var versions = _versions.GetOrAdd((receiver, call.Name, call.Version), static (key, state) =>
@@ -83,6 +92,8 @@ internal sealed class BatchDelivery(IOutboxHost host)
             KnownVersion = versions.Known,
             IsReadable = versions.IsReadable,
         };
+        call.History = history;
+        if (call.Version < versions.Known) call.Envelope.Conversions.Add(MessageVersions.Convert(host.ContractOf(receiver), call));
         if (index > 0 && batch.Messages[index - 1] is var previous)
             (call.Envelope.PreviousEpoch, call.Envelope.PreviousStamp) = (previous.Epoch, previous.Stamp);
         if (call.Envelope.WantsResult) call.Version = int.MaxValue; // a group of release 9942fe50 would not keep the result
@@ -93,24 +104,27 @@ internal sealed class BatchDelivery(IOutboxHost host)
         reply.IsPaused ? null : reply.Receipt == Receipt.Done ? message.OnReply : message.OnFailure;
 
     /// <summary>Adds a message's outcome to a settlement, and starts the sender's command for it, if there is one.</summary>
-    private Task<Reply>? Conclude(StoredMessage message, Reply reply, Settlement settlement)
+    private Task<Reply>? Conclude(StoredMessage message, Reply reply, Settlement settlement, long history)
     {
         var id = settlement.Through;
         if (reply.Receipt == Receipt.Failed) settlement.Failed.Add(id.Sequence);
         if (reply.IsPaused) settlement.Paused.Add(id.Sequence);
-        if (CommandFor(message, reply) is { } command) return RunCommandAsync(command, message, reply, id);
+        if (CommandFor(message, reply) is { } command) return RunCommandAsync(new(command) { History = history }, message, reply, id);
         if (reply is not { Receipt: Receipt.Failed, IsPaused: false } || message.IsCompensated) return null;
         settlement.Reasons.Add(id.Sequence, Replies.ReasonOf(reply));
         _failures.Error(Describe(message, id.Channel), message.Sender, reply, isParked: message.Stamp > 0);
         return null;
     }
 
-    private async Task<Reply> RunCommandAsync(Call stored, StoredMessage message, Reply received, MessageId id)
+    private async Task<Reply> RunCommandAsync(Call call, StoredMessage message, Reply received, MessageId id)
     {
-        var call = new Call(stored) { Hops = message.Call.Hops, TraceParent = message.Call.TraceParent };
+        call.Hops = message.Call.Hops;
+        call.TraceParent = message.Call.TraceParent;
+        call.HasContentIds = message.Call.HasContentIds;
         call.Sender = new() { Type = id.Channel.Receiver, Entity = message.Call.Entity };
         if (!message.Call.Lineage.IsEmpty) call.Lineage = Lineage.Derive(message.Call.Lineage.Span, "outcome");
-        if (received.Receipt == Receipt.Done) (call.ReplyTo, call.Outcome) = (id, Replies.OutcomeOf(received));
+        if (received.Receipt == Receipt.Done)
+            (call.ReplyTo, call.Outcome) = (id, new(Replies.OutcomeOf(received)) { Command = message.Call.Name });
         else (call.FailureOf, call.Outcome) = (id, new() { Failure = Replies.ReasonOf(received) });
         var kind = call.ReplyTo is null ? "onFailure" : "onReply";
         var reply = await host.ExecuteAsync(kind, call).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
@@ -21,8 +22,9 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     private readonly BatchDelivery _delivery = new(host);
     private readonly List<ChannelId> _busy = [];
     private readonly Dictionary<ChannelId, TimeSpan> _stalledSince = [];
-    private readonly ConcurrentQueue<(ChannelId Channel, Settlement? Settlement, string? Problem)> _finished = [];
+    private readonly ConcurrentQueue<(ChannelId Channel, long History, Settlement? Settlement, string? Problem)> _finished = [];
     private Dictionary<string, TimeSpan> _heldSince = [];
+    private long _history;
     private TimeSpan _nextStallWarning;
     private TimeSpan _nextChainWarning;
 
@@ -35,6 +37,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         await SettleAsync().ConfigureAwait(false);
         var query = new OutboxQuery { Kind = OutboxQuery.Types.Kind.Messages, BusyChannels = { _busy } };
         var view = await host.QueryAsync(query, isLocal: true).ConfigureAwait(false);
+        _history = view.History;
         foreach (var batch in view.Batches)
         {
             _busy.Add(batch.Channel);
@@ -53,13 +56,13 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         while (bytes < BatchDelivery.MaxSettlementBytes && _finished.TryDequeue(out var batch))
         {
             _busy.Remove(batch.Channel);
-            if (batch.Settlement is { } settlement) settling.Settlements.Add(settlement);
+            if (batch.Settlement is { } settlement && History.IsSame(batch.History, _history)) settling.Settlements.Add(settlement);
             bytes += batch.Settlement?.CalculateSize() ?? 0;
             if (batch.Problem is { } problem) OnStall(batch.Channel, problem);
             else _stalledSince.Remove(batch.Channel);
         }
         if (!_finished.IsEmpty) wake();
-        if (settling.Settlements.Count > 0) await host.ChangeAsync(settling).ConfigureAwait(false);
+        if (settling.Settlements.Count > 0) await host.ChangeAsync(settling, _history).ConfigureAwait(false);
     }
 
     private async Task RunAsync(Batch batch, int count, TimeSpan pauseAfterFailure)
@@ -72,6 +75,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
             else
             {
                 await RequireSameReceiverAsync(batch).ConfigureAwait(false);
+                await RecordResultVersionAsync(batch).ConfigureAwait(false);
                 // Handlers that answer each other without end must not take a whole processor.
                 if (batch.Messages.All(message => message.Call.Hops > SlowChain))
                     await host.Waiter.Delay(SlowChainPause, CancellationToken.None).ConfigureAwait(false);
@@ -84,7 +88,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
             if (batch.State.WaitDepth > 0) settlement = BatchDelivery.Waiting(batch, depth: 0);
         }
         if (problem is not null) await host.Waiter.Delay(pauseAfterFailure, CancellationToken.None).ConfigureAwait(false);
-        _finished.Enqueue((batch.Channel, settlement, problem));
+        _finished.Enqueue((batch.Channel, batch.History, settlement, problem));
         wake();
     }
 
@@ -105,12 +109,17 @@ internal sealed class Courier(IOutboxHost host, Action wake)
             if (!AllowsRenamedReceivers)
                 throw new CommandRefusedException($"earlier ones went to {batch.Route.Target}, but this node runs it as {target}; correct "
                     + "that name, or set akkapaxos.allow-renamed-receivers = on if it is right");
-            await host.ChangeAsync(new() { Route = new(batch.Route) { Target = target } }).ConfigureAwait(false);
+            batch.Route.Target = target;
+            await host.ChangeAsync(new() { Route = batch.Route }, batch.History).ConfigureAwait(false);
         }
         // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
         if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
             throw new CommandRefusedException(BatchDelivery.WhyNotTaken(new Reply { Groups = groups }, batch));
     }
+
+    private Task RecordResultVersionAsync(Batch batch) =>
+        ReplyFormats.ReadableVersion(host, batch) is > 1 and var version && version > batch.Route.ResultVersion
+            ? host.ChangeAsync(new() { Route = new(batch.Route) { ResultVersion = version } }, batch.History) : Task.CompletedTask;
 
     // A backup may have died, or the state may be the backup's own.
     private async Task ReleaseExpiredAsync(IList<Hold> holds)

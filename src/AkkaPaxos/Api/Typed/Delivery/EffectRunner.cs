@@ -1,232 +1,207 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Akka.Event;
-using AkkaPaxos.Node;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>Runs a group's <see cref="PendingEffects"/>, and records each attempt and its outcome through the log.</summary>
+/// <summary>Decides which of a group's <see cref="PendingEffects"/> this node runs, and records each attempt before it starts.</summary>
+/// <remarks>
+/// Invariant (X3): an attempt is recorded only when its handler can start. A former leader renews its attempts through the log until they
+/// end, and the leader repeats one only if the renewals stop. Make one call at a time.
+/// </remarks>
 /// <param name="host">The node.</param>
-/// <param name="contract">The contract of the group's class.</param>
-/// <param name="handle">Runs the user's handler.</param>
-/// <param name="wake">Requests the next <see cref="PollAsync"/>. Any thread may call it.</param>
-internal sealed class EffectRunner(
-    IOutboxHost host, Contract contract, Func<object, EffectContext, CancellationToken, Task<ICommand?>> handle, Action wake)
+/// <param name="node">What it shares with the runners of other groups.</param>
+/// <param name="wake">Requests the next call. Any thread may call it.</param>
+internal sealed class EffectRunner(IOutboxHost host, NodeEffects node, Action wake)
 {
-    private const int MaxErrorLength = 512;
+    /// <summary>The time without a renewal after which another node's attempt counts as interrupted.</summary>
+    public static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(5);
+
     private const int MaxStartBytes = 32 << 10;
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(5);
 
     private readonly FailureLog _failures = new(host);
-    private readonly List<StoredEffect> _running = [];
-    private readonly ConcurrentQueue<long> _finished = [];
+    private readonly List<EffectAttempt> _attempts = []; // those that wait for a permit, are ready, or run
+    private readonly ConcurrentQueue<Ready> _ready = [];
+    private readonly ConcurrentQueue<EffectAttempt> _finished = [];
+    private readonly Dictionary<long, (long Renewals, TimeSpan SeenAt)> _foreign = []; // other nodes' attempts, by sequence
+    private TimeSpan _nextRenewal;
+    private TimeSpan _nextWarning;
 
-    // Two runners with the same id would only fail to count an interruption.
-    private readonly ulong _id = (ulong)(host.Now.UtcTicks + host.Waiter.Now.Ticks) | 1;
+    private sealed record Ready(EffectAttempt Attempt, EffectPermits.Permit Permit);
 
     /// <summary>The setting <c>akkapaxos.verify-values</c>, for the answers.</summary>
     public bool VerifiesValues { get; init; } = true;
 
-    /// <summary>Starts the effects that are due. Call it regularly while there is work, one call at a time.</summary>
+    public bool HasAttempts => _attempts.Count > 0;
+
+    private TimeSpan Now => host.Waiter.Now;
+
+    /// <summary>Starts the effects that are due. Call it regularly while this node leads and there is work.</summary>
     /// <param name="stopping">Cancels the handlers. That does not count as their failure.</param>
     public async Task PollAsync(CancellationToken stopping)
     {
-        while (_finished.TryDequeue(out var sequence)) _running.RemoveAll(effect => effect.Sequence == sequence);
-        var query = new OutboxQuery
+        if (node.IsDraining) return;
+        RemoveFinished();
+        var awaited = _foreign.Where(attempt => Now - attempt.Value.SeenAt < RenewalTimeout).Select(attempt => attempt.Key).Order();
+        // The local read costs no round trip while effects only wait.
+        var view = await QueryDueAsync(_attempts.Select(attempt => attempt.Effect.Sequence).Concat(awaited), isLocal: true)
+            .ConfigureAwait(false);
+        foreach (var effect in view.Effects)
+            if (!(view.TracksOutcomes && TrackForeignAttempt(effect))) RequestPermit(effect, view);
+        foreach (var (sequence, seen) in _foreign)
+            if (Now - seen.SeenAt > 2 * RenewalTimeout) _foreign.Remove(sequence);
+        WarnOfLongWait();
+        while (TakeReady(view.History) is [_, ..] ready) await StartAsync(ready, view, stopping).ConfigureAwait(false);
+    }
+
+    /// <summary>Renews the running attempts, and starts none. Call it regularly while <see cref="PollAsync"/> is not called.</summary>
+    public async Task FollowAsync()
+    {
+        RemoveFinished();
+        _foreign.Clear(); // no renewal can arrive while the group has no leader
+        while (_ready.TryDequeue(out var ready)) Drop(ready);
+        if (Now < _nextRenewal) return;
+        var renewal = new EffectStart { Runner = node.Runner };
+        var bytes = 0;
+        var running = _attempts.FindAll(attempt => attempt.HasStarted && Now - attempt.CreatedAt >= RenewalInterval);
+        foreach (var attempt in running)
         {
-            Kind = OutboxQuery.Types.Kind.DueEffects,
-            NowMs = host.Now.ToUnixTimeMilliseconds(),
-            Limit = EffectPolicy.Default.MaxConcurrency,
-            RunningEffects = { _running.Select(effect => effect.Sequence) },
-            Rooms = { contract.Outbox.Effects.Select(RoomOf) },
-        };
-        // The local read costs no round trip while effects only wait. The round trip keeps a former leader from repeating them.
-        var view = await host.QueryAsync(query, isLocal: true).ConfigureAwait(false);
-        if (!view.Effects.Any(HasRoomFor)) return;
-        if (!view.KeepsWork) view = await host.QueryAsync(query, isLocal: false).ConfigureAwait(false);
-        if (view.KeepsWork) view = await RecordStartsAsync(view.Effects).ConfigureAwait(false);
-        foreach (var effect in view.Effects.Where(HasRoomFor))
-        {
-            _running.Add(effect);
-            _ = RunAsync(effect, view.Version, stopping);
+            _nextRenewal = Now + RenewalInterval;
+            renewal.Effects.Add(KeyOf(attempt.Effect));
+            if ((bytes += renewal.Effects[^1].CalculateSize()) < MaxStartBytes && attempt != running[^1]) continue;
+            await host.SubmitAsync(new() { OutboxChange = new() { Renew = renewal } }).ConfigureAwait(false);
+            renewal = new() { Runner = node.Runner };
+            bytes = 0;
         }
     }
 
-    private EffectType TypeOf(StoredEffect effect) => contract.Outbox.Effects.First(type => type.Name == effect.Name);
+    private void RemoveFinished()
+    {
+        while (_finished.TryDequeue(out var attempt)) _attempts.Remove(attempt);
+    }
 
-    // First attempts and retries have separate places, so that neither starves the other.
-    private int FreePlaces(EffectType type, bool forRetries, IEnumerable<StoredEffect> running) =>
-        type.Policy.MaxConcurrency - running.Count(effect => effect.Name == type.Name && PendingEffects.IsFailing(effect) == forRetries);
-
-    private bool HasRoomFor(StoredEffect effect) => FreePlaces(TypeOf(effect), PendingEffects.IsFailing(effect), _running) > 0;
+    private Task<OutboxView> QueryDueAsync(IEnumerable<long> except, bool isLocal) => host.QueryAsync(new()
+    {
+        Kind = OutboxQuery.Types.Kind.DueEffects,
+        NowMs = host.Now.ToUnixTimeMilliseconds(),
+        Limit = EffectPolicy.Default.MaxConcurrency,
+        RunningEffects = { except },
+        Rooms = { host.Contract.Outbox.Effects.Select(RoomOf) },
+    }, isLocal);
 
     private EffectRoom RoomOf(EffectType type) => new()
     {
         Name = type.Name,
-        FirstAttempts = FreePlaces(type, forRetries: false, _running),
-        Retries = FreePlaces(type, forRetries: true, _running),
+        FirstAttempts = FreePlaces(type, forRetries: false),
+        Retries = FreePlaces(type, forRetries: true),
         MaxBackoffMs = (long)type.Policy.MaxBackoff.TotalMilliseconds,
     };
 
-    /// <returns>The effects that may start, and the group's version.</returns>
-    private async Task<OutboxView> RecordStartsAsync(IEnumerable<StoredEffect> due)
+    // First attempts and retries have separate places, so that neither starves the other.
+    private int FreePlaces(EffectType type, bool forRetries) => type.Policy.MaxConcurrency
+        - _attempts.Count(attempt => attempt.Effect.Name == type.Name && PendingEffects.IsFailing(attempt.Effect) == forRetries);
+
+    /// <returns>Whether another node may still be running the effect.</returns>
+    private bool TrackForeignAttempt(StoredEffect effect)
     {
-        var (start, bytes) = (new EffectStart { Runner = _id, NowMs = host.Now.ToUnixTimeMilliseconds() }, 0);
-        List<StoredEffect> wanted = [];
-        foreach (var effect in due.TakeWhile(_ => bytes < MaxStartBytes))
+        if (effect.Runner == 0 || effect.Runner == node.Runner) return false;
+        if (_foreign.TryGetValue(effect.Sequence, out var seen) && seen.Renewals == effect.Renewals) return false;
+        _foreign[effect.Sequence] = (effect.Renewals, Now);
+        return true;
+    }
+
+    private void RequestPermit(StoredEffect effect, OutboxView view)
+    {
+        var type = host.Contract.Outbox.Effects.First(type => type.Name == effect.Name);
+        if (FreePlaces(type, PendingEffects.IsFailing(effect)) <= 0) return;
+        var attempt = new EffectAttempt(host, node, type, effect, _failures)
         {
-            if (FreePlaces(TypeOf(effect), PendingEffects.IsFailing(effect), _running.Concat(wanted)) <= 0) continue;
-            wanted.Add(effect);
-            start.Effects.Add(new StoredEffect { Entity = effect.Entity, Sequence = effect.Sequence, RetryMs = effect.RetryMs });
-            bytes += start.Effects[^1].CalculateSize();
+            History = view.History,
+            CanPark = view.KeepsWork,
+            VerifiesValues = VerifiesValues,
+        };
+        _attempts.Add(attempt);
+        if (node.PermitsOf(type).Request(OnGranted) is { } permit) _ready.Enqueue(new(attempt, permit));
+
+        void OnGranted(EffectPermits.Permit granted)
+        {
+            _ready.Enqueue(new(attempt, granted));
+            wake();
         }
-        var view = (await host.SubmitChangeAsync(new() { Start = start }).ConfigureAwait(false)).Outbox;
-        foreach (var effect in wanted)
-            if (view.Started.Contains(effect.Sequence)) view.Effects.Add(effect);
-            else if (effect is { Runner: not 0, Interruptions: > 0 })
-                host.Log.Warning("{0} was interrupted {1} times in a row, so its handler may crash its node; see "
-                    + "`akkapaxos outbox effects` and `parked`",
-                    host.Describe($"effect {effect.Name}", effect.Entity), effect.Interruptions + 1);
+    }
+
+    private void WarnOfLongWait()
+    {
+        if (Now < _nextWarning || _attempts.Find(attempt => !attempt.HasStarted) is not { } first) return;
+        if (Now - first.CreatedAt < WarningInterval) return;
+        _nextWarning = Now + WarningInterval;
+        host.Log.Warning("{0} has waited {1:0} s for other handlers of its type to end; give their calls a timeout, or raise "
+            + "MaxConcurrencyPerNode", first.Subject, (Now - first.CreatedAt).TotalSeconds);
+    }
+
+    private List<Ready> TakeReady(long history)
+    {
+        List<Ready> taken = [];
+        for (var bytes = 0; bytes < MaxStartBytes && _ready.TryDequeue(out var next); bytes += KeyOf(next.Attempt.Effect).CalculateSize())
+            if (History.IsSame(next.Attempt.History, history) && node.TryBeginAttempt()) taken.Add(next);
+            else Drop(next);
+        return taken;
+    }
+
+    private async Task StartAsync(List<Ready> ready, OutboxView view, CancellationToken stopping)
+    {
+        try
+        {
+            var confirmed = await (view.KeepsWork ? RecordStartsAsync(ready, view.History) : ConfirmDueAsync()).ConfigureAwait(false);
+            foreach (var (attempt, permit) in ready)
+                if (confirmed.Started.Contains(attempt.Effect.Sequence)) _ = RunAsync(attempt, permit, confirmed.Version, stopping);
+                else if (attempt.Effect is { Runner: not 0, Interruptions: > 0 and var earlier })
+                    host.Log.Warning("{0} was interrupted {1} times in a row, so its handler may crash its node; see "
+                        + "`akkapaxos outbox effects` and `parked`", attempt.Subject, earlier + 1);
+        }
+        finally
+        {
+            foreach (var refused in ready.Where(each => !each.Attempt.HasStarted))
+            {
+                node.EndAttempt();
+                Drop(refused);
+            }
+        }
+    }
+
+    private async Task<OutboxView> RecordStartsAsync(List<Ready> ready, long history)
+    {
+        var start = new EffectStart { Runner = node.Runner, NowMs = host.Now.ToUnixTimeMilliseconds() };
+        start.Effects.Add(ready.Select(each => KeyOf(each.Attempt.Effect)));
+        return (await host.SubmitChangeAsync(new() { Start = start }, history).ConfigureAwait(false)).Outbox;
+    }
+
+    // Revision 1 records no attempts. The round trip keeps a former leader from repeating effects that are complete.
+    private async Task<OutboxView> ConfirmDueAsync()
+    {
+        var running = _attempts.Where(attempt => attempt.HasStarted).Select(attempt => attempt.Effect.Sequence);
+        var view = await QueryDueAsync(running, isLocal: false).ConfigureAwait(false);
+        if (!view.KeepsWork) view.Started.Add(view.Effects.Select(effect => effect.Sequence));
         return view;
     }
 
-    private async Task RunAsync(StoredEffect effect, int version, CancellationToken stopping)
+    private async Task RunAsync(EffectAttempt attempt, EffectPermits.Permit permit, int version, CancellationToken stopping)
     {
-        using (var span = OutboxHosts.StartSpan("effect", effect.Name, effect.Entity, effect.TraceParent))
-        {
-            effect.TraceParent = span?.Id ?? effect.TraceParent;
-            var hasSucceeded = false;
-            try
-            {
-                var answer = await AttemptAsync(effect, stopping).ConfigureAwait(false);
-                hasSucceeded = true;
-                await CompleteAsync(effect, answer, failure: null, version, stopping).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                span?.SetStatus(ActivityStatusCode.Error, e.Message);
-                if (!stopping.IsCancellationRequested)
-                    await OnFailureAsync(effect, e, hasSucceeded, version, stopping).ConfigureAwait(false);
-            }
-        }
-        _finished.Enqueue(effect.Sequence);
+        await attempt.RunAsync(permit, version, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        node.EndAttempt();
+        _finished.Enqueue(attempt);
         wake();
     }
 
-    private async Task<ICommand?> AttemptAsync(StoredEffect effect, CancellationToken stopping)
+    private void Drop(Ready ready)
     {
-        var type = TypeOf(effect);
-        var context = new EffectContext
-        {
-            Id = new Guid(effect.Id.Span),
-            EntityId = effect.Entity,
-            Sequence = effect.FirstSequence > 0 ? effect.FirstSequence : effect.Sequence,
-            EmittedAt = DateTimeOffset.FromUnixTimeMilliseconds(effect.EmittedMs),
-            Failures = effect.Failures,
-        };
-        using var timeout = host.Waiter.CancelAfter(type.Policy.Timeout);
-        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
-        try
-        {
-            return await handle(type.Decode(effect.Content.Span), context, cancel.Token).WaitAsync(cancel.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
-        {
-            throw new TimeoutException($"its handler did not finish within {type.Policy.Timeout.TotalSeconds} s");
-        }
+        _attempts.Remove(ready.Attempt);
+        ready.Permit.Release();
     }
 
-    // An effect that has succeeded must not run again only because its group takes no writes for a while.
-    private async Task CompleteAsync(StoredEffect effect, ICommand? answer, Failure? failure, int version, CancellationToken stopping)
-    {
-        while (true)
-        {
-            try
-            {
-                if (answer is null) await ChangeAsync(effect, new()).ConfigureAwait(false);
-                else await AnswerAsync(effect, answer, failure, version).ConfigureAwait(false);
-                return;
-            }
-            catch (Exception e) when (e is OverloadedException or DeadlineExceededException or OutcomeUnknownException)
-            {
-                await host.Waiter.Delay(RetryInterval, stopping).ConfigureAwait(false);
-            }
-        }
-    }
-
-    private async Task AnswerAsync(StoredEffect effect, ICommand answer, Failure? failure, int version)
-    {
-        var call = contract.Deferred(answer, effect.Entity, groups: 0, new CodecRules(version, version, Verifies: VerifiesValues));
-        (call.AnswerTo, call.Version, call.TraceParent, call.Lineage) = (effect.Sequence, version, effect.TraceParent, effect.Id);
-        if (failure is not null) call.Outcome = new() { Failure = failure };
-        var reply = await host.ExecuteAsync("answer", call).ConfigureAwait(false);
-        if (reply.IsDeferred) throw new OverloadedException(reply.Message);
-        if (reply.Receipt == Receipt.NotTaken)
-        {
-            // The group may have been upgraded while the effect ran.
-            var view = await host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.DueEffects }, isLocal: false).ConfigureAwait(false);
-            if (view.Version <= version || view.Version > contract.Version) throw Replies.ExceptionOf(reply);
-            await AnswerAsync(effect, answer, failure, view.Version).ConfigureAwait(false);
-        }
-        else if (reply is { Receipt: Receipt.Failed, IsPaused: false })
-            _failures.Error($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply, reply.IsParked);
-    }
-
-    private async Task OnFailureAsync(StoredEffect effect, Exception failure, bool hasSucceeded, int version, CancellationToken stopping)
-    {
-        // A group with members of release 9942fe50 cannot park the effect. One whose answer is faulty must not be compensated.
-        var type = TypeOf(effect);
-        var recording = effect.IsByType && effect.Failures + 1 >= type.Policy.MaxAttempts
-            ? GiveUpAsync(effect, failure, hasSucceeded ? null : type.OnFailure, version, stopping) : PostponeAsync(effect, failure);
-        await recording.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // The effect is still due then, and must not run in a tight loop.
-        if (!recording.IsCompletedSuccessfully) await host.Waiter.Delay(RetryInterval, CancellationToken.None).ConfigureAwait(false);
-    }
-
-    private Task PostponeAsync(StoredEffect effect, Exception failure)
-    {
-        var policy = TypeOf(effect).Policy;
-        // The id's random bits spread the retries of effects that failed together.
-        var backoff = policy.MinBackoff * Math.Min(Math.Pow(2, effect.Failures), policy.MaxBackoff / policy.MinBackoff)
-            * (1 - effect.Id.Span[^1] / 1024.0);
-        if (int.IsPow2(effect.Failures + 1))
-            host.Log.Warning(failure, "{0} failed in attempt {1}, and is retried: {2}",
-                host.Describe($"effect {effect.Name}", effect.Entity), effect.Failures + 1, ErrorOf(failure));
-        var retryMs = (host.Now + backoff).ToUnixTimeMilliseconds();
-        return ChangeAsync(effect, new() { Kind = EffectChange.Types.Kind.Fail, Error = ErrorOf(failure), RetryMs = retryMs });
-    }
-
-    private async Task GiveUpAsync(
-        StoredEffect effect, Exception failure, Func<object, ICommand>? onFailure, int version, CancellationToken stopping)
-    {
-        var reply = Replies.Failure(failure);
-        try
-        {
-            if (onFailure is not null)
-            {
-                var command = onFailure(TypeOf(effect).Decode(effect.Content.Span))
-                    ?? throw new InvalidOperationException($"the onFailure function of effect {effect.Name} returned null");
-                await CompleteAsync(effect, command, Replies.ReasonOf(reply), version, stopping).ConfigureAwait(false);
-                _failures.Warning($"effect {effect.Name}", effect.Entity, reply, $"its entity executes {command.GetType().Name}");
-                return;
-            }
-        }
-        catch (Exception e) when (!stopping.IsCancellationRequested)
-        {
-            reply = Replies.Failure(failure = e);
-        }
-        if (await ChangeAsync(effect, new() { Kind = EffectChange.Types.Kind.Park, Error = ErrorOf(failure) }).ConfigureAwait(false))
-            _failures.Error($"effect {effect.Name}", effect.Entity, reply, isParked: true);
-    }
-
-    private Task<bool> ChangeAsync(StoredEffect effect, EffectChange change)
-    {
-        (change.Entity, change.Sequence) = (effect.Entity, effect.Sequence);
-        return host.ChangeAsync(new() { Effect = change });
-    }
-
-    private static string ErrorOf(Exception failure) =>
-        $"{failure.GetType().Name}: {failure.Message}".ReplaceLineEndings(" ") is var error && error.Length > MaxErrorLength
-            ? error[..MaxErrorLength] : error;
+    private static StoredEffect KeyOf(StoredEffect effect) =>
+        new() { Entity = effect.Entity, Sequence = effect.Sequence, RetryMs = effect.RetryMs, Renewals = effect.Renewals };
 }

@@ -17,7 +17,7 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     public GroupServices(Paxos group, Contract contract, bool isInMemory, Action<Exception> failed)
     {
         (_group, Contract, _loops) = (group, contract, new BackgroundLoops(group.Runtime, failed));
-        Outbox = new NodeOutboxHost(group, _loops.Stopping);
+        Outbox = new NodeOutboxHost(group, contract, _loops.Stopping);
         new TimerService(Outbox, _loops).Start();
         new MaintenanceService(group, _loops).Start(isInMemory);
     }
@@ -32,11 +32,10 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
     /// <exception cref="ConfigurationException">A message has no receiver, or an effect has no handler.</exception>
     public void Connect(NodeExtension node)
     {
-        var outboxes = (NodeOutboxes)(node.Node.Outboxes ??= new NodeOutboxes(node.AllGroups, node.Entities));
-        var handlers = node.Node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
+        var outboxes = (NodeOutboxes)(node.Node.Outboxes ??= new NodeOutboxes(node));
         // All groups of a set of entities have the same class.
         if (Contract.Outbox.IsUsed && outboxes.Receivers[Contract.Name].Any(receiver => receiver.First == _group)
-            && (Contract.Outbox.WhyUndeliverable(outboxes.Contracts) ?? handlers.WhyIncomplete(Contract)) is { } why)
+            && (Contract.Outbox.WhyUndeliverable(outboxes.Contracts) ?? outboxes.Handlers.WhyIncomplete(Contract)) is { } why)
             throw new ConfigurationException(why);
         Outbox.Receivers = outboxes.Receivers;
         _loops.Repeat(WatchStatusAsync);
@@ -46,10 +45,7 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
         {
             AllowsRenamedReceivers = settings.AllowRenamedReceivers,
             VerifiesValues = settings.VerifyValues,
-        }.Start(Contract, Handle);
-
-        Task<ICommand?> Handle(object effect, EffectContext context, CancellationToken cancellationToken) =>
-            HandlerThreads.Shared.RunAsync(() => handlers.RunAsync(effect, context, cancellationToken), cancellationToken).Unwrap();
+        }.Start(outboxes.Effects);
     }
 
     // A query wakes an idle group, so the status is read after each change, and not when it is needed.

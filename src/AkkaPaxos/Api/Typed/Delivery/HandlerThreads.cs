@@ -2,14 +2,12 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>
 /// The threads on which effect handlers start. A handler may block before its first await, and on the thread pool a few of them would stall
-/// the whole node. So a handler never waits for a thread: it gets an idle one, or a new one.
+/// the whole node. So a handler never waits for a thread: it gets an idle one, or a new one. <see cref="EffectPermits"/> bound them.
 /// </summary>
 internal sealed class HandlerThreads : TaskScheduler
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly SemaphoreSlim _places = new(256);
     private readonly Queue<Task> _tasks = []; // also the monitor
     private int _idle;
 
@@ -17,21 +15,8 @@ internal sealed class HandlerThreads : TaskScheduler
     public static HandlerThreads Shared { get; } = new();
 
     /// <summary>Calls a function on one of the threads.</summary>
-    /// <exception cref="TimeoutException">Too many other calls are blocked.</exception>
-    public async Task<T> RunAsync<T>(Func<T> start, CancellationToken cancellationToken)
-    {
-        if (!await _places.WaitAsync(StartTimeout, cancellationToken).ConfigureAwait(false))
-            throw new TimeoutException("other handlers block all threads for effects; make their I/O asynchronous, or give it a timeout");
-        try
-        {
-            const TaskCreationOptions Options = TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously;
-            return await Task.Factory.StartNew(start, cancellationToken, Options, this).ConfigureAwait(false);
-        }
-        finally
-        {
-            _places.Release();
-        }
-    }
+    public Task<T> RunAsync<T>(Func<T> start) => Task.Factory.StartNew(
+        start, CancellationToken.None, TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously, this);
 
     protected override void QueueTask(Task task)
     {

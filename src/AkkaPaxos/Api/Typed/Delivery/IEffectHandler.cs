@@ -7,7 +7,7 @@ public interface IEffectHandler<in TEffect>
     /// <summary>Runs at least once. If it throws, it is retried as its <see cref="EffectPolicy"/> says.</summary>
     /// <param name="effect">The effect.</param>
     /// <param name="context">Its id, with which the outside system can ignore a repetition.</param>
-    /// <param name="cancellationToken">Canceled after the policy's timeout, which counts as a failure, or when the node stops.</param>
+    /// <param name="cancellationToken">Canceled after the policy's timeout, or if a stopping node can wait no longer.</param>
     /// <returns>A command that the emitting entity executes exactly once; null for none.</returns>
     Task<ICommand?> HandleAsync(TEffect effect, EffectContext context, CancellationToken cancellationToken);
 }
@@ -15,7 +15,10 @@ public interface IEffectHandler<in TEffect>
 /// <summary>Identifies an effect, and an attempt to perform it.</summary>
 public sealed class EffectContext
 {
-    /// <summary>A unique id that is the same in every attempt, on every node. Use it as an idempotency key.</summary>
+    /// <summary>
+    /// An id that is the same in every attempt, on every node, and differs for other content. It can serve as an idempotency key, but only
+    /// a key from your business, such as an invoice number, is right after every restore.
+    /// </summary>
     public required Guid Id { get; init; }
 
     /// <summary>The entity that emitted the effect; empty if the state machine has no entities.</summary>

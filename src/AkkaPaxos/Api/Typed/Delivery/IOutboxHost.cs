@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
 
@@ -10,6 +11,9 @@ internal interface IOutboxHost
 {
     /// <summary>The name of the group whose outbox this is.</summary>
     string Group { get; }
+
+    /// <summary>That group's class, as this release declares it.</summary>
+    Contract Contract { get; }
 
     Waiter Waiter { get; }
 
@@ -34,19 +38,36 @@ internal interface IOutboxHost
 
     /// <summary>A class as this release declares it.</summary>
     Contract ContractOf(string receiver);
+
+    /// <summary>The epochs of this group and of a receiver in one version of the cluster map; 0 for a group that is not in it.</summary>
+    (long Own, long Receiver) EpochsInMap(ChannelId receiver);
 }
+
+/// <summary>A call was not executed, because it is based on a history that a recovery has replaced, or has reached one.</summary>
+internal sealed class OtherHistoryException(string group)
+    : PaxosException($"group {group} or its receiver is being recovered or rolled back; try again");
 
 internal static class OutboxHosts
 {
     /// <returns>False if the change does not apply, such as to an effect that is no longer pending.</returns>
     /// <exception cref="CommandRefusedException">The group has members of a release that lacks the change.</exception>
-    public static async Task<bool> ChangeAsync(this IOutboxHost host, OutboxChange change) =>
-        (await host.SubmitChangeAsync(change).ConfigureAwait(false)).Receipt == Receipt.Done;
+    public static async Task<bool> ChangeAsync(this IOutboxHost host, OutboxChange change, long history = 0) =>
+        (await host.SubmitChangeAsync(change, history).ConfigureAwait(false)).Receipt == Receipt.Done;
 
     /// <inheritdoc cref="ChangeAsync" path="/exception"/>
-    public static async Task<Reply> SubmitChangeAsync(this IOutboxHost host, OutboxChange change) =>
-        await host.SubmitAndReportAsync(new Call { OutboxChange = change }).ConfigureAwait(false) is { Receipt: not Receipt.NotTaken } reply
-            ? reply : throw EarlierRelease(host);
+    public static async Task<Reply> SubmitChangeAsync(this IOutboxHost host, OutboxChange change, long history)
+    {
+        var reply = await host.SubmitAndReportAsync(new Call { OutboxChange = change, History = history }).ConfigureAwait(false);
+        return reply.Receipt != Receipt.NotTaken ? reply : throw EarlierRelease(host);
+    }
+
+    /// <summary>The receiver's history that belongs with a batch's. One change of the map replaces all groups of a roll-back.</summary>
+    /// <exception cref="OtherHistoryException">The batch comes from a replica that has been replaced.</exception>
+    public static long HistoryOfReceiver(this IOutboxHost host, Batch batch)
+    {
+        var (own, receiver) = host.EpochsInMap(batch.Channel);
+        return History.IsSame(own, batch.History) ? receiver : throw new OtherHistoryException(host.Group);
+    }
 
     public static CommandRefusedException EarlierRelease(IOutboxHost host) =>
         new($"group {host.Group} has a member with an earlier release of AkkaPaxos; finish the deployment");
@@ -55,6 +76,7 @@ internal static class OutboxHosts
     public static async Task<Reply> SubmitAndReportAsync(this IOutboxHost host, Call call, ChannelId? to = null)
     {
         var reply = await host.SubmitAsync(call, to).ConfigureAwait(false);
+        if (reply.IsOtherHistory) throw new OtherHistoryException(host.Group);
         foreach (var (name, count) in reply.Expired.CountBy(name => name))
             host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size; retry or discard the others, or "
                 + "stop further failures with `akkapaxos outbox pause {2}`", host.Group, count, name);
@@ -80,7 +102,10 @@ internal static class OutboxHosts
         if (!isCommand) return await host.ChangeAsync(new() { Requeue = id }).ConfigureAwait(false);
         var view = await host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.Parked, Item = id }, isLocal: false).ConfigureAwait(false);
         if (view.Parked is not [{ Command: { } call }]) return false;
+        if (ReplyFormats.WhyUnreadable(host, call) is { } why)
+            throw new CommandRefusedException($"{host.Describe(call.Name, call.Entity)} stays parked: {why}");
         call.RetryOf = id;
+        call.History = view.History;
         var reply = await host.ExecuteAsync("retry", call).ConfigureAwait(false);
         if (reply.IsDeferred) throw new CommandRefusedException($"{host.Describe(call.Name, call.Entity)} stays parked: {reply.Message}");
         if (reply is { Receipt: Receipt.Failed, IsPaused: false })
@@ -93,5 +118,5 @@ internal static class OutboxHosts
             ? Spans.Source.StartActivity($"{kind} {name}", ActivityKind.Consumer, parent)?.SetTag("akkapaxos.entity", entity) : null;
 
     public static string Describe(this IOutboxHost host, string what, string entity) =>
-        $"in group {host.Group}, {what}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")}".ReplaceLineEndings(" ");
+        PlainText.Escape($"in group {host.Group}, {what}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")}".ReplaceLineEndings(" "));
 }

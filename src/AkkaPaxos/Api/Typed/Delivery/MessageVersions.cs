@@ -1,3 +1,5 @@
+using AkkaPaxos.Typed.Proto;
+
 namespace AkkaPaxos.Typed;
 
 /// <summary>The versions of its receiver that can take a message, as far as this release knows.</summary>
@@ -28,5 +30,33 @@ internal readonly record struct MessageVersions(int Oldest, int Known, bool IsRe
             return changed.TrueForAll(path => optional.Exists(root =>
                 path.StartsWith(root, StringComparison.Ordinal) && (path.Length == root.Length || path[root.Length] is '.' or '[' or '(')));
         }
+    }
+
+    /// <summary>A message after each of its receiver's conversions. The receiver uses one if it cannot read the original.</summary>
+    public static List<Call> Convert(Contract receiver, Call message)
+    {
+        List<Call> forms = [];
+        var latest = message;
+        try
+        {
+            for (var version = message.Version + 1; version <= receiver.Version; version++)
+            {
+                if (receiver.Find(latest.Name) is not { } handler || receiver.TimerUpgradeTo(version, handler) is not { } convert) continue;
+                var rules = new CodecRules(version, version, Verifies: message.Verify);
+                // A replacement in an earlier version has had no conversion.
+                if (receiver.Codec.IsJson && OutdatedCommands.Includes(handler, latest, VersionBefore(version))) break;
+                var command = convert(handler.Decode(latest.Content.Span, rules.WithRemoved));
+                if (message.Envelope.WantsResult && receiver.HandlerOf(command).Result != handler.Result) break;
+                forms.Add(latest = new(receiver.Deferred(command, entity: "", groups: 0, rules)) { Version = version });
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The conversion may be meant for timers, and use collections. If the receiver needs it, the message fails and reports that.
+        }
+        return forms;
+
+        static StateMachine.AppliedAt VersionBefore(int version) =>
+            new() { Version = version - 1, Revision = StateMachine.GroupVersion.LatestRevision };
     }
 }

@@ -7,13 +7,16 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>Reaches a group and its receivers through the node's sessions, within <c>akkapaxos.call-timeout</c>.</summary>
 /// <param name="group">The group.</param>
+/// <param name="contract">Its class.</param>
 /// <param name="stopping">Cancels all calls.</param>
-internal sealed class NodeOutboxHost(Paxos group, CancellationToken stopping) : IOutboxHost
+internal sealed class NodeOutboxHost(Paxos group, Contract contract, CancellationToken stopping) : IOutboxHost
 {
     /// <summary>See <see cref="NodeOutboxes.Receivers"/>. It is set before the first message is delivered.</summary>
     public ILookup<string, (Paxos First, PaxosEntities? Entities)>? Receivers { get; set; }
 
     public string Group => group.Settings.Group;
+
+    public Contract Contract => contract;
 
     public Waiter Waiter => Waiter.RealTime;
 
@@ -45,6 +48,12 @@ internal sealed class NodeOutboxHost(Paxos group, CancellationToken stopping) : 
     public string TargetOf(string receiver) => NameOf(Find(receiver).First) is var name && name == NameOf(group) ? "" : name;
 
     public Contract ContractOf(string receiver) => ((GroupServices)Find(receiver).First.Upkeep!).Contract;
+
+    public (long Own, long Receiver) EpochsInMap(ChannelId receiver)
+    {
+        var groups = ((PaxosNode)group.Runtime.Node).Placement?.State.Map?.Groups;
+        return (groups?.GetValueOrDefault(Group)?.Epoch ?? 0, groups?.GetValueOrDefault(GroupOf(receiver).Settings.Group)?.Epoch ?? 0);
+    }
 
     private static string NameOf(Paxos paxos) => paxos.Settings.PartOf ?? paxos.Settings.Group;
 

@@ -1,4 +1,8 @@
+using Akka;
+using Akka.Actor;
+using Akka.Event;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
@@ -8,9 +12,12 @@ internal sealed class NodeOutboxes : INodeOutboxes
 {
     private readonly OrderedDictionary<string, GroupServices> _groups = [];
     private readonly ILookup<string, string> _groupsByClass;
+    private readonly PaxosNode _node;
 
-    public NodeOutboxes(IReadOnlyList<Paxos> groups, IReadOnlyDictionary<string, PaxosEntities> entities)
+    public NodeOutboxes(NodeExtension node)
     {
+        var (groups, entities) = (node.AllGroups, node.Entities);
+        _node = node.Node;
         foreach (var group in groups)
             if (group.Upkeep is GroupServices services) _groups.Add(group.Settings.Group, services);
         _groupsByClass = _groups.ToLookup(entry => entry.Value.Contract.Name, entry => entry.Key);
@@ -21,7 +28,14 @@ internal sealed class NodeOutboxes : INodeOutboxes
         Contracts = classes.ConvertAll(group => _groups[group.Settings.Group].Contract);
         Receivers = classes.ToLookup(group => _groups[group.Settings.Group].Contract.Name,
             group => (group, group.Settings.PartOf is { } set ? entities[set] : null));
+        Handlers = _node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
+        Effects = new(_node.Draw(), Contracts, Handlers.RunAsync) { Threads = HandlerThreads.Shared };
+        if (Contracts.Exists(contract => contract.Outbox.Effects.Count > 0)) DrainAtShutdown(CoordinatedShutdown.Get(_node.System));
     }
+
+    public EffectSetup Handlers { get; }
+
+    public NodeEffects Effects { get; }
 
     /// <summary>One for each typed state machine and each set of entities.</summary>
     public List<Contract> Contracts { get; }
@@ -45,6 +59,36 @@ internal sealed class NodeOutboxes : INodeOutboxes
         [.. groups.Select(name => _groups[name]).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox)],
         $"{Guid.NewGuid():N}", capture);
 
+    public async Task DrainEffectsAsync(CancellationToken cancellationToken)
+    {
+        if (Effects.IsDraining || (Effects.DrainAsync() is var drained && drained.IsCompleted)) return;
+        _node.Logger.Info("node {0} is stopping, and waits for its running effects", _node.Settings.NodeId);
+        // Other nodes start the new effects meanwhile. A leader of release 0efa1ac4 would repeat the running ones.
+        var handOvers = _groups.Where(group => group.Value.Contract.Outbox.Effects.Count > 0).Select(group => _node[group.Key])
+            .Where(group => group.RunningState?.GroupVersion.Revision >= GroupVersion.OutcomeRevision).Select(HandOverAsync);
+        // A node that has failed cannot record outcomes.
+        Task ended = Task.WhenAny(Task.WhenAll([drained, .. handOvers]), _node.RestartNeeded.Task);
+        await ended.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!drained.IsCompleted)
+            _node.Logger.Warning("node {0} stops although effects are still running, so they will be repeated; raise the host's shutdown "
+                + "timeout, or lower their Timeout", _node.Settings.NodeId);
+
+        static Task HandOverAsync(GroupRuntime group)
+        {
+            group.IsStopping = true;
+            return group.HandOver();
+        }
+    }
+
+    private void DrainAtShutdown(CoordinatedShutdown shutdown) =>
+        shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "paxos-drains-effects", async () =>
+        {
+            // A little less than the phase has, so that the warning is logged.
+            using var timeout = new CancellationTokenSource(shutdown.Timeout(CoordinatedShutdown.PhaseServiceRequestsDone) * 0.95);
+            await DrainEffectsAsync(timeout.Token).ConfigureAwait(false);
+            return Done.Instance;
+        });
+
     public OutboxStatus? LocalStatusOf(string group) =>
         _groups.TryGetValue(group, out var services) && services.LocalView is { } view ? StatusOf(services.Outbox, view) : null;
 
@@ -66,7 +110,10 @@ internal sealed class NodeOutboxes : INodeOutboxes
         var (now, effects) = (host.Now.ToUnixTimeMilliseconds(), view.EffectTotals);
         var backlogs = view.Batches.Select(batch => new MessageBacklog(
             _groupsByClass[batch.Channel.Receiver].ElementAtOrDefault(batch.Channel.Group) ?? batch.Channel.Receiver,
-            batch.State.Sent - batch.State.Settled, batch.State.Bytes, TimeSpan.FromMilliseconds(Math.Max(0, now - batch.OldestMs))));
+            batch.State.Sent - batch.State.Settled, batch.State.Bytes, TimeSpan.FromMilliseconds(Math.Max(0, now - batch.OldestMs)))
+        {
+            WaitsFor = batch.State.WaitsFor is [_, ..] reason ? reason : null,
+        });
         return new(host.Group, [.. backlogs], view.MessageTotals.Failed, effects.Pending, effects.Failing, effects.FailedAnswers)
         {
             CompensatedMessages = view.MessageTotals.Compensated,

@@ -68,6 +68,9 @@ public sealed record ParkedItem(Guid Id, string Group, long Sequence, ParkedKind
     /// <summary>The id of a message's receiver, if that is an entity; otherwise null.</summary>
     public string? ReceiverId { get; init; }
 
+    /// <summary>The result that an onReply command gets, in the format of <see cref="Content"/>; otherwise null.</summary>
+    public string? Reply { get; init; }
+
     internal static Guid IdOf(string group, ParkedEntry item) =>
         Lineage.AsGuid(Lineage.Derive([], FormattableString.Invariant($"{group} {item.Id.Sequence} {item.ParkedMs}")));
 

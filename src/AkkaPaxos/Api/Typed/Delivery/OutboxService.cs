@@ -18,14 +18,14 @@ internal sealed class OutboxService(IOutboxHost host, BackgroundLoops loops)
     /// <inheritdoc cref="EffectRunner.VerifiesValues"/>
     public bool VerifiesValues { get; init; } = true;
 
-    public void Start(Contract contract, Func<object, EffectContext, CancellationToken, Task<ICommand?>> handle)
+    public void Start(NodeEffects effects)
     {
         var courier = new Courier(host, _messages.Signal) { AllowsRenamedReceivers = AllowsRenamedReceivers };
-        var runner = new EffectRunner(host, contract, handle, _effects.Signal) { VerifiesValues = VerifiesValues };
+        var runner = new EffectRunner(host, effects, _effects.Signal) { VerifiesValues = VerifiesValues };
         loops.ReportDueWork(() => _work != OutboxWork.None);
         loops.Repeat(WatchAsync);
-        loops.Repeat(() => PollAsync(OutboxWork.Messages, _messages, courier.PollAsync));
-        loops.Repeat(() => PollAsync(OutboxWork.Effects, _effects, () => runner.PollAsync(loops.Stopping)));
+        loops.Repeat(() => DeliverAsync(courier));
+        loops.Repeat(() => RunEffectsAsync(runner));
     }
 
     private async Task WatchAsync()
@@ -41,10 +41,20 @@ internal sealed class OutboxService(IOutboxHost host, BackgroundLoops loops)
         _work = OutboxWork.None; // the group may have moved away
     }
 
-    private async Task PollAsync(OutboxWork kind, WakeUp wakeUp, Func<Task> poll)
+    private async Task DeliverAsync(Courier courier)
     {
-        await wakeUp.SleepAsync(_work.HasFlag(kind) ? PollInterval : Timeout.InfiniteTimeSpan).ConfigureAwait(false);
-        if (_work.HasFlag(kind) && await IsLeaderAsync().ConfigureAwait(false)) await poll().ConfigureAwait(false);
+        await _messages.SleepAsync(_work.HasFlag(OutboxWork.Messages) ? PollInterval : Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+        if (_work.HasFlag(OutboxWork.Messages) && await IsLeaderAsync().ConfigureAwait(false))
+            await courier.PollAsync().ConfigureAwait(false);
+    }
+
+    // Attempts outlast this node's leadership, and even its replica.
+    private async Task RunEffectsAsync(EffectRunner runner)
+    {
+        var isBusy = _work.HasFlag(OutboxWork.Effects) || runner.HasAttempts;
+        await _effects.SleepAsync(isBusy ? PollInterval : Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+        var isLeading = _work.HasFlag(OutboxWork.Effects) && await IsLeaderAsync().ConfigureAwait(false);
+        await (isLeading ? runner.PollAsync(loops.Stopping) : runner.FollowAsync()).ConfigureAwait(false);
     }
 
     private async ValueTask<bool> IsLeaderAsync()

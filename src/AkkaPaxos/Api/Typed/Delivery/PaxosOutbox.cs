@@ -6,6 +6,7 @@ using Akka.Event;
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
 
 namespace AkkaPaxos;
 
@@ -18,7 +19,7 @@ public sealed class PaxosOutbox
     private readonly ConcurrentDictionary<(IOutboxHost, bool), FailureLog> _logs = [];
 
     private PaxosOutbox(NodeExtension node) =>
-        (_outboxes, _node) = (node.Node.Outboxes as NodeOutboxes ?? new NodeOutboxes([], node.Entities), node.Node);
+        (_outboxes, _node) = (node.Node.Outboxes as NodeOutboxes ?? new NodeOutboxes(node), node.Node);
 
     /// <summary>The outboxes of the groups that an actor system's node is configured with.</summary>
     public static PaxosOutbox Get(ActorSystem system) => new(NodeExtension.Of(system));
@@ -87,7 +88,7 @@ public sealed class PaxosOutbox
     /// </summary>
     /// <returns>False if it is no longer parked.</returns>
     /// <exception cref="DeadlineExceededException">Its group did not answer. The call can be repeated.</exception>
-    /// <exception cref="CommandRefusedException">It stays parked, because it would add to a full backlog or to a full memory.</exception>
+    /// <exception cref="CommandRefusedException">It stays parked: a backlog or the memory is full, or its reply is unreadable.</exception>
     public async Task<bool> RetryAsync(ParkedItem item, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(item);
@@ -187,12 +188,14 @@ public sealed class PaxosOutbox
             : item.Effect is { } effect ? (effect.Entity, effect.Content) : (item.Command.Entity, item.Command.Content);
         var id = ParkedItem.IdOf(host.Group, item);
         return new(id, host.Group, item.Id.Sequence, (ParkedKind)item.Kind, item.Id.Name, entity, TimeOf(item.ParkedMs),
-            item.Id.IsPaused ? null : Replies.Describe(item.Reason),
-                Utf8.IsValid(content.Span) ? content.ToStringUtf8() : content.ToBase64())
+            item.Id.IsPaused ? null : Replies.Describe(item.Reason), TextOf(content))
         {
+            Reply = item.Command?.Outcome is { Result.IsEmpty: false } outcome ? TextOf(outcome.Result) : null,
             Receiver = item.Message is null ? null : item.Receiver,
             ReceiverId = item.Message?.Call.Entity is [_, ..] receiver ? receiver : null,
         };
+
+        static string TextOf(ByteString bytes) => Utf8.IsValid(bytes.Span) ? bytes.ToStringUtf8() : bytes.ToBase64();
     }
 
     private async Task<bool> ChangeAsync(FailingEffect effect, EffectChange.Types.Kind kind, CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transaction transaction, StoredFormats formats)
 {
-    private static readonly TimeSpan PausedTimerDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PausedTimerDelay = TimeSpan.FromSeconds(30); // in revision 2
 
     /// <param name="origin">The case of the call.</param>
     /// <param name="call">The call.</param>
@@ -32,7 +32,8 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         transaction.Commit(); // a timer that throws has still fired
         if (transaction.At.KeepsWork && contract.Outbox.IsUsedAt(transaction.At.Version)) timer.Lineage = Lineage.Of(timer, operation);
         var reply = RunOrPark(timer, ParkedEntry.Types.Kind.Timer, runHandler);
-        if (reply.IsDeferred) outbox.Timers.Postpone(timer, reply.IsPaused ? PausedTimerDelay : MemoryAlarm.Interval);
+        if (reply.IsPaused && transaction.At.TracksOutcomes) outbox.Timers.Hold(timer);
+        else if (reply.IsDeferred) outbox.Timers.Postpone(timer, reply.IsPaused ? PausedTimerDelay : MemoryAlarm.Interval);
         reply.Receipt = Receipt.NotTaken;
         return reply;
     }
@@ -61,14 +62,33 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
 
     private Reply Answer(Call answer, Func<Reply> runHandler)
     {
-        if (outbox.Effects.FindFirst(answer.Entity, answer.AnswerTo) is not { } effect) return new Reply { Receipt = Receipt.Done };
-        if (answer.Version != transaction.At.Version) return Replies.OtherRelease("the group was upgraded while the effect ran");
+        if (outbox.Effects.FindFirst(answer.Entity, answer.AnswerTo) is not { } effect) return AnswerLate(answer, runHandler);
+        if (answer.Outcome is not null && outbox.Effects.IsSuperseded(effect, answer.Attempt?.Runner ?? 0)) return Ignored;
+        if (answer.Version != transaction.At.Version) return Outdated;
         var reply = RunOrPark(answer, ParkedEntry.Types.Kind.Answer, runHandler);
         if (reply.IsDeferred) return reply;
         outbox.Effects.Remove(effect, hasAnswerFailed: reply is { Receipt: Receipt.Failed, IsPaused: false });
+        if (answer.Outcome is { IsCertain: false }) outbox.Abandoned.Add(effect, parkedAs: null);
         outbox.NoteChange();
         return reply;
     }
+
+    private Reply AnswerLate(Call answer, Func<Reply> runHandler)
+    {
+        if (answer is not { Outcome: null, Attempt.FirstSequence: var number } || outbox.Abandoned.Find(number) is not { } abandoned)
+            return Ignored;
+        if (answer.Version != transaction.At.Version) return Outdated;
+        var reply = abandoned.Parked is null ? new Reply { Receipt = Receipt.Done, IsLate = true }
+            : RunOrPark(answer, ParkedEntry.Types.Kind.Answer, runHandler);
+        if (reply.IsLate) Park(answer, ParkedEntry.Types.Kind.Answer, AbandonedEffects.LateSuccess);
+        if (!reply.IsDeferred) outbox.Abandoned.Remove(number, abandoned);
+        outbox.NoteChange();
+        return reply;
+    }
+
+    private static Reply Ignored => new() { Receipt = Receipt.Done };
+
+    private static Reply Outdated => Replies.OtherRelease("the group was upgraded while the effect ran");
 
     private Reply Retry(Call call, Func<Reply> runHandler)
     {
@@ -89,26 +109,27 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         if (reply.Receipt != Receipt.Failed || !transaction.At.KeepsWork) return reply;
         // A paused timer stays pending, so that its entity can still cancel or replace it.
         if (reply.IsPaused && (kind == ParkedEntry.Types.Kind.Timer || !outbox.Parked.HasRoomForPaused(call.Name))) return Defer(reply);
+        Park(call, kind, reply.IsPaused ? null : Replies.ReasonOf(reply));
+        reply.IsParked = true;
+        return reply;
+    }
+
+    private void Park(Call call, ParkedEntry.Types.Kind kind, Failure? reason)
+    {
         // Without a version it keeps the properties that later ones remove, as a timer does.
         var parked = new Call(call) { Version = 0, Since = 0 };
         parked.ClearOrigin();
         if (contract.Find(call.Name) is { IsCommand: true } handler && handler.Versions.Contains(transaction.At.Version))
             formats.Record(contract.FormatOf(handler));
-        outbox.Parked.Add(new() { Kind = kind, Command = parked }, call.Name, reply.IsPaused ? null : Replies.ReasonOf(reply));
+        outbox.Parked.Add(new() { Kind = kind, Command = parked }, call.Name, reason);
         outbox.NoteChange();
-        reply.IsParked = true;
-        return reply;
     }
 
     private Reply Run(Call call, Func<Reply> runHandler)
     {
         var isPaused = transaction.At.KeepsWork && outbox.Parked.IsPaused(call.Name);
         var reply = isPaused ? Replies.Refusal($"{call.Name} is paused") : runHandler();
-        if (reply.IsRunaway)
-        {
-            outbox.Parked.SetPaused(call.Name, true);
-            outbox.NoteChange();
-        }
+        if (reply.IsRunaway) outbox.SetPaused(call.Name, true);
         reply.IsPaused = isPaused || reply.IsRunaway;
         if (!reply.IsDeferred) reply.Receipt = reply.Status == Status.Ok ? Receipt.Done : Receipt.Failed;
         return reply;

@@ -39,6 +39,15 @@ public sealed class CommandContext : QueryContext
     public FailureReason? Failure =>
         Transaction.At.KeepsWork && _cause?.Outcome?.Failure is { } reason ? new(reason.ExceptionType, reason.Message) : null;
 
+    /// <summary>
+    /// In the onFailure command of an effect, whether the outside system may have performed it regardless: an attempt timed out, was
+    /// interrupted, or lost its connection. Check there before you treat it as failed. It is false in other commands.
+    /// </summary>
+    public bool MayHaveSucceeded => _cause is { Sender: null, Outcome: { Failure: not null, IsCertain: false } };
+
+    /// <summary>Whether ids depend on an effect's content. Older work may run again after a restore, and must repeat its ids.</summary>
+    internal bool HasContentIds => Transaction.At.TracksOutcomes && (_origin is null or OperationCase.Command || _cause!.HasContentIds);
+
     internal Admission Admission => _admission ??= new(_executor.Contract.Limits, _origin, _cause?.Hops ?? 0, Transaction.At.KeepsWork);
 
     /// <summary>Null if the command has added no message and no effect.</summary>
@@ -98,7 +107,7 @@ public sealed class CommandContext : QueryContext
     }
 
     /// <summary>
-    /// Clears this entity's collections and cancels its timers. Its pending messages and effects and its idempotency keys stay. A later
+    /// Clears this entity's collections and cancels its timers, also parked ones. Its messages, effects and idempotency keys stay. A later
     /// write creates the entity again.
     /// </summary>
     /// <exception cref="InvalidOperationException">The state machine has no entities.</exception>

@@ -7,11 +7,17 @@ public sealed class EffectPolicy
 
     internal static EffectPolicy Default { get; } = new();
 
-    /// <summary>The time after which an attempt is canceled, and counts as failed. The default is one minute.</summary>
+    /// <summary>The time after which a handler is canceled, and counts as failed. The default is one minute.</summary>
     public TimeSpan Timeout { get; init => field = RequireValid(value); } = TimeSpan.FromMinutes(1);
 
     /// <summary>The number of first attempts that a group runs at a time, and of retries. The default is 32, and the limit 1,024.</summary>
     public int MaxConcurrency { get; init => field = RequireWithin(value, 1024); } = 32;
+
+    /// <summary>
+    /// The number of handlers that a node runs at a time for all its groups together, including those that ignore their timeout. Waiting
+    /// for a turn is not part of an attempt. The default, null, sets no such limit.
+    /// </summary>
+    public int? MaxConcurrencyPerNode { get; init => field = value is { } calls ? RequireWithin(calls, int.MaxValue) : null; }
 
     /// <summary>About the pause after the first failure. It doubles with each further one. The default is one second.</summary>
     public TimeSpan MinBackoff { get; init => field = RequireValid(value); } = TimeSpan.FromSeconds(1);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.StateMachine;
 using Google.Protobuf;
 
@@ -77,6 +78,7 @@ internal sealed class Executor
         if (!_contract.IsEntity)
             throw new InvalidOperationException($"{_contract.Machine} is not a ReplicatedEntity; clear its collections instead");
         Timers.CancelAll();
+        Outbox.CancelParkedTimers();
         _collections.ForEach(rows => rows.Clear());
     }
 
@@ -104,12 +106,13 @@ internal sealed class Executor
 
     private Proto.Reply Apply(Operation operation, AppliedAt at)
     {
+        if (at.TracksOutcomes && !History.IsSame(operation.Call.History, at.Epoch)) return Replies.OtherHistory();
         if (!operation.IsSkipped && WhyNotBegun(operation, at) is { } refusal) return refusal;
         var call = operation.Call;
         Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, call.Name);
         try
         {
-            _formats.AddMissingDetails();
+            Migrate();
             var reply = operation.Case switch
             {
                 OperationCase.Command => ExecuteForCaller(operation),
@@ -124,6 +127,13 @@ internal sealed class Executor
         {
             Transaction.End();
         }
+    }
+
+    // Adds the rows that earlier revisions did not write.
+    private void Migrate()
+    {
+        _formats.AddMissingDetails();
+        Outbox.Parked.AddMissingIndex();
     }
 
     private Proto.Reply? WhyNotBegun(Operation operation, AppliedAt at)
@@ -166,13 +176,30 @@ internal sealed class Executor
 
     private Proto.Reply ExecuteAccepted(Operation operation)
     {
-        var (call, version, bytes) = (operation.Call, Transaction.At.Version, _store.Bytes);
-        // Members agree on the commands of the group's version. One that the group has stored outlives its removal.
+        var (call, bytes) = (operation.Call, _store.Bytes);
         return _accepted.Execute(operation.Case, call, operation.Bytes.Span, () =>
-            operation.IsSkipped ? Replies.Refusal("an operator has skipped it")
-            : _contract.Find(call.Name) is { IsCommand: true } handler
-                && (operation.Case is not (OperationCase.Message or OperationCase.Answer) || handler.Versions.Contains(version))
-            ? Execute(handler, operation, bytes) : Replies.Refusal($"{_contract.Name} has no command {call.Name} at version {version}"));
+        {
+            if (operation.IsSkipped) return Replies.Refusal("an operator has skipped it");
+            if (call.Envelope is { Conversions.Count: > 0 } && Transaction.At.TracksOutcomes) ConvertIfOutdated(operation);
+            return HandlerOfAccepted(operation) is { } handler ? Execute(handler, operation, bytes)
+                : Replies.Refusal($"{_contract.Name} has no command {call.Name} at version {Transaction.At.Version}");
+        });
+    }
+
+    // Members agree on the commands of the group's version. One that the group has stored outlives its removal.
+    private Handler? HandlerOfAccepted(Operation operation) => _contract.Find(operation.Call.Name) is { IsCommand: true } handler
+        && (operation.Case is not (OperationCase.Message or OperationCase.Answer) || handler.Versions.Contains(Transaction.At.Version))
+            ? handler : null;
+
+    private void ConvertIfOutdated(Operation message)
+    {
+        var call = message.Call;
+        if (call.Envelope.Conversions.LastOrDefault(form => form.Version <= Transaction.At.Version) is not { } converted) return;
+        if (HandlerOfAccepted(message) is { } handler && WhyOutdated(handler, call) is null) return;
+        call.Name = converted.Name;
+        call.Content = converted.Content;
+        call.Version = converted.Version;
+        call.Envelope.IsReadable = false;
     }
 
     /// <param name="handler">The command's handler.</param>
@@ -223,7 +250,8 @@ internal sealed class Executor
             Attempt(at, _ => isOutdated = OutdatedCommands.Includes(handler, call, at));
         if (!isOutdated) return null;
         var reply = Replies.OtherRelease($"command {call.Name} was sent by a release with version {call.Version}, and one of its "
-            + "properties has been replaced since; finish the deployment");
+            + "properties has been replaced since; "
+            + (call.Envelope is null ? "finish the deployment" : $"convert it with OnUpgradeTimer<{call.Name}>, using no collections"));
         // The next release of the message's courier may know that the change is harmless.
         reply.IsDeferred = at.KeepsWork && call.Envelope is { KnownVersion: > 0 and var known } && known < at.Version;
         return reply;
@@ -236,7 +264,7 @@ internal sealed class Executor
         if (read is ReadCase.WatchedQuery or ReadCase.EntityChange or ReadCase.Changes) _changes.StartAfter(at.Slot);
         return read switch
         {
-            ReadCase.Changes => ReadChanges(call.Changes.FromSlot),
+            ReadCase.Changes => ReadChanges(FromSlotOf(call.Changes, at), at.Epoch),
             ReadCase.Outbox => new Proto.Reply { Outbox = Outbox.Query(call.OutboxQuery, at) }.ToByteArray(),
             ReadCase.Inspect => new Proto.Reply { Inspection = new StateInspector(_store, call.Inspect).Read(at) }.ToByteArray(),
             ReadCase.Scan when _contract.IsEntity => Scan(call, at).ToByteArray(),
@@ -260,7 +288,15 @@ internal sealed class Executor
         };
     }
 
-    private ReadOnlyMemory<byte> ReadChanges(long fromSlot) => new Proto.Reply { Changes = _changes.Read(fromSlot) }.ToByteArray();
+    private ReadOnlyMemory<byte> ReadChanges(long fromSlot, long history = 0)
+    {
+        var changes = _changes.Read(fromSlot);
+        changes.History = history;
+        return new Proto.Reply { Changes = changes }.ToByteArray();
+    }
+
+    // A watcher of a replaced history starts over.
+    private static long FromSlotOf(Proto.Watch watch, AppliedAt at) => History.IsSame(watch.History, at.Epoch) ? watch.FromSlot : 0;
 
     private Proto.Reply Scan(Proto.Call call, AppliedAt at)
     {
@@ -276,8 +312,8 @@ internal sealed class Executor
 
     private Proto.Reply RunQueryIfChanged(Proto.Call call, AppliedAt at)
     {
-        var reply = _changes.MayHaveChanged(call.Entity, call.Watch.FromSlot) ? RunQuery(call, at) : new() { IsUnchanged = true };
-        reply.Watch = new() { FromSlot = at.Slot + 1 };
+        var reply = _changes.MayHaveChanged(call.Entity, FromSlotOf(call.Watch, at)) ? RunQuery(call, at) : new() { IsUnchanged = true };
+        reply.Watch = new() { FromSlot = at.Slot + 1, History = at.Epoch };
         return reply;
     }
 
@@ -305,7 +341,7 @@ internal sealed class Executor
         Transaction.Begin(at, "", isReadOnly: false, at.VerifiesUpgrade);
         try
         {
-            _formats.AddMissingDetails();
+            Migrate();
             var upgrader = new Upgrader(this, _contract, _store, _formats, _collections);
             for (var version = fromVersion + 1; version <= at.Version; version++) upgrader.UpgradeTo(at with { Version = version });
         }

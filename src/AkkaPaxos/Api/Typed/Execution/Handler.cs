@@ -34,13 +34,16 @@ internal sealed class Handler
     /// <summary>Deserializes a command's result; null if it has none.</summary>
     public Func<ReadOnlySpan<byte>, object?>? DecodeResult { get; private init; }
 
+    /// <summary>Serializes a command's result; null if it has none.</summary>
+    public Func<object?, CodecRules, byte[]>? EncodeResult { get; private init; }
+
     /// <summary>Handles a message, and returns its serialized result.</summary>
     public required Func<object, QueryContext, byte[]> Run { get; init; }
 
     public static Handler OfCommand<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler, ValueCodec codec) =>
         Of<TCommand>(handler, codec, isCommand: true, typeof(TResult),
             (command, context) => codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules),
-            bytes => codec.Decode<TResult>(bytes, CodecRules.AllVersions));
+            bytes => codec.Decode<TResult>(bytes, CodecRules.AllVersions), (result, rules) => codec.Encode((TResult)result!, rules));
 
     public static Handler OfCommand<TCommand>(Action<TCommand, CommandContext> handler, ValueCodec codec)
     {
@@ -71,7 +74,7 @@ internal sealed class Handler
 
     private static Handler Of<TMessage>(
         Delegate handler, ValueCodec codec, bool isCommand, Type? result, Func<object, QueryContext, byte[]> run,
-        Func<ReadOnlySpan<byte>, object?>? decodeResult = null) =>
+        Func<ReadOnlySpan<byte>, object?>? decodeResult = null, Func<object?, CodecRules, byte[]>? encodeResult = null) =>
         new(typeof(TMessage), handler)
         {
             IsCommand = isCommand,
@@ -80,7 +83,7 @@ internal sealed class Handler
             Decode = (bytes, rules) =>
                 codec.Decode<TMessage>(bytes, rules) ?? throw new FormatException($"the {typeof(TMessage)} is null"),
             DecodeResult = decodeResult,
+            EncodeResult = encodeResult,
             Run = run,
         };
-
 }

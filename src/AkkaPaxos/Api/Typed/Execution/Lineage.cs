@@ -11,7 +11,7 @@ namespace AkkaPaxos.Typed;
 /// <summary>Derives the ids of a command's messages, timers and effects from the command's own.</summary>
 /// <remarks>
 /// Invariant: work that runs again after a restore gives the same ids, although its slot and time differ. Items are numbered per kind and
-/// target, so that one that is now left out does not pass its id on to another.
+/// target, and effects per content, so that one that is now left out does not pass its id on to another (X3).
 /// </remarks>
 /// <param name="own">The command's id.</param>
 /// <param name="runner">The class and entity that execute it.</param>
@@ -35,7 +35,7 @@ internal sealed class Lineage(ByteString own, string runner)
     };
 
     /// <summary>At most the bytes that an id adds to a call. They do not count towards its limit, which revision 1 has set.</summary>
-    public static int StoredSize(Call call) => call.Lineage.IsEmpty ? 0 : Size + 4;
+    public static int StoredSize(Call call) => (call.Lineage.IsEmpty ? 0 : Size + 4) + (call.HasContentIds ? 3 : 0);
 
     public static ByteString Derive(ReadOnlySpan<byte> parent, string label)
     {

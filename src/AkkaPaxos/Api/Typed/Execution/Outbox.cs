@@ -20,10 +20,11 @@ internal sealed class Outbox
 
     public Outbox(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
     {
-        Timers = new(contract, store, transaction, formats);
         Parked = new(contract, store, transaction);
+        Abandoned = new(transaction, Parked);
+        Timers = new(contract, store, transaction, formats, Parked);
         Messages = new(contract, store, transaction, formats, Parked);
-        Effects = new(contract, store, transaction, formats, Parked);
+        Effects = new(contract, store, transaction, formats, Parked, Abandoned);
     }
 
     /// <summary>The long poll of <see cref="WatchWork"/>. It is not a valid protobuf, so it is no other query.</summary>
@@ -37,7 +38,14 @@ internal sealed class Outbox
 
     public ParkedWork Parked { get; }
 
+    public AbandonedEffects Abandoned { get; }
+
     public void NoteChange() => _changes++;
+
+    public void CancelParkedTimers()
+    {
+        if (Parked.RemoveTimers()) NoteChange();
+    }
 
     public Reply Apply(OutboxChange change, AppliedAt at)
     {
@@ -45,6 +53,7 @@ internal sealed class Outbox
         if (!at.KeepsWork && change.ChangeCase > OutboxChange.ChangeOneofCase.Effect) return new Reply();
         if (change.Start is { } start)
             return new Reply { Receipt = Receipt.Done, Outbox = new() { Started = { Effects.Start(start) }, Version = at.Version } };
+        if (at.TracksOutcomes && change.LateSuccess is { } succeeded) return Abandoned.RecordSuccess(succeeded);
         var isDone = change.ChangeCase switch
         {
             OutboxChange.ChangeOneofCase.Route => Messages.AddRoute(change.Route),
@@ -53,19 +62,37 @@ internal sealed class Outbox
             OutboxChange.ChangeOneofCase.Effect => Effects.Change(change.Effect),
             OutboxChange.ChangeOneofCase.Requeue => Requeue(change.Requeue),
             OutboxChange.ChangeOneofCase.Discard => Parked.Remove(change.Discard) is not null,
-            OutboxChange.ChangeOneofCase.Pause => Parked.SetPaused(change.Pause, true),
-            OutboxChange.ChangeOneofCase.Resume => Parked.SetPaused(change.Resume, false),
+            OutboxChange.ChangeOneofCase.Pause => SetPaused(change.Pause, true),
+            OutboxChange.ChangeOneofCase.Resume => SetPaused(change.Resume, false),
+            OutboxChange.ChangeOneofCase.Renew when at.TracksOutcomes => Effects.Renew(change.Renew),
             _ => Messages.Settle(change.Settlements),
         };
         return new Reply { Receipt = isDone ? Receipt.Done : Receipt.Failed };
     }
 
-    public OutboxView Query(OutboxQuery query, AppliedAt at) => query.Kind switch
+    public bool SetPaused(string name, bool isPaused)
     {
-        OutboxQuery.Types.Kind.Messages => new() { Batches = { Messages.Offer([.. query.BusyChannels]) }, MessageTotals = Messages.Totals },
+        NoteChange();
+        Timers.NoteChange();
+        return Parked.SetPaused(name, isPaused);
+    }
+
+    public OutboxView Query(OutboxQuery query, AppliedAt at)
+    {
+        var view = Read(query, at);
+        view.Version = at.Version;
+        view.History = at.Epoch;
+        view.KeepsWork = at.KeepsWork;
+        view.TracksOutcomes = at.TracksOutcomes;
+        return view;
+    }
+
+    private OutboxView Read(OutboxQuery query, AppliedAt at) => query.Kind switch
+    {
+        OutboxQuery.Types.Kind.Messages =>
+            new() { Batches = { Messages.Offer([.. query.BusyChannels], at) }, MessageTotals = Messages.Totals },
         // Before the first revision, the completion of an effect would be refused.
-        OutboxQuery.Types.Kind.DueEffects =>
-            new() { Effects = { at.IsRevised ? Effects.Due(query) : [] }, Version = at.Version, KeepsWork = at.KeepsWork },
+        OutboxQuery.Types.Kind.DueEffects => new() { Effects = { at.IsRevised ? Effects.Due(query) : [] } },
         OutboxQuery.Types.Kind.FailingEffects => Effects.Page(query.Cursor, PendingEffects.IsFailing),
         OutboxQuery.Types.Kind.RunningEffects => Effects.Page(query.Cursor, effect => effect.Runner != 0),
         OutboxQuery.Types.Kind.Parked => Parked.Page(query),
@@ -77,7 +104,6 @@ internal sealed class Outbox
             EffectTotals = Effects.Totals,
             ParkedTypes = { Parked.Types },
             ParkedTotals = Parked.Totals,
-            KeepsWork = at.KeepsWork,
         },
     };
 

@@ -18,16 +18,24 @@ internal static class OutdatedCommands
     public static bool HasReplacedProperty(ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) =>
         !before.Span.SequenceEqual(after.Span) && Format.IsReplacement(PathsIn(before), PathsIn(after));
 
-    private static HashSet<string> PathsIn(ReadOnlyMemory<byte> json)
+    /// <summary>The path of a stored value that its reader would lose while it misses another; null if it reads as written (U3).</summary>
+    /// <param name="stored">The JSON of stored work.</param>
+    /// <param name="read">The same after it was decoded, and encoded with all properties that the reader knows.</param>
+    public static string? LostProperty(ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> read) => !HasReplacedProperty(stored, read) ? null
+        : ValuesIn(stored).Where(value => !value.IsNull).Select(value => value.Path).Except(PathsIn(read)).FirstOrDefault();
+
+    private static HashSet<string> PathsIn(ReadOnlyMemory<byte> json) => [.. ValuesIn(json).Select(value => value.Path)];
+
+    private static List<(string Path, bool IsNull)> ValuesIn(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return [.. Paths(document.RootElement, "$")];
+        return [.. Values(document.RootElement, "$")];
     }
 
-    private static IEnumerable<string> Paths(JsonElement element, string path) => element.ValueKind switch
+    private static IEnumerable<(string Path, bool IsNull)> Values(JsonElement element, string path) => (element.ValueKind switch
     {
-        JsonValueKind.Object => element.EnumerateObject().SelectMany(member => Paths(member.Value, $"{path}.{member.Name}")).Append(path),
-        JsonValueKind.Array => element.EnumerateArray().SelectMany(item => Paths(item, path)).Append(path),
-        _ => [path],
-    };
+        JsonValueKind.Object => element.EnumerateObject().SelectMany(member => Values(member.Value, $"{path}.{member.Name}")),
+        JsonValueKind.Array => element.EnumerateArray().SelectMany(item => Values(item, path)),
+        _ => [],
+    }).Append((path, element.ValueKind == JsonValueKind.Null));
 }

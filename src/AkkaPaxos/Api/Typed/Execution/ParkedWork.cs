@@ -5,8 +5,9 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>The work that a group has set aside for an operator, because it has failed or its type is paused.</summary>
 /// <remarks>
-/// Invariant (X2): an item leaves only through an operator, or is counted as expired. Each type has one list of failed items, and one of
-/// paused items. Only the first failure of other work of the same type makes an item expire, and paused ones never do.
+/// Invariant (X2): an item leaves only through an operator, a late success or the deletion of a timer's entity, or is counted as expired.
+/// Each type has one list of failed items, and one of paused items. Only the first failure of other work of the same type makes an item
+/// expire, and paused ones never do.
 /// </remarks>
 internal sealed class ParkedWork(Contract contract, StateStore store, Transaction transaction)
 {
@@ -16,6 +17,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     private const int MaxViewBytes = 1 << 20;
 
     private readonly List<string> _expired = [];
+    private bool _hasIndex;
 
     public ParkedTotals Totals
     {
@@ -62,6 +64,8 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         var wasParked = call?.WasParked ?? item.Effect.FirstSequence > 0;
         call?.WasParked = true;
         Write(item.Id, item);
+        totals.HasTimerIndex = transaction.At.TracksOutcomes;
+        if (totals.HasTimerIndex) Index(item, item.Id.ToByteArray());
         if (reason is not null)
         {
             transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
@@ -79,8 +83,37 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     {
         if (Find(id) is not { } item) return null;
         Write(id, null);
+        Index(item, default);
         transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(id)), default);
         return item;
+    }
+
+    /// <summary>Removes the parked timers of the running handler's entity.</summary>
+    /// <returns>False if it has none.</returns>
+    public bool RemoveTimers()
+    {
+        var rows = store.Below(Keys.Join(Keys.ParkedTimers, transaction.EntityKey)).ToList();
+        foreach (var row in rows) Remove(ParkedId.Parser.ParseFrom(row.Value.Span));
+        return rows.Count > 0;
+    }
+
+    /// <summary>Indexes the timers that revision 2 has parked. Call it before a transaction's first write.</summary>
+    public void AddMissingIndex()
+    {
+        if (_hasIndex || !transaction.At.TracksOutcomes) return;
+        if (Totals is { Sequence: > 0, HasTimerIndex: false })
+        {
+            foreach (var item in Items) Index(item, item.Id.ToByteArray());
+            Totals = new(Totals) { HasTimerIndex = true };
+            transaction.Commit();
+        }
+        _hasIndex = true;
+    }
+
+    private void Index(ParkedEntry item, ReadOnlyMemory<byte> id)
+    {
+        if (item.Kind == ParkedEntry.Types.Kind.Timer)
+            transaction.Replace(Keys.Join(Keys.ParkedTimers, Keys.Text(item.Command.Entity), Keys.Number(item.Id.Sequence)), id);
     }
 
     /// <summary>Replaces an item's content, in an upgrade.</summary>

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 
@@ -7,7 +8,8 @@ namespace AkkaPaxos.Typed;
 /// The effects that a group has emitted and not yet completed. An entity has one queue, and one per type that has its own.
 /// </summary>
 /// <remarks>Invariant: exactly the first effect of each queue is in an index, and only that one can run or change.</remarks>
-internal sealed class PendingEffects(Contract contract, StateStore store, Transaction transaction, StoredFormats formats, ParkedWork parked)
+internal sealed class PendingEffects(
+    Contract contract, StateStore store, Transaction transaction, StoredFormats formats, ParkedWork parked, AbandonedEffects abandoned)
 {
     private const int MaxViewBytes = 1 << 20;
     private const int QueuesPerPage = 128;
@@ -24,6 +26,12 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
 
     public static bool IsFailing(StoredEffect effect) => effect.Failures + effect.Interruptions > 0;
 
+    /// <summary>The number that it was emitted with. The retry of a parked effect gives it another sequence.</summary>
+    public static long NumberOf(StoredEffect effect) => effect.FirstSequence > 0 ? effect.FirstSequence : effect.Sequence;
+
+    /// <summary>Whether a runner's failure no longer counts, because its attempt was taken for interrupted.</summary>
+    public bool IsSuperseded(StoredEffect effect, ulong runner) => transaction.At.TracksOutcomes && runner != 0 && runner != effect.Runner;
+
     /// <returns>The effect's id.</returns>
     public Guid Emit(object effect, CommandContext context)
     {
@@ -31,7 +39,10 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
         var id = at.KeepsWork ? Guid.Empty : context.NewGuid();
         ArgumentNullException.ThrowIfNull(effect);
         var type = contract.Outbox.EffectOf(effect.GetType(), at.Version);
-        if (at.KeepsWork) id = Lineage.AsGuid(context.NextId($"effect {type.Name}"));
+        // Earlier revisions encode it later, which decides the exception if the backlog is full too.
+        var content = context.HasContentIds ? type.Encode(effect, transaction.Rules) : null;
+        var label = content is null ? $"effect {type.Name}" : $"effect {type.Name} {XxHash128.HashToUInt128(content):x32}";
+        if (at.KeepsWork) id = Lineage.AsGuid(context.NextId(label));
         var totals = Totals;
         var stored = new StoredEffect
         {
@@ -48,10 +59,11 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
         context.Admission.Admit(
             at.KeepsWork ? new(type.Name, null, ofType.Pending, ofType.Bytes) : new("", null, totals.Pending, totals.Bytes),
             () => !store.Below(Keys.Join(Keys.Effects, transaction.EntityKey)).Skip(contract.Limits.Backlog / 100).Any());
-        stored.Content = UnsafeByteOperations.UnsafeWrap(type.Encode(effect, transaction.Rules));
+        stored.Content = UnsafeByteOperations.UnsafeWrap(content ?? type.Encode(effect, transaction.Rules));
         OutboxLimits.RequireSmall("effect", type.Name, stored.CalculateSize());
         formats.Record(type.Format);
         (stored.IsByType, stored.HasOwnQueue) = (at.KeepsWork, hasOwnQueue);
+        stored.TracksOutcome = at.TracksOutcomes;
         Append(stored, totals);
         return id;
     }
@@ -95,20 +107,32 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
         foreach (var wanted in start.Effects)
         {
             if (FindFirst(wanted.Entity, wanted.Sequence) is not { } effect || effect.RetryMs != wanted.RetryMs) continue;
+            if (effect.Renewals != wanted.Renewals) continue;
             if (effect.Runner != 0 && effect.Runner != start.Runner) Interrupt(effect, start.NowMs);
             else if (!parked.IsPaused(effect.Name))
             {
-                Update(effect, new(effect) { Runner = start.Runner, StartedMs = start.NowMs });
+                var renewals = transaction.At.TracksOutcomes ? effect.Renewals + 1 : 0;
+                Update(effect, new(effect) { Runner = start.Runner, StartedMs = start.NowMs, Renewals = renewals });
                 started.Add(effect.Sequence);
             }
         }
         return started;
     }
 
-    /// <returns>False if the effect is no longer pending.</returns>
+    /// <summary>Records that attempts are still running, so that the leader does not repeat them.</summary>
+    public bool Renew(EffectStart running)
+    {
+        foreach (var attempt in running.Effects)
+            if (FindFirst(attempt.Entity, attempt.Sequence) is { } effect && effect.Runner == running.Runner)
+                transaction.Replace(KeyOf(effect), new StoredEffect(effect) { Renewals = effect.Renewals + 1 }.ToByteArray());
+        return true;
+    }
+
+    /// <returns>False if the effect is no longer pending, or the attempt is superseded.</returns>
     public bool Change(EffectChange change)
     {
-        if (FindFirst(change.Entity, change.Sequence) is not { } effect) return false;
+        if (FindFirst(change.Entity, change.Sequence) is not { } effect || IsSuperseded(effect, change.Runner)) return false;
+        effect.MayHaveSucceeded |= transaction.At.TracksOutcomes && change.MayHaveSucceeded;
         switch (change.Kind)
         {
             case EffectChange.Types.Kind.Remove:
@@ -197,6 +221,11 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
     // The pauses grow tenfold, and differ between effects, so that those that only ran beside a crashing one get through.
     private void Interrupt(StoredEffect effect, long nowMs)
     {
+        if (transaction.At.TracksOutcomes)
+        {
+            effect.MayHaveSucceeded = true;
+            effect.InterruptedMs = effect.StartedMs;
+        }
         if (effect.Interruptions + 1 >= MaxInterruptions)
         {
             Park(effect, $"{MaxInterruptions} attempts in a row were interrupted; its handler may crash the node");
@@ -218,7 +247,9 @@ internal sealed class PendingEffects(Contract contract, StateStore store, Transa
     {
         Remove(effect, hasAnswerFailed: false);
         effect.Runner = 0;
-        parked.Add(new() { Kind = ParkedEntry.Types.Kind.Effect, Effect = effect }, effect.Name, new() { Message = error });
+        var item = new ParkedEntry { Kind = ParkedEntry.Types.Kind.Effect, Effect = effect };
+        parked.Add(item, effect.Name, new() { Message = effect.MayHaveSucceeded ? $"{error} (an attempt may have succeeded)" : error });
+        if (effect.MayHaveSucceeded) abandoned.Add(effect, item.Id);
     }
 
     private void Append(StoredEffect effect, EffectTotals totals)

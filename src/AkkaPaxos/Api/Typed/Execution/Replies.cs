@@ -18,34 +18,51 @@ internal static class Replies
 
     public static Proto.Reply OtherRelease(string why) => new() { Status = Proto.Status.Refused, Message = why, OtherRelease = true };
 
+    public static Proto.Reply OtherHistory() =>
+        new() { Status = Proto.Status.Refused, Message = "a recovery has replaced the history that it belongs to", IsOtherHistory = true };
+
     public static Proto.Reply Deferral(string why) => new() { Status = Proto.Status.Refused, Message = why, IsDeferred = true };
 
     /// <summary>The result of accepted work, or in short why it has failed. It is empty if a duplicate's is no longer known.</summary>
     public static Proto.Outcome OutcomeOf(Proto.Reply reply) => reply.Earlier ?? (reply.Status == Proto.Status.Ok
-        ? new() { Result = reply.Result } : new() { Failure = ReasonOf(reply.ExceptionType, reply.Message) });
+        ? new() { Result = reply.Result } : new() { Failure = ReasonOf(reply.ExceptionType, reply.Message, reply.Cause) });
 
     /// <summary>Why accepted work has failed. It is empty if that is no longer known.</summary>
     public static Proto.Failure ReasonOf(Proto.Reply reply) => OutcomeOf(reply).Failure ?? new();
 
-    public static Proto.Failure ReasonOf(string exceptionType, string message) => new()
+    private static Proto.Failure ReasonOf(string exceptionType, string message, string cause) => new()
     {
         ExceptionType = exceptionType.LastIndexOf(", ", StringComparison.Ordinal) is >= 0 and var end
             ? exceptionType[..end] : exceptionType,
         Message = message[..Math.Min(message.Length, MaxReasonLength)],
+        Cause = cause,
     };
 
     /// <summary>A reason as one line.</summary>
     public static string Describe(Proto.Failure? reason) => (reason is null or { ExceptionType: "", Message: "" }
         ? "the reason was not kept"
-        : reason.ExceptionType.Length == 0 ? reason.Message : $"{reason.ExceptionType}: {reason.Message}").ReplaceLineEndings(" ");
+        : reason.ExceptionType.Length == 0 ? reason.Message : $"{reason.ExceptionType}: {reason.Message}{reason.Cause}").ReplaceLineEndings(" ");
 
     public static Proto.Reply Failure(Exception thrown) => new()
     {
         Status = Proto.Status.Threw,
         ExceptionType = $"{thrown.GetType()}, {thrown.GetType().Assembly.GetName().Name}",
         Message = Shorten(thrown.Message),
-        StackTrace = Shorten(thrown.StackTrace),
+        StackTrace = Shorten(thrown.InnerException is { } inner ? $" ---> {inner}\n" : null) + Shorten(thrown.StackTrace),
+        Cause = CauseOf(thrown),
     };
+
+    /// <summary>The inner exceptions, to append to an exception's message. If they are too long, the outer ones are left out.</summary>
+    public static string CauseOf(Exception thrown)
+    {
+        var cause = "";
+        for (var inner = thrown.InnerException; inner is not null; inner = inner.InnerException)
+        {
+            var next = $" ---> {inner.GetType()}: {inner.Message}";
+            cause = cause.Length + next.Length <= MaxReasonLength ? cause + next : next[..Math.Min(next.Length, MaxReasonLength)];
+        }
+        return cause;
+    }
 
     /// <inheritdoc cref="StateMachine.IRejectsOperations.WithoutDetails"/>
     public static ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer)
@@ -53,7 +70,7 @@ internal static class Replies
         var reply = Proto.Reply.Parser.ParseFrom(answer.Span);
         if (reply.Earlier?.Failure is not null) reply.Earlier = new();
         else if (reply.Status == Proto.Status.Ok) return answer;
-        else (reply.Message, reply.StackTrace) = (NotKept, "");
+        else (reply.Message, reply.StackTrace, reply.Cause) = (NotKept, "", "");
         return reply.ToByteArray();
     }
 

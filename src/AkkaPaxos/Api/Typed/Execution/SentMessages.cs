@@ -54,6 +54,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
                 Hops = hops,
                 TraceParent = context.TraceParent,
                 Lineage = context.NextId($"message {type.Name} {type.ReceiverName} {entity}"),
+                HasContentIds = context.HasContentIds,
             },
             OnFailure = onFailure is null ? null : Defer(onFailure),
             OnReply = onReply is null ? null : Defer(onReply),
@@ -73,7 +74,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     /// <summary>Records the first route to a class, and moves the messages that have waited for it to their channels.</summary>
     public bool AddRoute(Route route)
     {
-        // A later route may change only the target, after a rename.
+        // A later route may change only the target, after a rename, and the version of results.
         if (RouteTo(route.Receiver) is { } known && (known.Source, known.Groups) != (route.Source, route.Groups)) return true;
         transaction.Replace(Keys.Join(Keys.Routes, Keys.Text(route.Receiver)), route.ToByteArray());
         var waiting = KeyOf(route.Receiver, Unrouted);
@@ -95,7 +96,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     }
 
     /// <summary>The next messages of the channels that are not busy. A batch without a route has none.</summary>
-    public IEnumerable<Batch> Offer(HashSet<ChannelId> busy)
+    public IEnumerable<Batch> Offer(HashSet<ChannelId> busy, StateMachine.AppliedAt at)
     {
         if (IsHeld) yield break;
         var bytes = 0;
@@ -103,6 +104,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
         {
             var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel), Sender = contract.Name };
+            batch.Version = at.Version;
+            batch.History = at.Epoch;
             batch.FullTypes.Add(fullTypes);
             var limit = bytes + MaxBatchBytes;
             foreach (var row in batch.Route is null ? [] : store.Below(Keys.Join(Keys.Messages, channel)).Take(MaxBatch))
@@ -155,6 +158,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
             if (transaction.At.KeepsWork)
                 state.WaitDepth = settlement.HasWaitDepth ? settlement.WaitDepth
                     : Math.Max(0, state.WaitDepth - (state.Settled > before ? 1 : 0));
+            if (transaction.At.TracksOutcomes) state.WaitsFor = settlement.WaitsFor;
             Save(channel, state);
         }
         return true;

@@ -151,14 +151,14 @@ internal sealed class StateInspector(StateStore store, Inspect request)
         var id = System.Text.Encoding.UTF8.GetBytes(work.Entity);
         var prefix = work.Table switch
         {
-            Table.Timers => Keys.Join(Keys.TimersByName, entity),
+            Table.Timers => work.HasEntity ? Keys.Join(Keys.TimersByName, entity) : Keys.HeldTimers.ToArray(),
             Table.Effects => Keys.Join(Keys.Effects, entity),
             Table.Messages => Keys.Messages.ToArray(),
             _ => Keys.Parked.ToArray(),
         };
         foreach (var found in RowsAfter(request.Cursor.IsEmpty ? prefix : request.Cursor.Memory, prefix))
         {
-            var row = work.Table == Table.Timers ? new Row(found.Value, store.Find(found.Value.Span)) : found;
+            var row = work is { Table: Table.Timers, HasEntity: true } ? new Row(found.Value, store.Find(found.Value.Span)) : found;
             if (row.Value.Span.IndexOf(id) >= 0 && IsSelected(StoredWork.Parse(row), work))
             {
                 var reason = work.Table == Table.Parked ? store.Find(Keys.Join(Keys.Annotations, row.Key.Span)) : default;
@@ -173,7 +173,7 @@ internal sealed class StateInspector(StateStore store, Inspect request)
 
     private static bool IsSelected(StoredWork stored, WorkRequest work) => work.HasEntity
         ? (work.IsOwner && stored.Owner == work.Entity) || (stored.Receiver == work.Receiver && stored.Message?.Call.Entity == work.Entity)
-        : stored.Parked is not null || stored.Message?.SentMs < work.DelayedBeforeMs
+        : stored.Parked is not null || stored.IsHeld || stored.Message?.SentMs < work.DelayedBeforeMs
             || (stored.Effect is { } effect && PendingEffects.IsFailing(effect));
 
     private IEnumerable<Row> RowsAfter(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> prefix)

@@ -14,13 +14,17 @@ internal sealed record StoredWork(Call? Command, StoredMessage? Message, StoredE
     /// <summary>The entity of this group that it belongs to.</summary>
     public string Owner => Message?.Sender ?? Effect?.Entity ?? Command!.Entity;
 
+    /// <summary>Whether it is a timer that became due while its type was paused.</summary>
+    public bool IsHeld { get; private init; }
+
     public static bool IsIn(Row row) => row.Key.Span is var key && (key.StartsWith(Keys.TimersByDueTime) || key.StartsWith(Keys.Effects)
         || key.StartsWith(Keys.Messages) || key.StartsWith(Keys.Parked));
 
     public static StoredWork Parse(Row row)
     {
         ReadOnlySpan<byte> key = row.Key.Span, value = row.Value.Span;
-        if (key.StartsWith(Keys.TimersByDueTime)) return new(Call.Parser.ParseFrom(value), null, null);
+        if (key.StartsWith(Keys.TimersByDueTime))
+            return new(Call.Parser.ParseFrom(value), null, null) { IsHeld = key.StartsWith(Keys.HeldTimers) };
         if (key.StartsWith(Keys.Effects)) return new(null, null, StoredEffect.Parser.ParseFrom(value));
         if (key.StartsWith(Keys.Parked) && ParkedEntry.Parser.ParseFrom(value) is var parked)
             return new(parked.Command, parked.Message, parked.Effect, parked.Receiver, parked);

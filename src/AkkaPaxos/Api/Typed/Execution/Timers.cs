@@ -8,9 +8,9 @@ namespace AkkaPaxos.Typed;
 /// </summary>
 /// <remarks>
 /// Invariant: such an operation runs only if it is still stored and the log's time has reached it, and running deletes it. So a timer fires
-/// once, however often it is submitted.
+/// once, however often it is submitted. A due timer of a paused type is held behind all others, where it costs nothing until the resume.
 /// </remarks>
-internal sealed class Timers(Contract contract, StateStore store, Transaction transaction, StoredFormats formats)
+internal sealed class Timers(Contract contract, StateStore store, Transaction transaction, StoredFormats formats, ParkedWork parked)
 {
     /// <summary>The due time that stands for "no timer".</summary>
     public const long Never = long.MaxValue;
@@ -27,6 +27,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         ArgumentNullException.ThrowIfNull(command);
         var call = contract.Deferred(command, transaction.Entity, store.Groups, transaction.Rules);
         (call.Timer, call.StartedMs, call.Lineage) = (name, startedMs, lineage);
+        call.HasContentIds = transaction.At.TracksOutcomes && !lineage.IsEmpty;
         // Rounded up, so that it is never early.
         call.DueMs = dueTime.ToUnixTimeMilliseconds() + (dueTime.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1);
         var operation = call.ToByteArray();
@@ -59,10 +60,18 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         Store(call, call.ToByteArray());
     }
 
-    private void Store(Proto.Call call, byte[] operation)
+    /// <summary>Keeps a timer that was taken while its type is paused, with its due time.</summary>
+    public void Hold(Proto.Call timer) => Store(timer, timer.ToByteArray(), Keys.Join(Keys.HeldTimers, Keys.Text(timer.Name)));
+
+    /// <summary>A type was paused or resumed, which may change the earliest timer.</summary>
+    public void NoteChange() => _changes++;
+
+    private void Store(Proto.Call call, byte[] operation) => Store(call, operation, Keys.TimersByDueTime);
+
+    private void Store(Proto.Call call, byte[] operation, ReadOnlySpan<byte> list)
     {
         var name = Keys.Text(call.Timer);
-        var key = KeyByDueTime(call.DueMs, name);
+        var key = Keys.Join(list, Keys.Number(call.DueMs), transaction.EntityKey, name);
         if (transaction.Replace(KeyByName(name), key) is { IsEmpty: false } replaced) transaction.Replace(replaced, default);
         transaction.Replace(key, operation);
         _changes++;
@@ -90,16 +99,18 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     /// <summary>Deletes the timer that an operation fires; false if it is not due, or has fired or been canceled or replaced.</summary>
     public bool TryTake(Proto.Call call, ReadOnlySpan<byte> operation) => call.DueMs <= transaction.At.Time.ToUnixTimeMilliseconds()
-        && transaction.Find(KeyByDueTime(call.DueMs, Keys.Text(call.Timer))).Span.SequenceEqual(operation) && Cancel(call.Timer);
+        && transaction.Find(KeyByName(Keys.Text(call.Timer))) is { IsEmpty: false } key
+        && transaction.Find(key.Span).Span.SequenceEqual(operation) && Cancel(call.Timer);
 
     /// <summary>The operations of the earliest timers that are due by a time.</summary>
     public IEnumerable<ByteString> DueBy(long timeMs)
     {
-        var (row, bytes) = (First(), 0);
-        for (var count = 0; count < MaxListed && bytes < MaxListedBytes && row is { } timer && Keys.TimeOf(timer) <= timeMs; count++)
+        var bytes = 0;
+        var due = ActiveLists().SelectMany(list => store.Below(list).TakeWhile(timer => DueOf(timer, list) <= timeMs));
+        foreach (var timer in due.Take(MaxListed).TakeWhile(_ => bytes < MaxListedBytes))
         {
             yield return UnsafeByteOperations.UnsafeWrap(timer.Value);
-            (row, bytes) = (store.After(timer.Key.Span, Keys.TimersByDueTime), bytes + timer.Value.Length);
+            bytes += timer.Value.Length;
         }
     }
 
@@ -118,7 +129,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         {
             if (seenChanges == _changes && !hasTimedOut) return null;
             seenChanges = _changes;
-            var due = First() is { } timer ? Keys.TimeOf(timer) : Never;
+            var due = ActiveLists().Min(list => store.After(list, list) is { } timer ? DueOf(timer, list) : Never);
             if (due == reported && !hasTimedOut) return null;
             reported = due;
             var answer = new byte[sizeof(long)];
@@ -131,8 +142,25 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private byte[] KeyByName(byte[] name) => Keys.Join(Keys.TimersByName, transaction.EntityKey, name);
 
-    private byte[] KeyByDueTime(long dueMs, byte[] name) =>
-        Keys.Join(Keys.TimersByDueTime, Keys.Number(dueMs), transaction.EntityKey, name);
+    // The prefixes of the timers that can fire. Each is followed by the due time. The held ones come first, because they are overdue.
+    private IEnumerable<byte[]> ActiveLists()
+    {
+        for (var bound = Keys.HeldTimers.ToArray(); store.After(bound, Keys.HeldTimers) is { } row;)
+        {
+            var rest = row.Key.Span[Keys.HeldTimers.Length..];
+            var isPaused = parked.IsPaused(Keys.ReadText(ref rest));
+            var list = row.Key.Span[..^rest.Length].ToArray();
+            bound = Keys.Beyond(list);
+            if (!isPaused) yield return list;
+        }
+        yield return Keys.TimersByDueTime.ToArray();
+    }
+
+    private static long DueOf(Row timer, byte[] list)
+    {
+        var key = timer.Key.Span[list.Length..];
+        return Keys.ReadNumber(ref key);
+    }
 }
 
 /// <summary>The query that lists a group's earliest timers. Submitting one of its calls fires that timer.</summary>

@@ -27,7 +27,7 @@ internal sealed class WorkFinder(TypedGroups groups, int limit, int maxContentBy
         return await AddStuckAsync([.. senders], new() { Entity = id, Receiver = receiver }).ConfigureAwait(false);
     }
 
-    /// <summary>The parked work, failing effects and delayed messages of all types.</summary>
+    /// <summary>The parked work, paused timers, failing effects and delayed messages of all types.</summary>
     public Task<WorkList> FindStuckAsync() => AddStuckAsync([.. groups.All],
         new() { DelayedBeforeMs = (groups.Node.System.Scheduler.Now - ActivityReporter.DelayedAfter).ToUnixTimeMilliseconds() });
 
@@ -36,6 +36,7 @@ internal sealed class WorkFinder(TypedGroups groups, int limit, int maxContentBy
         foreach (var (group, load) in await groups.SurveyAsync(searched, _failures).ConfigureAwait(false))
         {
             if (load.FailingEffects > 0 && !request.HasEntity) await ReadTable(Table.Effects).ConfigureAwait(false);
+            if (load.HasPause && !request.HasEntity) await ReadTable(Table.Timers).ConfigureAwait(false);
             if (load.DelayedMessages > 0) await ReadTable(Table.Messages).ConfigureAwait(false);
             if (load.Parked > 0) await ReadTable(Table.Parked).ConfigureAwait(false);
 

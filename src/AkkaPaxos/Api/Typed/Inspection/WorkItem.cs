@@ -15,7 +15,7 @@ internal sealed record FollowUp(string Name, ShownValue Content);
 /// <param name="Content">The command or effect.</param>
 internal sealed record WorkItem(string State, string Kind, string Name, EntityAddress Owner, string Group, ShownValue Content)
 {
-    /// <summary>The id for a retry or discard; only if it is parked, paused or failing.</summary>
+    /// <summary>The id for a retry or discard; only for parked items and failing effects.</summary>
     public Guid? Id { get; init; }
 
     public EntityAddress? Receiver { get; init; }
@@ -25,6 +25,9 @@ internal sealed record WorkItem(string State, string Kind, string Name, EntityAd
 
     /// <summary>The command that a message's sender has yet to execute if it fails.</summary>
     public FollowUp? OnFailure { get; init; }
+
+    /// <summary>The result that an onReply command gets.</summary>
+    public ShownValue? Reply { get; init; }
 
     /// <summary>The name of a timer.</summary>
     public string? Timer { get; init; }
@@ -56,6 +59,7 @@ internal sealed record WorkItem(string State, string Kind, string Name, EntityAd
             Receiver = work.Message is null ? null : new(work.Receiver, work.Message.Call.Entity),
             OnReply = work.Message?.OnReply is { } onReply ? new(onReply.Name, show(onReply.Content.Memory)) : null,
             OnFailure = work.Message?.OnFailure is { } onFailure ? new(onFailure.Name, show(onFailure.Content.Memory)) : null,
+            Reply = call?.Outcome is { Result.IsEmpty: false } outcome ? show(outcome.Result.Memory) : null,
             Timer = kind == ParkedKind.Timer ? call!.Timer : null,
             Since = TimeOf(work.Parked?.ParkedMs ?? work.Message?.SentMs ?? effect?.EmittedMs),
             TraceId = TraceIdIn(call?.TraceParent ?? effect!.TraceParent),
@@ -67,7 +71,7 @@ internal sealed record WorkItem(string State, string Kind, string Name, EntityAd
         }
         return effect is not null && PendingEffects.IsFailing(effect)
             ? item with { State = "failing", Id = new Guid(effect.Id.Span), Due = TimeOf(effect.RetryMs), Error = effect.Error }
-            : item with { Due = TimeOf(work.Command?.DueMs) };
+            : item with { State = work.IsHeld ? "paused" : item.State, Due = TimeOf(work.Command?.DueMs) };
     }
 
     public static string? TraceIdIn(string traceParent) =>

@@ -11,6 +11,7 @@ namespace AkkaPaxos.Typed;
 /// c entity collection [key]   a collection's header, or one of its items
 /// t entity name               the key of a timer's row in d
 /// d due entity name           the operation that fires a timer
+/// d max type due entity name  the same for a timer that became due while its type was paused
 /// i entity key                the reply to an idempotency key
 /// x expiry entity key         the key of a row in i
 /// f subject                   the format of a collection, or of a timer's command
@@ -26,7 +27,9 @@ namespace AkkaPaxos.Typed;
 /// R name retry sequence       the same if it has failed
 /// h, r                        the same without the name, for effects that were emitted before revision 2
 /// g                           the totals of effects
+/// a sequence                  an effect that was given up, and may still succeed
 /// k name list sequence        a parked item; list 0 has the failed ones, and list 1 those of a pause
+/// K entity sequence           the id of a timer in k
 /// j name                      the totals of a type in k, and whether it is paused
 /// l                           the totals of parked work
 /// q, qq                       when and by which node the memory alarm, and the critical one, was last raised
@@ -52,6 +55,8 @@ internal static class Keys
     public static ReadOnlySpan<byte> TimersByName => "t"u8;
 
     public static ReadOnlySpan<byte> TimersByDueTime => "d"u8;
+
+    public static ReadOnlySpan<byte> HeldTimers => "dffffffffffffffff"u8;
 
     public static ReadOnlySpan<byte> Formats => "f"u8;
 
@@ -84,6 +89,10 @@ internal static class Keys
     public static ReadOnlySpan<byte> Results => "v"u8;
 
     public static ReadOnlySpan<byte> Parked => "k"u8;
+
+    public static ReadOnlySpan<byte> ParkedTimers => "K"u8;
+
+    public static ReadOnlySpan<byte> AbandonedEffects => "a"u8;
 
     public static ReadOnlySpan<byte> ParkedTypes => "j"u8;
 
