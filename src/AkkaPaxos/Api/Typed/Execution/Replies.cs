@@ -39,9 +39,12 @@ internal static class Replies
     };
 
     /// <summary>A reason as one line.</summary>
-    public static string Describe(Proto.Failure? reason) => (reason is null or { ExceptionType: "", Message: "" }
-        ? "the reason was not kept"
-        : reason.ExceptionType.Length == 0 ? reason.Message : $"{reason.ExceptionType}: {reason.Message}{reason.Cause}").ReplaceLineEndings(" ");
+    public static string Describe(Proto.Failure? reason) => (reason switch
+    {
+        null or { ExceptionType: "", Message: "" } => "the reason was not kept",
+        { ExceptionType: "" } => reason.Message,
+        _ => $"{reason.ExceptionType}: {reason.Message}{reason.Cause}",
+    }).ReplaceLineEndings(" ");
 
     public static Proto.Reply Failure(Exception thrown) => new()
     {
