@@ -45,6 +45,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
 
     // Since the last sweep:
     private TimeSpan _missedTimeout;
+    private TimeSpan _abandonedTimeout;
     private int _served;
     private int _abandoned;
 
@@ -126,7 +127,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         if (IsServing(now)) DetectOverload();
         else _wereMostAbandoned = false;
         if (!IsServing(now)) _overloadedUpTo = TimeSpan.Zero;
-        _missedTimeout = TimeSpan.Zero;
+        _missedTimeout = _abandonedTimeout = TimeSpan.Zero;
         _served = _abandoned = 0;
         if (_overloadedUpTo > TimeSpan.Zero) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize), now);
     }
@@ -145,7 +146,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         if (_missedTimeout > _overloadedUpTo && timeToDrain > _missedTimeout / 2) _overloadedUpTo = _missedTimeout;
         // A token or a client's connection may hide a deadline. A single interval may only show one caller that cancels its burst.
         if (_served + _abandoned == 0) return;
-        if (_wereMostAbandoned && _abandoned > _served) _overloadedUpTo = TimeSpan.MaxValue;
+        if (_wereMostAbandoned && _abandoned > _served && _abandonedTimeout > _overloadedUpTo) _overloadedUpTo = _abandonedTimeout;
         _wereMostAbandoned = _abandoned > _served;
     }
 
@@ -189,7 +190,9 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
 
     private void CountAbandoned(ClientCall call)
     {
-        if (call.ArrivedAt >= _servingSince) _abandoned++;
+        if (call.ArrivedAt < _servingSince) return;
+        _abandoned++;
+        if ((call.Timeout ?? TimeSpan.MaxValue) is var timeout && timeout > _abandonedTimeout) _abandonedTimeout = timeout;
     }
 
     private void Release(ClientCall call)

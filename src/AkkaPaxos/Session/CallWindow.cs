@@ -15,7 +15,7 @@ internal sealed class CallWindow
     public static readonly TimeSpan TargetLatency = TimeSpan.FromSeconds(1);
 
     private const int InitialSize = 1024;
-    // A slow disk raises the latency too, but needs large batches. So a node's groups together may always send this many commands.
+    // A slow disk raises the latency too, but needs large batches. So a node's groups together may send this many commands.
     private const int MinCommandsPerNode = 256;
     private const double Growth = 1.5;
 
@@ -51,9 +51,18 @@ internal sealed class CallWindow
         _previous = (_inFlight, latency);
 
         var target = call.Timeout / 2 is { } half && half < TargetLatency ? half : TargetLatency;
-        var min = call.Kind == CallKind.Command ? Math.Max(MinSize, MinCommandsPerNode * call.LanesShareOfNode) : MinSize;
+        var min = call.Kind == CallKind.Command ? Math.Max(MinSize, MinCommandsAfter(call, latency)) : MinSize;
         var served = (int)Math.Clamp(Math.Ceiling(_inFlight * (double)target.Ticks / Math.Max(latency.Ticks, 1)), min, int.MaxValue);
         Size = isQueueGrowing || Latency > target ? served : Math.Max(Size, served);
+    }
+
+    // Large batches are of no use if their callers time out.
+    private double MinCommandsAfter(ClientCall call, TimeSpan latency)
+    {
+        var share = MinCommandsPerNode * call.LanesShareOfNode;
+        if (call.Timeout is not { } timeout) return share;
+        var isLate = _sentAt + latency - call.ArrivedAt > timeout;
+        return Math.Min(share, isLate ? _inFlight / 2 : Size * Math.Max(1, timeout / 2 / latency));
     }
 
     /// <summary>A call has left without an answer. Its caller may have a shorter deadline than the target.</summary>

@@ -129,6 +129,24 @@ public sealed class CallLanesTests
     }
 
     [Fact]
+    public void Callers_with_short_timeouts_keep_the_capacity_and_make_no_patient_burst_fail()
+    {
+        Run(6, 3, call: () => Call(timeout: 0.2));
+        Assert.InRange(ServedBetween(4, 6), 1600, 2000);
+        Burst(4000);
+        Run(5);
+        Assert.All(_calls[^4000..], call => Assert.True(call.Task.IsCompletedSuccessfully));
+    }
+
+    [Fact]
+    public void A_slow_disk_keeps_its_batches_while_it_meets_a_short_timeout()
+    {
+        _distance = FromSeconds(0.3);
+        Run(10, 0.5, call: () => Call(timeout: 0.5));
+        Assert.Equal(0, Refused);
+    }
+
+    [Fact]
     public void A_burst_right_after_an_overload_is_served()
     {
         Run(8, 5, call: () => Call(timeout: 5));

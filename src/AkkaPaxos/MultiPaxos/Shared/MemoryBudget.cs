@@ -157,9 +157,10 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private void ReviewContainer()
     {
         const int BaseMiB = 336;
-        if (_hasWarnedOfContainer || (ContainerBytes / MiB) + 1 >= BaseMiB + (GroupsWithFiles * 3 / 10)) return;
+        var mib = (ContainerBytes + (MiB / 2)) / MiB;
+        if (_hasWarnedOfContainer || mib >= BaseMiB + (GroupsWithFiles * 3 / 10)) return;
         _hasWarnedOfContainer = true;
-        Warn?.Invoke($"this process has about {ContainerBytes / MiB} MiB of memory, but a node under load needs {BaseMiB} MiB, plus "
+        Warn?.Invoke($"this process has about {mib} MiB of memory, but a node under load needs {BaseMiB} MiB, plus "
             + "0.3 MiB per group on disk and 4 times its state in memory; raise the container's limit, or it may be killed");
     }
 
