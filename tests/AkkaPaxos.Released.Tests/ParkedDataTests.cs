@@ -23,7 +23,10 @@ public sealed class ParkedDataTests
 
         await nodes.Start(1, settings);
         await AssertHistories();
-        Assert.Equal(parked.OrderBy(item => item.Id), (await nodes.Get<ParkedItem[]>(1, "/parked")).OrderBy(item => item.Id));
+        var listed = await nodes.Get<ParkedItem[]>(1, "/parked");
+        // The release stored the replies, but did not list them.
+        Assert.Equal(parked.OrderBy(item => item.Id), listed.Select(item => item with { Reply = null }).OrderBy(item => item.Id));
+        Assert.All(listed, item => Assert.Equal(item.Kind == ParkedKind.OnReply, item.Reply is not null));
 
         await nodes.Post<bool>(1, "/retry");
         ofCustomer.AddRange(Numbered("reply", "failure", "timer", "answer", "effect"));
