@@ -77,8 +77,13 @@ internal sealed class GroupProblems(GroupRuntime group, GroupState state)
     private string? ProblemOf(NodeRole role) => role.ProblemAt(state.Now) is { } problem ? $"{role.Name}: {problem}" : null;
 
     /// <summary>Joins the warnings that are not null; null if there is none.</summary>
-    public static string? Join(params string?[] warnings) =>
-        string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } joined ? joined : null;
+    public static string? Join(params ReadOnlySpan<string?> warnings)
+    {
+        string? joined = null;
+        foreach (var warning in warnings)
+            if (warning is { Length: > 0 }) joined = joined is null ? warning : $"{joined}; {warning}";
+        return joined;
+    }
 
     /// <summary>A role's failure, with the remedy if an operation caused it.</summary>
     public string Describe(Exception cause) => cause is not StateMachineException { Command: not null, Slot: var slot } ? cause.OneLine()

@@ -41,6 +41,7 @@ internal sealed class GroupState
     {
         (_group, _host, SlowCall) = (group, host, new SlowCallWatch(group.Settings.Group, log));
         Roles = [.. group.Settings.Roles.Select(name => new NodeRole(name))];
+        RolesAndDisk = [Disk, .. Roles];
         Phase = group.Settings.Placed is null ? GroupPhase.Running : GroupPhase.Released;
         UseDisk(group.Node.Stores);
     }
@@ -70,11 +71,11 @@ internal sealed class GroupState
     /// <summary>Only for durations, which a step of the wall clock must not change.</summary>
     public DateTimeOffset Now => DateTimeOffset.UnixEpoch + _group.Node.System.Scheduler.MonotonicClock;
 
-    public IEnumerable<NodeRole> RolesAndDisk => Roles.Prepend(Disk);
+    public NodeRole[] RolesAndDisk { get; }
 
     public IEnumerable<NodeRole> DiskUsers => RolesAndDisk.Append(Handshake).Append(Mover);
 
-    public NodeRole? Replica => this["replica"];
+    public NodeRole? Replica => field ??= this["replica"];
 
     public NodeRole? this[string name] => Roles.Find(role => role.Name == name);
 
@@ -84,7 +85,7 @@ internal sealed class GroupState
         Replica is { IsRunning: false, IsOver: true, Cause: StateMachineException failure } ? failure : null;
 
     public string? WhyDiskIsLost =>
-        RolesAndDisk.Where(r => r.AfterEnd == AfterEnd.NeedsEmptyDisk).Select(r => $"{r.Name}: {r.Problem}").FirstOrDefault();
+        Array.Find(RolesAndDisk, role => role.AfterEnd == AfterEnd.NeedsEmptyDisk) is { } lost ? $"{lost.Name}: {lost.Problem}" : null;
 
     /// <summary>Null unless the disk is useless to this node and every group can do without it.</summary>
     public string? WhyDiskMayGo

@@ -30,6 +30,7 @@ public sealed class LogJournal : AsyncWriteJournal
     private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
 
     private readonly Func<LogWriter> _open;
+    private readonly bool _hasAdapters; // otherwise Akka need not copy each event
     private volatile LogWriter _writer;
 
     /// <summary>Starts opening the log. Requests are queued until it is open.</summary>
@@ -43,6 +44,7 @@ public sealed class LogJournal : AsyncWriteJournal
             () => settings.Open(commits.Add),
             e => log.Error("old journal segments cannot be deleted, and this node will fail at its next start: {0}", e.Message),
                 settings.Patience);
+        _hasAdapters = config.GetConfig("event-adapter-bindings") is { IsEmpty: false };
         _writer = _open();
     }
 
@@ -72,37 +74,39 @@ public sealed class LogJournal : AsyncWriteJournal
     private async Task Write(WriteMessages write)
     {
         // Each atomic write is on disk as a whole or not at all. Here this even holds for all that Akka hands over together.
-        var (entries, rejected, count) = (new List<LogEntry>(), (Dictionary<int, Exception>?)null, 0);
+        var (entries, rejected, count) = (new List<LogEntry>(1), (Dictionary<int, Exception>?)null, 0);
         try
         {
-            foreach (var atomic in PreparePersistentBatch(write.Messages))
+            foreach (var atomic in _hasAdapters ? PreparePersistentBatch(write.Messages) : write.Messages)
             {
+                if (atomic is not AtomicWrite) continue;
+                var before = entries.Count;
                 try
                 {
-                    entries.AddRange(((IEnumerable<IPersistentRepresentation>)atomic.Payload).Select(EntryOf).ToList());
+                    foreach (var written in (IEnumerable<IPersistentRepresentation>)atomic.Payload) entries.Add(EntryOf(written));
                 }
                 catch (Exception e)
                 {
+                    entries.RemoveRange(before, entries.Count - before);
                     (rejected ??= []).Add(count, e); // an event whose serializer fails is rejected alone
                 }
                 count++;
             }
-            await _writer.Write(entries);
+            // An actor has one write in flight, so a message that only waits for its earlier events need not wait for the disk.
+            if (entries.Count > 0) await _writer.Write(entries);
         }
         catch (Exception e)
         {
             write.PersistentActor.Tell(new WriteMessagesFailed(e, write.Messages.Count(m => m is AtomicWrite)));
-            Answer(write, (p, _) => new WriteMessageFailure(p, e, write.ActorInstanceId));
+            Answer(write, e, null);
             return;
         }
         write.PersistentActor.Tell(WriteMessagesSuccessful.Instance);
-        Answer(write, (p, at) => rejected?.GetValueOrDefault(at) is { } cause
-            ? new WriteMessageRejected(p, cause, write.ActorInstanceId)
-            : new WriteMessageSuccess(p, write.ActorInstanceId));
+        Answer(write, null, rejected);
     }
 
     /// <summary>Tells the actor what became of each event, and returns the messages that only waited behind its events.</summary>
-    private static void Answer(WriteMessages write, Func<IPersistentRepresentation, int, object> answer)
+    private static void Answer(WriteMessages write, Exception? failure, Dictionary<int, Exception>? rejected)
     {
         var at = 0;
         foreach (var envelope in write.Messages)
@@ -113,7 +117,12 @@ public sealed class LogJournal : AsyncWriteJournal
                 continue;
             }
             foreach (var written in (IEnumerable<IPersistentRepresentation>)atomic.Payload)
-                write.PersistentActor.Tell(answer(written, at), written.Sender);
+            {
+                object answer = failure is not null ? new WriteMessageFailure(written, failure, write.ActorInstanceId)
+                    : rejected?.GetValueOrDefault(at) is { } cause ? new WriteMessageRejected(written, cause, write.ActorInstanceId)
+                    : new WriteMessageSuccess(written, write.ActorInstanceId);
+                write.PersistentActor.Tell(answer, written.Sender);
+            }
             at++;
         }
     }

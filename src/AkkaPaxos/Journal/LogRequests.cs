@@ -54,7 +54,7 @@ internal sealed class LogAppend(IReadOnlyList<LogEntry> entries) : LogChange
                     $"cannot write entry {number} of {id} after entry {last}: check whether two actors share this persistence id");
             size += entries[i].PayloadSize + 100;
         }
-        foreach (var entry in entries) highest[entry.PersistenceId] = entry.SequenceNr;
+        for (var i = 0; i < entries.Count; i++) highest[entries[i].PersistenceId] = entries[i].SequenceNr;
         records.AddRange(entries);
         return size;
     }

@@ -24,6 +24,7 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
     private readonly HashSet<string> _linked = [];
     private HashSet<string> _known = [];
     private ClusterMembers _members = ClusterMembers.None;
+    private (object? Nodes, object? Members, int Peers) _inputs; // of _known
     private (TimeSpan Since, TimeSpan Last)? _quarantine;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -88,6 +89,9 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
     private void UpdateLinks()
     {
         var (state, before) = (placement.State, _known);
+        var inputs = (state.Locations.Nodes, _members, state.Peers.Count);
+        if (inputs == _inputs && state.Peers.All(peer => before.Contains(peer.Node.Address))) return;
+        _inputs = inputs;
         var hosts = state.Locations.Nodes.Values.Select(host => host.Address)
             .Concat(_members.All.Where(member => member.IsHost).Select(member => member.Address)).ToList();
         _known = [.. hosts, .. _members.All.Select(member => member.Address), .. state.Peers.Select(peer => peer.Node.Address)];

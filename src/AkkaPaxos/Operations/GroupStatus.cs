@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Cluster;
 using AkkaPaxos.Consensus;
@@ -9,6 +10,9 @@ namespace AkkaPaxos.Node;
 /// <summary>Collects the <see cref="NodeStatus"/> of a group from its roles.</summary>
 internal static class GroupStatus
 {
+    // The same for all groups of a node.
+    private static readonly ConditionalWeakTable<ClusterEvent.CurrentClusterState, HashSet<string>> Addresses = [];
+
     /// <inheritdoc cref="Paxos.Status"/>
     public static async Task<NodeStatus> Status(this GroupRuntime group, CancellationToken cancellation = default)
     {
@@ -21,7 +25,7 @@ internal static class GroupStatus
         // that this node talks to and another cannot reach.
         var seen = await group.AskSeen(cancellation).ConfigureAwait(false);
         HashSet<NodeId> reachable = [.. seen?.Nodes ?? []];
-        var inCluster = InCluster(group.Node.System, settings);
+        var inCluster = AkkaMembers(group.Node.System);
         var configurations = settings.Membership.History;
         var members = configurations.Latest;
         var roles = await rolesAsked.ConfigureAwait(false);
@@ -49,7 +53,7 @@ internal static class GroupStatus
                 m.Id,
                 m.Address,
                 m.Id == settings.NodeId || reachable.Contains(m.Id),
-                inCluster.Contains(m.Id),
+                inCluster.Contains(m.Address),
                 (m.Id == settings.NodeId ? replica?.SlotOut : others?.Peers.FirstOrDefault(p => p.From == m.Id)?.SlotOut) ?? 0,
                 seen?.Problems.GetValueOrDefault(m.Id),
                 m.Id != settings.NodeId && group.Peers.Direct?.Node(m.Address).IsConnected == true,
@@ -107,12 +111,10 @@ internal static class GroupStatus
     }
 
     // Akka's gossip feeds the status, and no role depends on it.
-    private static HashSet<NodeId> InCluster(ActorSystem system, PaxosSettings settings)
-    {
-        if (!system.Settings.HasCluster) return [];
-        var state = Cluster.Get(system).State;
-        var up = state.Members.Except(state.Unreachable).Where(m => m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
-            .Select(m => m.Address.ToString()).ToHashSet();
-        return [.. settings.Membership.Members.Where(m => up.Contains(settings.AddressOf(m) ?? "")).Select(m => m.Id)];
-    }
+    private static HashSet<string> AkkaMembers(ActorSystem system) => !system.Settings.HasCluster ? []
+        : Addresses.GetValue(Cluster.Get(system).State, static state =>
+        [
+            .. state.Members.Except(state.Unreachable).Where(m => m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
+                .Select(m => m.Address.ToString()),
+        ]);
 }

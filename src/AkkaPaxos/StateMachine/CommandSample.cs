@@ -52,7 +52,7 @@ internal sealed class CommandSample
 
         public void Add(string entity)
         {
-            if (_votes.Length == 0) (_hashes, _votes, Candidates) = (new int[Counters], new int[Counters], new (string?, int)[Counters]);
+            if (_votes.Length < Counters && !_votes.AsSpan().Contains(0)) Grow();
             var hash = entity.GetHashCode(StringComparison.Ordinal);
             var at = _hashes.AsSpan().IndexOf(hash);
             if (at < 0 && (at = _votes.AsSpan().IndexOf(0)) >= 0) (_hashes[at], Candidates[at]) = (hash, (entity, 0));
@@ -63,6 +63,16 @@ internal sealed class CommandSample
             }
             _votes[at]++;
             Candidates[at].Commands++;
+        }
+
+        // Most groups have only a few commands per window.
+        private void Grow()
+        {
+            var (candidates, size) = (Candidates, _votes.Length == 0 ? 2 : Counters);
+            Array.Resize(ref _hashes, size);
+            Array.Resize(ref _votes, size);
+            Array.Resize(ref candidates, size);
+            Candidates = candidates;
         }
     }
 }

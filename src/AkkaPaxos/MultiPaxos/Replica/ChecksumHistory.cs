@@ -18,7 +18,7 @@ internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<
     private const int Agreed = 1024; // every replica reports its checksum at the multiples of this
     private const int SlotsCompared = 64;
 
-    private readonly SortedDictionary<long, SortedDictionary<NodeId, StateChecksum>> _others = [];
+    private readonly SortedList<long, SortedList<NodeId, StateChecksum>> _others = [];
     private StateChecksum[] _latest = new StateChecksum[8]; // a ring that grows up to Kept, as most groups of a node may be little used
     private long _rightUpTo; // a majority has this replica's checksum at this slot, so reports of earlier slots do not matter
 
@@ -61,10 +61,15 @@ internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<
     {
         Note(other.From, new StateChecksum(other.SlotOut, other.Checksum) { Digest = other.Digest });
         Note(other.From, other.Agreed);
-        var majority = Quorum.Majority(voters);
-        _rightUpTo = Math.Max(_rightUpTo,
-            _others.Keys.LastOrDefault(slot => IsKnown(slot) && majority.IsMetBy(Alike(At(slot)).Append(self).ToHashSet())));
-        while (_others.Count > 0 && _others.First().Key <= _rightUpTo) _others.Remove(_others.First().Key);
+        for (var at = _others.Count - 1; at >= 0 && _others.GetKeyAtIndex(at) > _rightUpTo; at--)
+            if (_others.GetKeyAtIndex(at) is var slot && IsKnown(slot) && HasMajority(At(slot), voters)) _rightUpTo = slot;
+        while (_others.Count > 0 && _others.GetKeyAtIndex(0) <= _rightUpTo) _others.RemoveAt(0);
+        if (_others.Count == 0) Doubt = null;
+        else FindDifference(voters);
+    }
+
+    private void FindDifference(IReadOnlyCollection<NodeId> voters)
+    {
         var differ = _others.Where(slot => IsKnown(slot.Key) && slot.Value.Values.Any(c => !c.Matches(At(slot.Key))))
             .ToList();
         if (differ.Count == 0)
@@ -74,7 +79,7 @@ internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<
         }
         var suspects = Suspects(differ[0].Key);
         foreach (var (slot, reports) in differ)
-            if (reports.Values.Any(report => !report.Matches(At(slot)) && majority.IsMetBy(Alike(report).ToHashSet())))
+            if (reports.Values.Any(report => !report.Matches(At(slot)) && HasMajority(report, voters)))
                 throw new StateDivergedException($"{Difference(slot, reports)}, which a majority agrees with{suspects}");
         var (last, of) = differ[^1];
         Doubt = Difference(last, of) + suspects;
@@ -91,7 +96,7 @@ internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<
         if (report.Slot <= _rightUpTo) return;
         if (!_others.TryGetValue(report.Slot, out var all)) _others.Add(report.Slot, all = []);
         all[from] = report;
-        if (_others.Count > SlotsCompared) _others.Remove(_others.First().Key);
+        if (_others.Count > SlotsCompared) _others.RemoveAt(0);
     }
 
     private ref StateChecksum At(long slot) => ref _latest[slot & (_latest.Length - 1)];
@@ -105,9 +110,18 @@ internal sealed class ChecksumHistory(NodeId self, Func<long, long, IEnumerable<
 
     private bool IsKnown(long slot) => At(slot).Slot == slot;
 
-    private IEnumerable<NodeId> Alike(StateChecksum state) => _others[state.Slot].Where(s => s.Value.Matches(state)).Select(s => s.Key);
+    private bool HasMajority(StateChecksum state, IReadOnlyCollection<NodeId> voters)
+    {
+        var (reports, alike) = (_others[state.Slot], 0);
+        foreach (var voter in voters)
+        {
+            var report = voter == self ? At(state.Slot) : reports.GetValueOrDefault(voter);
+            if (report.Slot == state.Slot && report.Matches(state)) alike++;
+        }
+        return 2 * alike > voters.Count;
+    }
 
-    private string Difference(long slot, SortedDictionary<NodeId, StateChecksum> reports)
+    private string Difference(long slot, SortedList<NodeId, StateChecksum> reports)
     {
         var own = At(slot);
         var (node, other) = reports.First(s => !s.Value.Matches(own));

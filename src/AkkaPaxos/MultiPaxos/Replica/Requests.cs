@@ -378,6 +378,7 @@ internal sealed class Proposals(RoleContext context, RoleLink link, Leadership l
     public void Tick(long patience)
     {
         _tick++;
+        if (_bySlot.Count == 0) return;
         foreach (var (slot, proposal) in _bySlot.Take(Resent).Where(p => _tick - p.Value.SentAt >= patience)) Send(slot, proposal);
     }
 

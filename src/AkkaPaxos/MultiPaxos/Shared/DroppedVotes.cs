@@ -34,6 +34,7 @@ internal enum DroppedVote
 internal sealed class DroppedVotes
 {
     private static readonly DroppedVote[] Reasons = Enum.GetValues<DroppedVote>();
+    private static readonly (DroppedVote, long)[] None = Array.ConvertAll(Reasons, why => (why, 0L));
 
     private readonly long[] _counts = new long[Reasons.Length];
 
@@ -41,5 +42,6 @@ internal sealed class DroppedVotes
     public void Add(DroppedVote why) => Interlocked.Increment(ref _counts[(int)why]);
 
     /// <summary>How many there were, by each reason.</summary>
-    public IReadOnlyList<(DroppedVote Why, long Count)> All => [.. Reasons.Select(why => (why, Volatile.Read(ref _counts[(int)why])))];
+    public IReadOnlyList<(DroppedVote Why, long Count)> All =>
+        _counts.AsSpan().ContainsAnyExcept(0) ? [.. Reasons.Select(why => (why, Volatile.Read(ref _counts[(int)why])))] : None;
 }

@@ -150,9 +150,11 @@ internal sealed class SkipAgreement
     }
 
     /// <summary>A skip that is recorded on another node, although this one has executed the command and no majority has; or null.</summary>
-    public Skip? FindConflict(NodeId self, Configuration members)
+    public Skip? FindConflict(NodeId self, Configuration members) => _planned.IsEmpty ? null : FindPlannedConflict(self, members);
+
+    // A method of its own, so that the replica does not allocate its closure for each message.
+    private Skip? FindPlannedConflict(NodeId self, Configuration members)
     {
-        if (_planned.IsEmpty) return null;
         lock (_lock)
             return _planned.Find(skip => skip.Slot < _executedBelow
                 && !members.IsKeptBy(_reports.Where(r => r.Value.HasExecuted(skip)).Select(r => r.Key).Append(self).ToHashSet()));

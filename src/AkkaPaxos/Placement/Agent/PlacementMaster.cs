@@ -10,10 +10,14 @@ namespace AkkaPaxos.Placement;
 internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapter log)
 {
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(30);
+    // A plan visits every group. While the map and the nodes' health stay the same, only sizes can change its outcome.
+    private static readonly TimeSpan SettledInterval = TimeSpan.FromSeconds(15);
+
     private readonly Stopwatches<NodeId> _absent = new();
     private readonly Stopwatches<(int Count, long Attempt)> _creations = new();
     private readonly FaultWatch _faults = new(settings.RepairAfter, log);
     private readonly ProblemLog _problems = new(log, TimeSpan.FromSeconds(5));
+    private (ClusterMap? Map, TimeSpan At) _settled;
 
     /// <summary>Why reachable nodes get no groups, one line each.</summary>
     public IReadOnlyList<string> Alerts { get; private set; } = [];
@@ -29,17 +33,23 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
     {
         // The master's own links may be the faulty ones.
         var reports = locations.Answers.Values.Select(answer => answer.Presence?.Condition).OfType<Proto.Condition>().ToList();
+        var hasFaults = reports.Exists(r => r.Unreachable.Count > 0 || r.Replicas.Any(replica => replica.Fault.Length > 0));
+        var isHealthy = !hasFaults && locations.Unreachable.IsEmpty && reports.TrueForAll(report => report.Fault.Length == 0);
+        if (isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
         NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
         var fitness = _faults.Update(map, locations.Answers, now);
         Alerts = [.. fitness.Problems()];
-        _problems.Update([.. new Capacity(map, HealthOf).Problems(), .. Alerts], now);
+        List<string> problems = [.. new Capacity(map, HealthOf).Problems(), .. Alerts];
+        _problems.Update([.. problems], now);
         List<Proto.Change> changes = [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)];
         foreach (var change in changes) Report(map, change);
-        HasWork = changes.Count > 0 || Alerts.Count > 0
-            || reports.Exists(report => report.Unreachable.Count > 0 || report.Replicas.Any(replica => replica.Fault.Length > 0));
+        HasWork = changes.Count > 0 || Alerts.Count > 0 || hasFaults;
+        var isSettled = isHealthy && !HasWork && problems.Count == 0
+            && map.Groups.Values.All(group => group is { Stage: GroupStage.Established, IsMoving: false });
+        _settled = (isSettled ? map : null, now);
         return changes;
     }
 

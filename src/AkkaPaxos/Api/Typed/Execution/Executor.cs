@@ -243,10 +243,12 @@ internal sealed class Executor
         return call.MasterEpoch;
     }
 
-    private Proto.Reply? WhyOutdated(Handler handler, Proto.Call call)
+    private Proto.Reply? WhyOutdated(Handler handler, Proto.Call call) =>
+        call.Version == 0 || call.Version >= Transaction.At.Version || !_contract.Codec.IsJson ? null : CheckEarlierVersion(handler, call);
+
+    private Proto.Reply? CheckEarlierVersion(Handler handler, Proto.Call call)
     {
         var (at, isOutdated) = (Transaction.At, false);
-        if (call.Version == 0 || call.Version >= at.Version || !_contract.Codec.IsJson) return null;
         if (Transaction.Rules.Verifies || call.Envelope is not null)
             Attempt(at, _ => isOutdated = OutdatedCommands.Includes(handler, call, at));
         if (!isOutdated) return null;
