@@ -8,7 +8,7 @@ using AkkaPaxos.Timing;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>A node tells the other members, again and again, which Akka cluster it is in.</summary>
+/// <summary>Which Akka cluster a node is in. It is repeated to the members that are not in the same one.</summary>
 /// <param name="From">The node.</param>
 /// <param name="Incarnation">The uid of its actor system, which differs after each start.</param>
 /// <param name="Sees">The incarnations of the members in its gossip, its own among them; empty where it is in no Akka cluster.</param>
@@ -81,7 +81,8 @@ internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef>
         var others = _views.Values.Where(v => _tick - v.At <= FreshTicks).Select(v => v.View).ToList();
         var own = Own();
         if (own.Sees.Count == 0) own = own with { Favours = Vote([settings.NodeId, .. others.Select(o => o.From)]) };
-        foreach (var member in settings.Members.Where(m => m.Id != settings.NodeId)) find(member.Id).Tell(own, Self);
+        foreach (var member in settings.Members.Where(m => m.Id != settings.NodeId && !IsJoined(m, own, others)))
+            find(member.Id).Tell(own, Self);
         if (own.Sees.Count == 0) Join(others);
         else
         {
@@ -93,6 +94,11 @@ internal sealed class ClusterJoin(NodeSettings settings, Func<NodeId, IActorRef>
                         + $"{string.Join(", ", side)}"), Self);
         }
     }
+
+    // A restarted member is still in the gossip as its earlier incarnation, but then it sends its view.
+    private bool IsJoined(Consensus.Member member, ClusterView own, List<ClusterView> others) => own.Sees.Count > 0
+        && others.TrueForAll(other => other.From != member.Id || AreTogether(own, other))
+        && _cluster.State.Members.Except(_cluster.State.Unreachable).Any(up => $"{up.Address}" == member.Address);
 
     private ClusterView Own()
     {
