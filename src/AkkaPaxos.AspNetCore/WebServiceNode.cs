@@ -76,7 +76,7 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
         return checks;
     }
 
-    // A group has no problem only if it is quiescent or a linearizable read has just succeeded.
+    // A group has no problem only if it is idle or a linearizable read has just succeeded.
     private Task<NodeReport[]> FixedReports(CancellationToken cancel) => Task.WhenAll(FixedGroups.Select(async group =>
     {
         var (status, readFailure) = await Readiness.ExamineAsync(group.Runtime, cancel);

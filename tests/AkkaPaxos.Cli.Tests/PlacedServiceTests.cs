@@ -144,7 +144,7 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         await Settled(1, 1, 2, 3);
         // Looking wakes no group. If it did, they would never be found quiescent afterwards.
         var carts = _apps.Keys.SelectMany(node => Placement(node).Node.AllGroups).Where(g => g.Settings.PartOf == "carts").ToList();
-        await Until(1, _ => carts.TrueForAll(group => group.Ticks.IsQuiescent));
+        await Until(1, _ => carts.TrueForAll(group => group.Host.IsIdle));
         await Stop(2, 3);
         foreach (var node in (int[])[2, 3]) Directory.Delete(Data(node), recursive: true);
         await Start([2, 3]);

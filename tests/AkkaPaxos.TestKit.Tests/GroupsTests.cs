@@ -70,8 +70,7 @@ public sealed class GroupsTests
     }
 
     [Fact]
-    public void Sixteen_idle_groups_send_far_less_than_one_that_is_awake() =>
-        Assert.InRange(IdleMessages(16) / IdleMessages(1), 0.05, 0.3);
+    public void Sixteen_idle_groups_send_hardly_more_than_one() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 1, 1.3);
 
     [Theory]
     [InlineData(1)]
@@ -80,8 +79,8 @@ public sealed class GroupsTests
     public void A_group_whose_leader_died_during_a_rest_has_another_within_half_a_second_of_the_next_command(int seed)
     {
         var cluster = Resting(seed, 2);
-        cluster.Crash("n2");
-        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Partition("n2");
+        cluster.RunFor(TimeSpan.FromSeconds(0.5));
         var before = Second(cluster);
         Assert.Equal((2, true), (before.Ballot.Leader.Value, before.IsLed));
         cluster.Ask("n3", "g2.replica", new Request([new Command(0, 7, 0, default)]));
@@ -105,8 +104,13 @@ public sealed class GroupsTests
 
     private static SimulatedCluster Resting(int seed, int groups)
     {
-        var cluster = SimulatedCluster.Start(seed, 3,
-            new SimulationSettings { Groups = groups, GroupSize = 3, StateMachine = () => new AppendMachine() });
+        var cluster = SimulatedCluster.Start(seed, 3, new SimulationSettings
+        {
+            Groups = groups,
+            GroupSize = 3,
+            Wiring = SimulationWiring.Production,
+            StateMachine = () => new AppendMachine(),
+        });
         // Only a leader that has executed something is taken over from.
         for (var group = 1; group <= groups; group++) cluster.Submit("a"u8.ToArray(), group);
         cluster.RunFor(TimeSpan.FromSeconds(10));

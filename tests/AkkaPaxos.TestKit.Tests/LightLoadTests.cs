@@ -5,7 +5,7 @@ using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Tests;
 
-// Quiescent groups that serve calls. Node n1 leads the first group.
+// Groups that serve calls without heartbeats of their own. Node n1 leads the first group.
 public class LightLoadTests
 {
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
@@ -24,12 +24,12 @@ public class LightLoadTests
     public LightLoadTests()
     {
         for (var group = 1; group <= 2; group++) _cluster.Submit("a"u8.ToArray(), group);
-        _cluster.RunFor(TimeSpan.FromSeconds(12));
+        _cluster.RunFor(TimeSpan.FromSeconds(18)); // each node has had its first review
         _ballot = Status("n1").Ballot;
-        Assert.Equal((1, true), (_ballot.Leader.Value, IsQuiescent));
+        Assert.Equal((1, true), (_ballot.Leader.Value, IsIdle));
     }
 
-    private bool IsQuiescent => new[] { "n1", "n2", "n3" }.All(node => Group(node).Ticks.IsQuiescent);
+    private bool IsIdle => new[] { "n1", "n2", "n3" }.All(node => Group(node).Host.IsIdle);
 
     private GroupRuntime Group(string node) => ((ClusterWorld)_cluster.World).Processes.Single(p => p.Name == node).AllGroups[0];
 
@@ -37,12 +37,14 @@ public class LightLoadTests
 
     private long Sent<T>() => _cluster.Traffic.Where(t => t.Key.Message == typeof(T)).Sum(t => t.Value.Messages);
 
+    private long PeriodicMessages => Sent<Heartbeat>() + Sent<Poll>() + Sent<Hello>() + Sent<Progress>();
+
     // A request for a session takes a slot, like any command.
     private Func<bool> Write(string node)
     {
-        var before = Group(node).Ticks.SlotOut;
+        var before = Group(node).Host.SlotOut;
         _cluster.Ask(node, "replica", new Request([new Command(0, ++_token, 0, default)]));
-        return () => Group(node).Ticks.SlotOut > before;
+        return () => Group(node).Host.SlotOut > before;
     }
 
     private void Read(string node) => _cluster.Ask(node, "replica", new QueryRequest([new Query(++_token, Serializable: false, default)]));
@@ -56,89 +58,65 @@ public class LightLoadTests
 
     [Theory]
     [InlineData(30)]
-    [InlineData(3000)]
-    public void Calls_cause_no_heartbeats_and_at_most_one_report_per_second(int pauseMs)
+    [InlineData(1000)]
+    public void Calls_cause_no_heartbeats_and_no_separate_reports(int pauseMs)
     {
-        var (liveness, reports) = (Sent<Heartbeat>() + Sent<Poll>() + Sent<Hello>(), Sent<Progress>());
+        var before = PeriodicMessages;
         for (var call = 0; call < 30; call++)
         {
             var isExecuted = Write($"n{1 + (call % 3)}");
             Read($"n{1 + (call % 2)}");
             _cluster.RunFor(pauseMs * Millisecond);
-            Assert.True(isExecuted() && IsQuiescent);
+            Assert.True(isExecuted());
         }
         _cluster.RunFor(TimeSpan.FromSeconds(5));
-        Assert.Equal(liveness, Sent<Heartbeat>() + Sent<Poll>() + Sent<Hello>());
-        Assert.InRange(Sent<Progress>() - reports, 6, 6 * Math.Min(30, 2 + (30 * pauseMs / 1000)));
-        Assert.False(Group("n2").Ticks.IsInUse);
+        Assert.Equal(before, PeriodicMessages);
+        Assert.True(IsIdle);
+        var reports = (OthersProgress)_cluster.Ask("n2", "fetcher", GetOthersProgress.Instance).Single();
+        Assert.Equal([Status("n1").SlotOut, Status("n3").SlotOut], reports.Peers.Select(peer => peer.SlotOut));
     }
 
     [Fact]
-    public void A_heavy_load_wakes_the_group_until_it_becomes_light()
+    public void Followers_replace_a_leader_that_falls_silent_under_a_heavy_load_although_they_have_no_calls()
     {
-        _cluster.Submit(new byte[300 << 10], 1);
-        _cluster.RunFor(TimeSpan.FromSeconds(1));
-        Assert.False(IsQuiescent);
-        for (var call = 0; call < 40; call++)
-        {
-            Write("n2");
-            _cluster.RunFor(100 * Millisecond);
-        }
-        Assert.True(IsQuiescent);
-        AssertLeaderIsUnchanged();
-    }
-
-    [Theory]
-    [InlineData(10, true)]
-    [InlineData(2, false)]
-    public void Many_small_commands_wake_the_group(int pauseMs, bool staysQuiescent)
-    {
-        for (var call = 0; call < 80; call++)
+        for (var call = 0; call < 200; call++)
         {
             Write("n1");
-            _cluster.RunFor(pauseMs * Millisecond);
+            _cluster.RunFor(2 * Millisecond);
         }
-        _cluster.RunFor(200 * Millisecond);
-        Assert.Equal(staysQuiescent, Group("n1").Ticks.IsQuiescent);
+        _cluster.Partition("n1");
+        Assert.True(_cluster.RunUntil(() => Status("n2") is { IsLed: true, Ballot.Leader.Value: > 1 }, 450 * Millisecond));
     }
 
     [Fact]
-    public void A_group_that_stays_awake_sends_few_hellos_and_still_notices_a_silent_member()
+    public void The_status_follows_a_member_that_falls_silent_and_returns()
     {
-        RunAwake(seconds: 4);
-        var hellos = Sent<Hello>();
-        RunAwake(seconds: 8);
-        Assert.InRange(Sent<Hello>() - hellos, 6, 6 * 4); // a quarter of the normal pace
-        Assert.Equal(3, SeenBy("n1").Nodes.Count);
-
         _cluster.Partition("n3");
-        RunAwake(seconds: 3);
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
         Assert.Equal(2, SeenBy("n1").Nodes.Count);
         _cluster.Heal();
-        RunAwake(seconds: 1);
+        _cluster.RunFor(TimeSpan.FromSeconds(1.5));
         Assert.All(new[] { "n1", "n2", "n3" }, node => Assert.Equal(3, SeenBy(node).Nodes.Count));
     }
 
     [Fact]
-    public void A_group_that_stays_awake_reports_its_problem_at_the_next_tick()
+    public void An_idle_group_reports_its_problem_at_once()
     {
-        RunAwake(seconds: 5);
-        for (var step = 0; step < 60; step++)
-        {
-            _cluster.Ask("n2", Introduction.Name, new OwnProblem("the disk is full", IsDiskSound: true)); // the supervisor would clear it
-            _cluster.RunFor(10 * Millisecond);
-        }
+        _cluster.Ask("n2", Introduction.Name, new OwnProblem("the disk is full", IsDiskSound: true));
+        _cluster.RunFor(50 * Millisecond);
         Assert.Equal("the disk is full", SeenBy("n3").Problems[new NodeId(2)]);
     }
 
-    private void RunAwake(int seconds)
+    [Fact]
+    public void A_cut_link_costs_a_group_a_few_messages_a_second()
     {
-        for (var step = 0; step < 2 * seconds; step++)
-        {
-            using (_cluster.World.Driver.Enter())
-                foreach (var node in new[] { "n1", "n2", "n3" }) Group(node).Ticks.Wake();
-            _cluster.RunFor(500 * Millisecond);
-        }
+        _cluster.Cut("n1", "n2");
+        _cluster.Cut("n2", "n1");
+        _cluster.RunFor(TimeSpan.FromSeconds(10));
+        var before = _cluster.Messages - Sent<NodeHeartbeat>();
+        _cluster.RunFor(TimeSpan.FromSeconds(10));
+        Assert.InRange(_cluster.Messages - Sent<NodeHeartbeat>() - before, 1, 2 * 10 * 12);
+        Assert.True(_cluster.RunUntil(Write("n2"), 100 * Millisecond));
     }
 
     private Seen SeenBy(string node) => (Seen)_cluster.Ask(node, Introduction.Name, new GetSeen()).Single();
@@ -186,21 +164,6 @@ public class LightLoadTests
         AssertLeaderIsUnchanged();
     }
 
-    [Theory]
-    [InlineData(1, true)]
-    [InlineData(10, false)]
-    public void A_leader_that_made_a_call_late_a_moment_ago_may_pause_for_longer(int secondsAgo, bool stays)
-    {
-        using (_cluster.World.Driver.Enter()) Group("n2").Node.CheckPeer(_ballot.Leader);
-        _cluster.RunFor(TimeSpan.FromSeconds(secondsAgo));
-        _cluster.Partition("n1");
-        Write("n2");
-        _cluster.RunFor(500 * Millisecond);
-        _cluster.Heal();
-        if (stays) AssertLeaderIsUnchanged();
-        else Assert.NotEqual(_ballot, Status("n2").Ballot);
-    }
-
     [Fact]
     public void A_leader_that_only_the_caller_has_lost_stays_and_is_reached_via_the_third_node()
     {
@@ -219,16 +182,16 @@ public class LightLoadTests
         Write("n1");
         _cluster.RunFor(600 * Millisecond);
         _cluster.Heal();
-        Assert.True(_cluster.RunUntil(() => Group("n3").Ticks.SlotOut == Group("n1").Ticks.SlotOut, TimeSpan.FromSeconds(2)));
+        Assert.True(_cluster.RunUntil(() => Group("n3").Host.SlotOut == Group("n1").Host.SlotOut, TimeSpan.FromSeconds(2)));
         AssertLeaderIsUnchanged();
     }
 
     [Fact]
-    public void The_node_wakes_a_group_whose_replica_is_blocked()
+    public void The_node_reviews_a_group_whose_replica_is_blocked()
     {
         Group("n2").Health.BusySince = Group("n2").Node.System.Scheduler.MonotonicClock;
         _cluster.RunFor(200 * Millisecond);
-        Assert.True(IsQuiescent);
-        Assert.True(_cluster.RunUntil(() => !Group("n2").Ticks.IsIdle, 600 * Millisecond));
+        Assert.True(IsIdle);
+        Assert.True(_cluster.RunUntil(() => !Group("n2").Host.IsIdle, 600 * Millisecond));
     }
 }

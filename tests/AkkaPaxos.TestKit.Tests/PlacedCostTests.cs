@@ -32,8 +32,8 @@ public sealed class PlacedCostTests
             }
         });
         Assert.Equal(128, cluster.Clients.Answered);
-        Assert.Equal((0, 0), (loaded(typeof(Heartbeat)), loaded(typeof(Hello))));
-        Assert.InRange(loaded(typeof(Progress)), 128, 128 * 6);
+        // Each node reviews one group every 15 s.
+        Assert.InRange(loaded(typeof(Heartbeat)) + loaded(typeof(Hello)) + loaded(typeof(Progress)), 0, 3 * 16);
         Assert.Null(cluster.Observer.Violation);
 
         Func<Type, long> CountMessages(Action run)

@@ -63,7 +63,7 @@ public sealed class ProductionWiringTests
 
         var paused = FromMilliseconds(100 * Enumerable.Range(0, 150).Count(tenth => isPaused(FromMilliseconds(100 * tenth))));
 
-        Assert.InRange(paused, 1.4 * TickSource.IdleAfter, FromSeconds(6));
+        Assert.InRange(paused, 1.4 * MemberCluster.IdleAfter, FromSeconds(6));
     });
 
     [Fact]

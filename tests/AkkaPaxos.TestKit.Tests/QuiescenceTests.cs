@@ -5,7 +5,7 @@ using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Tests;
 
-// Every test runs with the real handshake, which decides whether a group may be quiescent.
+// Groups without calls, which have no timers.
 [Trait("Circle", "outer")]
 public class QuiescenceTests
 {
@@ -44,7 +44,7 @@ public class QuiescenceTests
     {
         var (ballot, reports) = (Status("n3").Ballot, Sent(typeof(Progress)));
         Assert.InRange(GroupMessagesInFiveMinutes(), 1, 2 * 300);
-        Assert.InRange(Sent(typeof(Progress)) - reports, 2 * 6 * 2, 2 * 6 * 3);
+        Assert.InRange(Sent(typeof(Progress)) - reports, 2 * 12 * 2, 2 * 12 * 3);
         Assert.Equal((ballot, true), (Status("n3").Ballot, Status("n3").IsLed));
     }
 

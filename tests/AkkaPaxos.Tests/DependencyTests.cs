@@ -37,7 +37,7 @@ public class DependencyTests
         ["Transport/Tls"] = ["Hocon"],
         ["Transport/Wire"] = ["Consensus", "Storage"],
         ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Timing", "Hocon"],
-        ["MultiPaxos/Shared"] = ["Transport/Wire", "StateMachine", "Consensus", "Hocon"],
+        ["MultiPaxos/Shared"] = ["Transport/Wire", "StateMachine", "Consensus", "Timing", "Hocon"],
         ["Synod"] = ["MultiPaxos/Shared", "Transport/Wire", "Consensus", "Hocon"],
         ["MultiPaxos"] = ["MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Timing"],
         ["Session"] = ["MultiPaxos/Shared", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Timing", "Hocon"],

@@ -1,5 +1,4 @@
 using Akka.Event;
-using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Kv.Upkeep;
@@ -27,10 +26,10 @@ public interface IUpkeepNode
     Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
     /// <summary>Shows whether the store has changed, and whether its group is idle; null if that is unknown.</summary>
-    internal TickSource? Ticks => null;
+    internal RoleHost? Host => null;
 
-    /// <summary><see cref="TickSource.Woken"/>. A simulated node completes it on the simulation's thread.</summary>
-    internal Task? Woken => Ticks?.Woken;
+    /// <summary><see cref="RoleHost.Changed"/>. A simulated node completes it on the simulation's thread.</summary>
+    internal Task? Woken => Host?.Changed;
 
     /// <summary>Logs a warning about the node's store.</summary>
     internal void Warn(string message)
@@ -57,7 +56,7 @@ public sealed class PaxosUpkeepNode(Paxos paxos) : IUpkeepNode
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
         paxos.Query(query, serializable, cancel);
 
-    TickSource? IUpkeepNode.Ticks => paxos.Runtime.Ticks;
+    RoleHost? IUpkeepNode.Host => paxos.Runtime.Host;
 
     // A node without a replica has no store.
     void IUpkeepNode.Warn(string message)

@@ -46,7 +46,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
     public void Keep(UpkeepSettings settings)
     {
         _space = new SpaceKeeper(_node, settings, _time);
-        _node.Ticks?.Wake();
+        _node.Host?.Request(MultiPaxos.Review.Local);
         if (StoreMemory.Shortage(settings) is { } shortage) _node.Warn(shortage);
     }
 
@@ -60,7 +60,7 @@ public sealed class StoreUpkeep : IAsyncDisposable
             try
             {
                 if (!await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false)) return;
-                var (woken, slotOut) = (_node.Woken, _node.Ticks?.SlotOut ?? 0);
+                var (woken, slotOut) = (_node.Woken, _node.Host?.SlotOut ?? 0);
                 var pause = slotOut > 0 && slotOut == last.SlotOut ? idleInterval() - _time.GetElapsedTime(last.At) : TimeSpan.Zero;
                 if (pause <= TimeSpan.Zero) last = await Try(look).ConfigureAwait(false) ? (slotOut, _time.GetTimestamp()) : default;
                 else if (woken is { IsCompleted: false })

@@ -31,6 +31,7 @@ internal static class StateFields
     [
         typeof(LeaderTimeout), typeof(Transfer), typeof(ChecksumHistory), typeof(Reads), typeof(Mastership), typeof(ExecutedSlot),
         typeof(Dictionary<long, ExecutedSlot>), typeof(Delegate), typeof(SharedBytes.Share), typeof(CommandCost), typeof(Fitness),
+        typeof(RoleTimer), typeof(ReplicaWork),
     ];
 
     private static readonly FieldInfo[] UnreadFields =
@@ -38,7 +39,8 @@ internal static class StateFields
         Field(typeof(AcceptedPValues).GetNestedType("Entry", Declared)!, "<SequenceNr>k__BackingField"),
         Field(typeof(LivenessHints), "_bytesSinceHeartbeat"), Field(typeof(DecisionLog), "_acceptedLocally"),
         Field(typeof(ExecutionRecords), "_sortedDigests"), Field(typeof(LeaderSlots), "_found"), Field(typeof(Value), "_withHeadroom"),
-        Field(typeof(Membership), "_founding"),
+        Field(typeof(Membership), "_founding"), Field(typeof(Election), "_beatsUntil"),
+        Field(typeof(Election), "_isTicking"), Field(typeof(FailureDetector), "<HasTimer>k__BackingField"),
     ];
 
     // These refer to each other. Each counts once, as a field of the replica.

@@ -64,7 +64,7 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
     public PlacedCluster(int seed, ClusterShape shape, SimulationSettings settings, PlacementMutant? mutant = null)
         : base(seed, settings with { SnapshotDelay = shape.SnapshotDelay }, keepsSystems: true)
     {
-        (Shape, Mutant, Protocol) = (shape, mutant, MultiPaxosNode.Settings(shape.Protocol) with { MayIdle = true });
+        (Shape, Mutant, Protocol) = (shape, mutant, MultiPaxosNode.Settings(shape.Protocol));
         GroupNames.AddRange(shape.Entities.GroupNames);
         AkkaCluster = new SimulatedAkkaCluster(this);
         Site = new Site(new PlacementObserver(this));

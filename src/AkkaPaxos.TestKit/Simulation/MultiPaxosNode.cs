@@ -77,7 +77,7 @@ public static class MultiPaxosNode
         NodeStart node, int self, Membership membership, ProtocolSettings settings, Func<IStateMachine> stateMachine,
         int seed, IReadOnlyDictionary<string, Type>? classes, DiskId disk)
     {
-        var (master, ticks, health) = (new MasterLease(), new TickSource(), new ReplicaHealth());
+        var (master, health) = (new MasterLease(), new ReplicaHealth());
         var (peers, direct) = (node.Peers(), node.DirectPeers());
         var roles = Classes(classes);
         node.World.OnMultiPaxosRoles(node.Name, membership.Founding.Latest, disk, roles.Except(Product));
@@ -92,7 +92,6 @@ public static class MultiPaxosNode
                 Disk = disk,
                 Report = node.ReportOf(name),
                 Master = master,
-                Ticks = ticks,
                 Health = health,
                 SharesValuesEarly = SharesValuesEarly(node, roles.Select(other => other.Class)),
                 StateFolder = $"/simulated/{node.Name}/state",

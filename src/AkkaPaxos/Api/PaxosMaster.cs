@@ -27,7 +27,7 @@ public sealed class PaxosMaster
                 ": a master needs a lease; set it to several times leader.heartbeat-interval, and below leader.timeout");
         (_paxos, _lease, _system) = (paxos, lease, system);
         lease.IsWanted = true;
-        paxos.Runtime.Ticks.Wake();
+        paxos.Runtime.Host.Request(Review.Local);
     }
 
     /// <summary>Whether this node is currently the master. If so, it has executed everything decided under earlier masters.</summary>

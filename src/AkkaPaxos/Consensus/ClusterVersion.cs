@@ -11,7 +11,7 @@ internal enum ProtocolVersion
     /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
     Stamps = 3,
 
-    /// <summary>Release 9942fe50: the first revision of the rules by which typed state machines execute commands.</summary>
+    /// <summary>Release 9942fe50: node heartbeats, and the first revision of the rules by which typed state machines execute commands.</summary>
     TypedRevision = 4,
 
     /// <summary>The second revision of those rules.</summary>
@@ -25,6 +25,9 @@ internal enum ProtocolVersion
 
     /// <summary>The third revision of the rules of typed state machines.</summary>
     ThirdTypedRevision = 8,
+
+    /// <summary>A node's heartbeats carry its groups' progress, and its followers need no heartbeats from a group's leader.</summary>
+    NodeReports = 9,
 }
 
 /// <summary>
@@ -36,7 +39,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.ThirdTypedRevision;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.NodeReports;
 
     private static readonly ProtocolVersion[] TypedRevisions =
         [ProtocolVersion.TypedRevision, ProtocolVersion.SecondTypedRevision, ProtocolVersion.ThirdTypedRevision];
@@ -47,12 +50,6 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether leaders stamp the values that they propose (<see cref="Stamp"/>).</summary>
     public bool HasStamps => IsAtLeast(ProtocolVersion.Stamps);
-
-    /// <summary>Whether the group may go idle. An older node would take the rare heartbeats for a failure, and start an election.</summary>
-    public bool HasIdleMode => IsAtLeast(ProtocolVersion.Stamps);
-
-    /// <summary>Whether the group may serve calls while it is idle. An older node would seem lost whenever a call is late.</summary>
-    public bool HasPeerChecks => IsAtLeast(ProtocolVersion.PeerChecks);
 
     /// <summary>Whether a typed state machine may switch to the revised rules.</summary>
     public bool HasTypedRevision => IsAtLeast(ProtocolVersion.TypedRevision);

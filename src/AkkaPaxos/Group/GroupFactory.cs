@@ -28,15 +28,13 @@ internal class GroupFactory(GroupRuntime group)
             Memory = group.Memory,
             Master = group.MasterLease,
             Subscriptions = group.Subscriptions,
-            Ticks = group.Ticks,
+            Host = group.Host,
             WritesAfter = start.WritesAfter,
             Disk = state.Gate.Disk,
             ElectsAtStart = start.IsFirst && state.Gate.ExpectsNoLeader,
             Variant = Settings.Registry.Variant,
             StateFolder = state.Folder.Path,
             Health = state.Health,
-            LivePeers = group.Node.LivePeers,
-            CheckPeer = Settings.HasCustomRoles ? null : group.Node.CheckPeer,
             SharesValuesEarly = !Settings.HasCustomRoles,
             Versions = state.Versions,
             Skips = state.Skips,
@@ -57,8 +55,7 @@ internal class GroupFactory(GroupRuntime group)
     protected virtual Props Handshake(RoleContext context) => Handshake(context, new(Settings, group.Release, context.Versions!));
 
     protected Props Handshake(RoleContext context, ReleaseCheck? releases) => Introduction.Props(Settings,
-        id => group.Peers.Find(id, Introduction.Name), group.Peers.Direct?.Port, group.Ticks, releases, context.Skips, group.Peers.Fence,
-        context.LivePeers);
+        id => group.Peers.Find(id, Introduction.Name), group.Peers.Direct?.Port, group.Host, releases, context.Skips, group.Peers.Fence);
 
     protected virtual Props Role(string name, RoleContext context)
     {

@@ -26,7 +26,7 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
 
     public GroupProblems Problems { get; } = new(group, state);
 
-    /// <summary>Whether the periodic check must keep its normal pace.</summary>
+    /// <summary>Whether the check must be repeated.</summary>
     public bool IsBusy =>
         state.Phase != GroupPhase.Running || state.RolesAndDisk.Any(r => r.Journal.Calls > 0) || Problems.Problem() is not null;
 
@@ -157,7 +157,6 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
     private void OnEnded(NodeRole role)
     {
         role.End();
-        group.Ticks.Wake();
         if (_awaitsStop) ConfirmStop();
         else if (MayRun && state.RolesAndDisk.Contains(role)) OnRoleEnded(role);
     }
@@ -205,7 +204,6 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         // The only node that can lead has to, or its replica would never get the slots that it lost.
         state.Health.IsFailing =
             _settings.Membership.Latest.Voters.Any(v => v != _settings.NodeId && _settings.Membership.PriorityOf(v) > 0);
-        group.Ticks.Wake(); // so that an idle leader steps down now
         state.Versions.OwnStage = replica.IsOver ? ReleaseStage.Stopped : ReleaseStage.Loading;
         if (!replica.IsOver) return;
         var failure = new NodeFailedException($"group {_settings.Group} has stopped on this node: {replica.Problem}")
@@ -325,7 +323,6 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         _nextHold = _awaitsStop || _isDetached ? hold : null;
         if (state.Phase != GroupPhase.Released || _nextHold is not null) return;
         if (hold.Members is { } members) _settings.UseMembers(members);
-        group.Ticks.MayQuiesce = false;
         StartOver(group.Node.Stores);
         group.Arrive();
         ReportWhetherServed();
@@ -349,9 +346,7 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         if (state.DiskUsers.Any(role => role.IsRunning)) return;
         _awaitsStop = false;
         _steps.Add(new GroupStep.ConfirmStop());
-        if (state.Phase != GroupPhase.Released) return;
-        group.Ticks.Suspend();
-        if (_nextHold is { } hold) Hold(hold);
+        if (state.Phase == GroupPhase.Released && _nextHold is { } hold) Hold(hold);
     }
 
     private void StartOver(StoresSetup stores)
@@ -359,7 +354,6 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         state.Phase = GroupPhase.Running;
         foreach (var role in state.DiskUsers) role.Reset();
         _settings.ResetMembership();
-        group.Ticks.Wake();
         state.UseDisk(stores);
         if (!group.Failed.IsCompleted) group.FailCalls(null);
         StartOnDisk();

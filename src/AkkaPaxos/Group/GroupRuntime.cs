@@ -20,9 +20,10 @@ internal sealed class GroupRuntime
     public GroupRuntime(NodeRuntime node, PaxosSettings settings, PeerDirectory peers, Release release)
     {
         (Node, Settings, Peers, Release) = (node, settings, peers, release);
-        Memory = node.Memory.AddGroup(WakeIfHeld);
+        Host = new RoleHost(this);
+        Memory = node.Memory.AddGroup(ReviewLocally);
         if (settings.Placed is not { } placed) return;
-        placed.Changed += WakeIfHeld;
+        placed.Changed += ReviewLocally;
         Leave();
     }
 
@@ -44,7 +45,7 @@ internal sealed class GroupRuntime
 
     public ElectionTrace Elections { get; } = new();
 
-    public TickSource Ticks { get; } = new();
+    public RoleHost Host { get; }
 
     /// <summary>The condition of the replica on the current disk.</summary>
     public ReplicaHealth Health { get; set; } = new();
@@ -78,7 +79,7 @@ internal sealed class GroupRuntime
     public bool IsHeld => _isHeld;
 
     /// <inheritdoc cref="AgentContext.QuiescentSlot"/>
-    public long? QuiescentSlot() => IsHeld && Ticks.IsQuiescent ? Ticks.SlotOut : null;
+    public long? QuiescentSlot() => IsHeld && Host.IsIdle ? Host.SlotOut : null;
 
     /// <inheritdoc cref="Paxos.Failed"/>
     public Task<NodeFailedException> Failed => _failed.Task;
@@ -153,17 +154,14 @@ internal sealed class GroupRuntime
         Elections.Clear();
     }
 
-    private void WakeIfHeld()
-    {
-        if (IsHeld) Ticks.Wake();
-    }
+    private void ReviewLocally() => Host.Request(Review.Local);
 
     /// <summary>Reports that the node can no longer participate in this group.</summary>
     public void Fail(NodeFailedException why)
     {
         if (why.StartAgain) Node.RestartNeeded.TrySetResult(why);
         FailCalls(why);
-        Ticks.Wake();
+        ReviewLocally();
         if (why.ReplicaFailure is null) _ended.TrySetResult(why);
         _failed.TrySetResult(why);
         _replicaGone.TrySetResult(why);
@@ -203,15 +201,16 @@ internal sealed class GroupRuntime
         Node.System.Provider.ResolveActorRef($"{Node.System.Provider.RootPath}user/paxos/{Settings.Group}{child}");
 
     public Task<RolesStatus?> AskRoles(CancellationToken cancellation) =>
-        Ask<RolesStatus>(IsHeld ? Resolve() : ActorRefs.Nobody, new GetRoles(), cancellation);
+        Node.Waiter.AskStatus<RolesStatus>(IsHeld ? Host.IdleSupervisor ?? Resolve() : ActorRefs.Nobody, new GetRoles(), cancellation);
 
     public Task<ReplicaStatus?> AskReplica(CancellationToken cancellation) =>
-        Ask<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellation);
+        Node.Waiter.AskStatus<ReplicaStatus>(Replica, GetReplicaStatus.Instance, cancellation);
 
-    public Task<Seen?> AskSeen(CancellationToken cancellation) => Ask<Seen>(this[Introduction.Name], new GetSeen(), cancellation);
+    public Task<Seen?> AskSeen(CancellationToken cancellation) =>
+        Node.Waiter.AskStatus<Seen>(this[Introduction.Name], new GetSeen(), cancellation);
 
     public Task<OthersProgress?> AskProgress(CancellationToken cancellation) =>
-        Ask<OthersProgress>(this["fetcher"], GetOthersProgress.Instance, cancellation);
+        Node.Waiter.AskStatus<OthersProgress>(this["fetcher"], GetOthersProgress.Instance, cancellation);
 
     /// <summary>
     /// Whether this node's replica knows an active leader; null if it does not answer within a second. A leader that no quorum answers

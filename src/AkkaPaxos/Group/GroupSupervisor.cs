@@ -20,7 +20,6 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
     private readonly GroupLifecycle _lifecycle;
     private readonly Quarantine _quarantine;
     private readonly List<(IActorRef Asker, object Reply)> _awaitingStop = [];
-    private bool _isQuiescent;
 
     public GroupSupervisor(GroupRuntime group, IGroupHost host, GroupFactory factory)
     {
@@ -49,7 +48,6 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
-        if (_isQuiescent && message is not (Tick or GetRoles)) _group.Ticks.Wake();
         switch (message)
         {
             case RecoveryFailed m when RoleOf(Sender) is { } role: Handle(new GroupEvent.Failed(role, m.Cause, InRecovery: true)); break;
@@ -60,17 +58,21 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
                 break;
             case RecoveryFailed or WriteFailed or Terminated: break; // of a role whose end is not awaited
             case Tick: OnTick(); break;
+            case Review:
+                if (_group.Host.IdleSupervisor is not null) CheckLater();
+                break;
             case ThisActorSystemQuarantinedEvent e:
                 if (_quarantine.By($"{e.RemoteAddress}") is { } cutOff) Handle(new StartAgain(cutOff));
                 break;
             case DetachDisk or ReleaseGroup:
-                _isQuiescent = false;
                 _awaitingStop.Add((Sender, message is DetachDisk ? Akka.Done.Instance : message));
                 Handle(message);
                 break;
             case GetRoles: Sender.Tell(_lifecycle.Problems.Status(), Self); break;
             default: Handle(message); break;
         }
+        // A role has started or ended, or the disk or the members have changed.
+        if (message is not (Tick or Review or GetRoles or OthersProgress)) _group.Host.Request(Review.Full);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(failure =>
@@ -84,10 +86,17 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
 
     private NodeRole? RoleOf(IActorRef actor) => _state.DiskUsers.FirstOrDefault(role => role.IsRunning && actor.Equals(_group[role.Name]));
 
+    private void CheckLater()
+    {
+        _group.Host.IdleSupervisor = null;
+        Timers.TickAfter(CheckInterval);
+    }
+
     private void OnTick()
     {
         if (!_group.IsHeld) return;
-        _isQuiescent = _group.Ticks.ScheduleNextOrQuiesce(Timers, Self, CheckInterval, _lifecycle.IsBusy);
+        if (_group.Host.IsPeriodic || _lifecycle.IsBusy) CheckLater();
+        else _group.Host.IdleSupervisor = Self;
         if (_state.Phase == GroupPhase.Detached) return;
         Handle(Tick.Instance);
         _host.SeekLinks();
@@ -135,7 +144,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
                 // If all nodes restarted before a change is on disk, they would wait for members that have been removed.
                 _group.Settings.Membership.Learned += () => self.Tell(new MembersLearned(), ActorRefs.NoSender);
                 _host.SeekLinks();
-                Timers.TickAfter(CheckInterval);
+                CheckLater();
                 break;
             case GroupStep.MoveStateAside move: Handle(new GroupEvent.StateMoved(TryMoveStateAside(move.KeepsEarlierCopy))); break;
             case GroupStep.HandOver(var then): _group.HandOver().PipeTo(self, success: () => then, failure: _ => then); break;

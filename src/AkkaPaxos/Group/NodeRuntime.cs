@@ -9,11 +9,10 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>What the groups of one process share. A real node and a simulated one each supply the disk and the links.</summary>
-internal abstract class NodeRuntime : IMonitoredGroups
+internal abstract class NodeRuntime
 {
     private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Dictionary<string, GroupRuntime> _byName = [];
-    private volatile IActorRef _monitor = ActorRefs.Nobody;
 
     protected NodeRuntime(ExtendedActorSystem system, NodeSettings settings, Waiter waiter, ILoggingAdapter logger)
     {
@@ -23,8 +22,7 @@ internal abstract class NodeRuntime : IMonitoredGroups
             Warn = warning => logger.Warning("node {0}: {1}", Settings.NodeId, warning),
         };
         ServingPeers = new ServingPeers(Settings.FixedGroups.Select(group => group.Group));
-        LivePeers = new LivePeers(WakeGroupsOf,
-            node => AllGroups.Any(group => group.IsHeld && group.Settings.Membership.Latest.Find(node) is not null));
+        PeerTable = new PeerTable(Settings.NodeId, Settings.SlowestProtocol.LeaderTimeoutTicks);
     }
 
     public ExtendedActorSystem System { get; }
@@ -49,8 +47,11 @@ internal abstract class NodeRuntime : IMonitoredGroups
     /// <summary>The metric of typed calls; null in a simulation.</summary>
     public Histogram<double>? CallDurations { get; set; }
 
-    /// <summary>The other nodes that are running and reachable.</summary>
-    public LivePeers LivePeers { get; }
+    /// <inheritdoc cref="Node.PeerTable"/>
+    public PeerTable PeerTable { get; }
+
+    /// <summary>The <see cref="PeerMonitor"/>; null if the node has none, so that its groups are periodic.</summary>
+    public IActorRef? Monitor { get; private set; }
 
     /// <summary>Whether the other nodes can do without this node's data.</summary>
     public ServingPeers ServingPeers { get; }
@@ -82,6 +83,8 @@ internal abstract class NodeRuntime : IMonitoredGroups
         ?? throw new SettingException("akkapaxos.groups", $"this node has no group \"{group}\": it has "
             + string.Join(", ", AllGroups.Select(paxos => paxos.Settings.Group))
             + (group == DefaultGroupName ? "; name one of them, or set akkapaxos.state-machine" : ""));
+
+    public GroupRuntime? Find(string group) => _byName.GetValueOrDefault(group);
 
     protected string DefaultGroupName => field ??= System.Settings.Config.GetString("akkapaxos.group");
 
@@ -119,18 +122,18 @@ internal abstract class NodeRuntime : IMonitoredGroups
 
     protected void StartGroups()
     {
-        StartSupervisor();
         StartMonitor((int)(Draw() & int.MaxValue));
+        StartSupervisor();
+    }
+
+    protected void StartMonitor(int incarnation)
+    {
+        PeerTable.Incarnation = incarnation;
+        var monitor = Props.Create(typeof(PeerMonitor), this).WithDispatcher(ProtocolSettings.Dispatcher);
+        Monitor = System.ActorOf(monitor, PeerDirectory.Monitor);
     }
 
     protected void StartSupervisor() => Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
-
-    protected void StartMonitor(int incarnation) => _monitor = System.ActorOf(Props.Create(typeof(PeerMonitor),
-        new NodeHeartbeat(Settings.NodeId, incarnation), this, Settings.Groups.MaxBy(group => group.Protocol.LeaderTimeout)!.Protocol)
-        .WithDispatcher(ProtocolSettings.Dispatcher), PeerMonitor.Name);
-
-    /// <inheritdoc cref="RoleContext.CheckPeer"/>
-    public void CheckPeer(NodeId node) => _monitor.Tell(new CheckPeer(node), ActorRefs.NoSender);
 
     /// <summary>The node at an Akka address is probably down.</summary>
     public virtual void ReportLost(string address)
@@ -142,35 +145,5 @@ internal abstract class NodeRuntime : IMonitoredGroups
     public void Stop(NodeFailedException why)
     {
         if (_stopped.TrySetResult(why)) Supervisor.Tell(new StopGroup(why));
-    }
-
-    private void WakeGroupsOf(NodeId member)
-    {
-        foreach (var group in Groups)
-            if (group.Settings.Membership.Latest.Find(member) is not null) group.Ticks.Wake();
-    }
-
-    void IMonitoredGroups.ReportSilent(NodeId node)
-    {
-        if (Groups.Select(group => group.Peers.AddressOf(node)).OfType<string>().FirstOrDefault() is { } address) ReportLost(address);
-    }
-
-    void IMonitoredGroups.WakeBlocked(TimeSpan delay)
-    {
-        foreach (var group in AllGroups)
-            if (group is { IsHeld: true, Ticks.IsIdle: true } && group.Health.Delay(System.Scheduler) >= delay) group.Ticks.Wake();
-    }
-
-    IEnumerable<(NodeId Node, IActorRef Monitor)> IMonitoredGroups.Peers => OtherMonitors();
-
-    private IEnumerable<(NodeId, IActorRef)> OtherMonitors()
-    {
-        var remaining = Settings.Members.Select(member => member.Id).Where(id => id != Settings.NodeId).ToHashSet();
-        foreach (var group in AllGroups.Where(group => group.IsHeld))
-        {
-            foreach (var member in group.Settings.Membership.Members)
-                if (remaining.Remove(member.Id)) yield return (member.Id, group.Peers.Find(member.Id, PeerMonitor.Name));
-            if (remaining.Count == 0) yield break;
-        }
     }
 }

@@ -19,16 +19,14 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     public const string Name = "paxos";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan MinClockJump = TimeSpan.FromSeconds(5);
     // Longer than the plugins' timeout for a write.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<string, IActorRef> _groups = [];
     private readonly GroupPresence _presence = new(node.Settings);
-    private readonly HashSet<GroupRuntime> _quiescent = []; // at the last poll
+    private readonly HashSet<GroupRuntime> _idle = []; // at the last poll
     private StoresSetup? _abandoned;
-    private DateTimeOffset? _clockAtZero; // the wall clock minus the monotonic one, at the last poll
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -36,7 +34,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
     {
         foreach (var group in FixedGroups) SupervisorOf(group);
         WatchStores();
-        if (HasSeveralFixedGroups || FixedGroups.Any(group => group.Settings.Protocol.MayIdle)) Timers.TickAfter(PollInterval);
+        if (HasSeveralFixedGroups) Timers.TickAfter(PollInterval);
     }
 
     private void WatchStores()
@@ -78,8 +76,7 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
         {
             case Tick:
                 Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(PollInterval));
-                if (HasSeveralFixedGroups) CheckPresence();
-                WakeAfterClockJump();
+                CheckPresence();
                 break;
             case Seen seen: _presence.Report(Sender.Path.Parent.Name, seen.Nodes); break;
             case NodeAcknowledged: JoinAkkaCluster(); break;
@@ -124,22 +121,12 @@ internal sealed class NodeSupervisor(NodeRuntime node) : UntypedActor, IWithTime
         foreach (var group in FixedGroups) Poll(group);
     }
 
-    // The answer of a quiescent group does not change.
+    // The answer of an idle group does not change.
     private void Poll(GroupRuntime group)
     {
-        if (!group.Ticks.IsQuiescent) _quiescent.Remove(group);
-        else if (!_quiescent.Add(group)) return;
+        if (!group.Host.IsIdle) _idle.Remove(group);
+        else if (!_idle.Add(group)) return;
         group[Introduction.Name].Tell(new GetSeen(), Self);
-    }
-
-    // Peers know this node's clock from its hellos, which a quiescent group hardly sends.
-    private void WakeAfterClockJump()
-    {
-        var clock = Context.System.Scheduler;
-        var before = _clockAtZero;
-        _clockAtZero = clock.Now - clock.MonotonicClock;
-        if (!((_clockAtZero - before)?.Duration() > MinClockJump)) return;
-        foreach (var group in node.Groups) group.Ticks.Wake();
     }
 
     private void TellGroups(object message)

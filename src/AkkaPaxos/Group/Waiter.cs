@@ -7,6 +7,9 @@ namespace AkkaPaxos.Node;
 /// <summary>All waiting of the node's asynchronous operations, so that the simulator can run them in virtual time.</summary>
 internal class Waiter
 {
+    private static readonly TimeSpan LocalTimeout = TimeSpan.FromSeconds(1);
+    private static readonly ActorPath AskerPath = new RootActorPath(new Address("akka", "local")) / "temp" / "status";
+
     public static Waiter RealTime { get; } = new();
 
     /// <summary>A monotonic clock.</summary>
@@ -35,11 +38,39 @@ internal class Waiter
     {
         try
         {
-            return actor is Nobody ? null : await Ask<T>(actor, question, TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
+            return actor is Nobody ? null : await Ask<T>(actor, question, LocalTimeout, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
             return null;
+        }
+    }
+
+    /// <summary>The same for a local actor that only replies to its sender. That needs no registered path, and costs a fraction.</summary>
+    public virtual async Task<T?> AskStatus<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class
+    {
+        if (actor is Nobody) return null;
+        var asker = new Asker<T>();
+        actor.Tell(question, asker);
+        try
+        {
+            return await asker.Answer.Task.WaitAsync(LocalTimeout, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private sealed class Asker<T> : ActorRefBase
+    {
+        public TaskCompletionSource<T> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override ActorPath Path => AskerPath;
+
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            if (message is T answer) Answer.TrySetResult(answer);
         }
     }
 }

@@ -186,8 +186,8 @@ public sealed record Preempted(Ballot Ballot) : INodeMessage;
 public sealed record SlotChosen(Ballot Ballot, long Slot) : INodeMessage;
 
 /// <summary>
-/// Active leader to the other leaders, again and again: I am here (PMMC 3). A heartbeat may stand in line behind large values, so an
-/// acceptor tells the leader beside it, too, whose values it gets.
+/// Active leader to the other leaders: I lead (PMMC 3). It is sent after an election or a poll, and all the time if the group has custom
+/// roles. A heartbeat may queue behind large values, so an acceptor that receives them also sends one to the local leader.
 /// </summary>
 /// <param name="Ballot">The ballot that the sender leads.</param>
 /// <param name="IsScouting">
@@ -200,8 +200,8 @@ public sealed record Heartbeat(Ballot Ballot, bool IsScouting = false) : IPaxosM
     /// <summary>The highest slot that the replica beside the sender has executed; 0 where there is none, or it is not said.</summary>
     public long Executed { get; init; }
 
-    /// <summary>Whether the sender is idle: its next heartbeat is late, unless a <see cref="Poll"/> wakes it.</summary>
-    internal bool IsIdle { get; init; }
+    /// <summary>Whether no further heartbeat follows, unless a <see cref="Poll"/> asks for more.</summary>
+    internal bool IsLast { get; init; }
 }
 
 /// <summary>

@@ -71,7 +71,7 @@ internal sealed class MultiPaxosCodecs : ICodecs
         Codec.Of<Decision, Proto.Decision>("Decision/1", ToProto, ToDecision),
         // Heartbeats and polls share a manifest; see ToPollFrame.
         Codec.OfEither<Heartbeat, Proto.Heartbeat>("Heartbeat/1",
-            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed, Rests = m.IsIdle },
+            m => new() { Ballot = m.Ballot.ToProto(), Scouting = m.IsScouting, Executed = m.Executed, Rests = m.IsLast },
             ToHeartbeatOrPoll),
         Codec.OfEither<Poll, Proto.Heartbeat>("Heartbeat/1", ToPollFrame, ToHeartbeatOrPoll),
         Codec.Of<PollResult, Proto.PollResult>("PollResult/1",
@@ -99,13 +99,7 @@ internal sealed class MultiPaxosCodecs : ICodecs
             p => new(new(p.From), p.Promised.ToBallot(), p.Id, new TimeSpan(p.LeaseTicks), new(p.Disk))),
 
         // a replica that is behind
-        Codec.Of<Progress, Proto.Progress>("Progress/1",
-            m => new() { From = m.From.Value, SlotOut = m.SlotOut, SnapshotSlot = m.SnapshotSlot, Checksum = m.Checksum,
-                Disk = m.Disk.Value, AgreedSlot = m.Agreed.Slot, AgreedChecksum = m.Agreed.Checksum,
-                Digest = ToProto(m.Digest), AgreedDigest = ToProto(m.Agreed.Digest), WantedSnapshot = m.WantedSnapshot },
-            p => new(new(p.From), p.SlotOut, p.SnapshotSlot, p.Checksum, new(p.Disk),
-                new(p.AgreedSlot, p.AgreedChecksum) { Digest = ToDigest(p.AgreedDigest) })
-            { Digest = ToDigest(p.Digest), WantedSnapshot = p.WantedSnapshot }),
+        Codec.Of<Progress, Proto.Progress>("Progress/1", ToProto, ToProgress),
         Codec.Of<CatchUp, Proto.CatchUp>("CatchUp/1",
             m => new() { FromSlot = m.FromSlot, Waits = m.Waits, ReadsParts = m.ReadsParts },
             p => new(p.FromSlot, p.Waits, p.ReadsParts)),
@@ -210,7 +204,26 @@ internal sealed class MultiPaxosCodecs : ICodecs
 
     private static object ToHeartbeatOrPoll(Proto.Heartbeat p) =>
         p.Poll > 0 ? new Poll(new(p.Ballot?.Leader ?? 0), p.Poll)
-        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, IsIdle = p.Rests };
+        : new Heartbeat(p.Ballot.ToBallot(), p.Scouting) { Executed = p.Executed, IsLast = p.Rests };
+
+    public static Proto.Progress ToProto(Progress m) => new()
+    {
+        From = m.From.Value,
+        SlotOut = m.SlotOut,
+        SnapshotSlot = m.SnapshotSlot,
+        Checksum = m.Checksum,
+        Disk = m.Disk.Value,
+        AgreedSlot = m.Agreed.Slot,
+        AgreedChecksum = m.Agreed.Checksum,
+        Digest = ToProto(m.Digest),
+        AgreedDigest = ToProto(m.Agreed.Digest),
+        WantedSnapshot = m.WantedSnapshot,
+        ExpectsNoReply = m.ExpectsNoReply,
+    };
+
+    public static Progress ToProgress(Proto.Progress p) => new(new(p.From), p.SlotOut, p.SnapshotSlot, p.Checksum, new(p.Disk),
+        new(p.AgreedSlot, p.AgreedChecksum) { Digest = ToDigest(p.AgreedDigest) })
+    { Digest = ToDigest(p.Digest), WantedSnapshot = p.WantedSnapshot, ExpectsNoReply = p.ExpectsNoReply };
 
     private static Proto.Digest? ToProto(ExecutionDigest? digest) =>
         digest is { IsKnown: true } d ? new() { State = d.State, Answers = d.Answers, AnswersFrom = d.AnswersFrom } : null;

@@ -39,38 +39,6 @@ namespace AkkaPaxos.MultiPaxos;
 //     |-Recall----->|                                after the replica's start, once it has its snapshot
 //     |<-Recalled---|                                and so on, until an answer is empty
 
-/// <summary>Fetcher to the other nodes' replicas, again and again: so far is the replica beside me.</summary>
-/// <param name="From">The replica's node.</param>
-/// <param name="SlotOut">The lowest slot that it has not executed.</param>
-/// <param name="SnapshotSlot">Every slot below is in its snapshot on disk; 1 where it has none.</param>
-/// <param name="Checksum">The state machine's checksum at <paramref name="SlotOut"/> (invariant R3).</param>
-/// <param name="Disk">The node's disk.</param>
-/// <param name="Agreed">The checksum at the latest slot at which all replicas report theirs; of slot 0 before the first.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Progress(
-    NodeId From, long SlotOut, long SnapshotSlot, ulong Checksum, DiskId Disk = default, StateChecksum Agreed = default) : IPaxosMessage
-{
-    /// <summary>The digest at <see cref="SlotOut"/>.</summary>
-    internal ExecutionDigest Digest { get; init; }
-
-    /// <inheritdoc cref="GroupMemory.WantedSnapshot"/>
-    internal long WantedSnapshot { get; init; }
-}
-
-/// <summary>The checksum of a replica's state before a slot is executed, which is equal on all replicas (R3).</summary>
-/// <param name="Slot">The slot; 0: none.</param>
-/// <param name="Checksum">The state's checksum.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct StateChecksum(long Slot, ulong Checksum)
-{
-    /// <summary>The digest at that slot.</summary>
-    internal ExecutionDigest Digest { get; init; }
-
-    /// <summary>Whether two replicas at the same slot agree. A replica of an earlier release reports only the checksum.</summary>
-    internal bool Matches(StateChecksum other) =>
-        Digest.IsKnown && other.Digest.IsKnown ? Digest.Matches(other.Digest) : Checksum == other.Checksum;
-}
-
 /// <summary>To a fetcher on the same node: how far are the others? It answers with <see cref="OthersProgress"/>.</summary>
 public sealed record GetOthersProgress : INodeMessage
 {

@@ -39,10 +39,10 @@ internal sealed class LogTime(GroupRuntime group)
             if (!group.Settings.Roles.Contains("replica")) return TimeSpan.Zero;
             var replica = await group.AskReplica(cancellationToken).ConfigureAwait(false);
             if (replica is not { IsLed: true, IsRecalling: false, Doubt: null }) continue;
-            // A quiescent group's readings of the members' clocks may be from before those were corrected.
+            // An idle group's readings of the members' clocks may be from before those were corrected.
             if (IsAheadOf(Clock.Now, replica.Time) && !group.Settings.Membership.Clocks.AreFreshSince(start))
             {
-                group.Ticks.Wake();
+                group.Host.Request(Review.Full);
                 continue;
             }
             if (!IsAhead(replica.Time))

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
 using AkkaPaxos.Journal;
@@ -6,7 +7,7 @@ namespace AkkaPaxos.Node;
 
 /// <summary>
 /// The instruments of a node's groups. They cost nothing without a listener, and at most one <see cref="Paxos.Status"/> per group and
-/// second with one.
+/// second with one. The status of a group that has stayed idle is reused for a minute.
 /// </summary>
 /// <remarks>
 /// All groups share the instruments, because OpenTelemetry exports at most 1,000 per process, the application's included. Each measurement
@@ -26,16 +27,20 @@ internal sealed class PaxosMeter : IDisposable
         HistogramBucketBoundaries = [.. Enumerable.Range(0, 16).Select(doublings => 0.000_125 * (1 << doublings))],
     };
 
+    private static readonly TimeSpan MaxReuse = TimeSpan.FromMinutes(1);
+
     private readonly KeyValuePair<string, object?> _node;
     private readonly Meter _meter;
-    private readonly CachedReading<(GroupRuntime Group, NodeStatus? Status)[]> _statuses;
+    private readonly CachedReading<Reading[]> _readings;
+    private readonly ConcurrentDictionary<GroupRuntime, (Reading Reading, long Changes, TimeSpan At)> _ofIdleGroups = [];
+
+    private sealed record Reading(GroupRuntime Group, NodeStatus? Status);
 
     public PaxosMeter(PaxosNode node)
     {
         _node = NodeTag(node.Settings.NodeId.Value);
         _meter = MeterOwner.Of(node).CreateMeter();
-        _statuses = new(cancel => Task.WhenAll(node.Groups.Select(async group =>
-            (group, await CachedReading<NodeStatus>.OrNull(group.Status, cancel).ConfigureAwait(false)))));
+        _readings = new(_ => Task.WhenAll(node.Groups.Select(ReadAsync))); // each question of a status has its own timeout
         Gauge("akkapaxos.problem", null,
             "1 if the node cannot serve: a role is not running, no leader is known, or too few members are reachable",
             s => s.Problem is null ? 0 : 1);
@@ -115,18 +120,29 @@ internal sealed class PaxosMeter : IDisposable
 
     private static KeyValuePair<string, object?> GroupTag(GroupRuntime group) => new("group", group.Settings.Group);
 
-    private IEnumerable<(GroupRuntime Group, NodeStatus Status)> Statuses() =>
-        from read in _statuses.Latest() ?? [] where read.Status is not null && read.Group.IsHeld select (read.Group, read.Status);
+    private async Task<Reading> ReadAsync(GroupRuntime group)
+    {
+        var (changes, now) = (group.Host.Changes, group.Node.Waiter.Now);
+        var isIdle = group.Host.IsIdle && group.Node.Outboxes?.LocalStatusOf(group.Settings.Group) is null; // its items age
+        if (isIdle && _ofIdleGroups.TryGetValue(group, out var last) && last.Changes == changes && now - last.At < MaxReuse)
+            return last.Reading;
+        var reading = new Reading(group, await CachedReading<NodeStatus>.OrNull(group.Status, default).ConfigureAwait(false));
+        // A pending write ends without a change of the group.
+        if (isIdle && reading.Status is { Problem: null } status && status.Queues.All(queue => queue.Length == 0))
+            _ofIdleGroups[group] = (reading, changes, now);
+        return reading;
+    }
 
-    private IEnumerable<Measurement<long>> Measure(Func<NodeStatus, long?> read) =>
-        from each in Statuses()
-        let value = read(each.Status)
-        where value is not null
-        select new Measurement<long>(value.Value, _node, GroupTag(each.Group));
+    private IEnumerable<Measurement<long>> Measure(Func<NodeStatus, long?> read)
+    {
+        foreach (var (group, status) in _readings.Latest() ?? [])
+            if (status is not null && group.IsHeld && read(status) is { } value) yield return new(value, _node, GroupTag(group));
+    }
 
     private IEnumerable<Measurement<long>> MeasureEach(string tag, Func<NodeStatus, IEnumerable<(string Of, long Value)>> read) =>
-        from each in Statuses()
-        from part in read(each.Status)
+        from each in _readings.Latest() ?? []
+        where each.Status is not null && each.Group.IsHeld
+        from part in read(each.Status!)
         select new Measurement<long>(part.Value, _node, GroupTag(each.Group), new(tag, part.Of));
 
     public void Dispose() => _meter.Dispose();

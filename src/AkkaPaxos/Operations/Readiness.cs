@@ -17,9 +17,8 @@ internal sealed record Readiness(NodeStatus Status, string? ReadFailure = null)
         var status = await group.Status(cancellationToken).ConfigureAwait(false);
         // A node without a replica only votes.
         if (status.Problem is not null || !group.Settings.Roles.Contains("replica")) return new(status);
-        // Health checks would otherwise wake all of a node's groups every few seconds. A quiescent group has a leader and nothing to catch
-        // up on, and wakes within 1.5 s if a member falls silent.
-        if (group.Ticks.IsQuiescent && group.Node.Groups.Count > 1) return new(status);
+        // Health checks would otherwise make a read in each of a node's groups. An idle one has a leader and nothing to catch up on.
+        if (group.Host.IsIdle && group.Node.Groups.Count > 1) return new(status);
         // The replica may learn the number of groups only while it catches up for the read.
         return new(status, await group.ProbeRead(cancellationToken).ConfigureAwait(false)
             ?? group.WhyEntitiesAreMissing(await group.AskReplica(cancellationToken).ConfigureAwait(false)));

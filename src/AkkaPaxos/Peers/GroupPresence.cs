@@ -29,7 +29,7 @@ internal sealed class GroupPresence(NodeSettings settings)
     /// <returns>The members that have now been missing from some groups for long enough to report it, each with those groups.</returns>
     public IReadOnlyList<(NodeId Member, List<string> Groups)> EndRound()
     {
-        // Quiescent groups do not report, and a change of the members wakes its group.
+        // Idle groups do not report, and a group whose members change is not idle.
         if (!_hasNewReports && _roundsMissing.Count == 0) return [];
         _hasNewReports = false;
         List<(NodeId, List<string>)> missing = [];

@@ -16,9 +16,8 @@ namespace AkkaPaxos.Node;
 /// under that number. All members refuse an impostor, so an impostor never says anything but hello. <see cref="DiskStanding"/> judges what
 /// each node says of its disk, and <see cref="ReleaseCheck"/> what it says of its state machine.
 /// <para>
-/// It also decides whether the group may be quiescent (<see cref="TickSource"/>). Its ticks are rare then, so peers stay reachable until
-/// the <see cref="PeerMonitor"/> wakes it, and it answers the hellos of peers that tick more often. A group that stays awake without a
-/// problem skips most ticks in the same way, or the hellos of hundreds of groups would keep an overloaded node overloaded.
+/// Hellos are repeated while this node or a peer has a problem, and otherwise sent only after a change, until every reachable peer has
+/// answered. Ticks stop then, so peers stay reachable until the <see cref="PeerTable"/> loses them.
 /// </para>
 /// </remarks>
 internal sealed class Introduction : UntypedActor, IWithTimers
@@ -36,15 +35,14 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private const int TicksBetweenLines = 120;
     // Nodes that are there have sent a hello by then, even if they had to reconnect.
     private const int TicksForOthers = 10;
-    private const int MaxSkippedTicks = 7; // in a row
+    private const int HellosAfterChange = 2;
 
     private sealed class Again;
 
     private readonly PaxosSettings _settings;
     private readonly Func<NodeId, IActorRef> _others;
     private readonly int? _linkPort;
-    private readonly TickSource _groupTicks;
-    private readonly LivePeers? _livePeers;
+    private readonly IRoleHost _host;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStanding _disk;
     private readonly PeerScreening _screening;
@@ -54,7 +52,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
-    private readonly HashSet<NodeId> _serving = []; // by their latest hellos
+    private readonly Dictionary<NodeId, (bool IsServing, ProtocolVersion Version, int Priority)> _latest = []; // from the peers' hellos
+    private readonly Dictionary<NodeId, TimeSpan> _repliedAt = [];
     private readonly ClientUrls _clientUrls;
     private readonly HashSet<string> _reported = [];
     private readonly PeerLog _peerLog;
@@ -62,26 +61,24 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private string? _logged;
     private long _loggedAt;
     private long _tick;
-    private long _settledTicks; // in a row, while the group was awake
-    private int _skippedTicks;
+    private int _hellosLeft;
+    private ReleaseStage? _sentStage;
     private long _firstRefusal;
     private bool _isTurnedAway;
-    private bool _hasRareTicks;
-    private TimeSpan _sentHelloAt;
+    private bool _isTicking = true;
     private OwnProblem _own = new(null, false);
 
     /// <param name="settings">The node's settings.</param>
     /// <param name="others">Finds the introductions of other nodes.</param>
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
-    /// <param name="groupTicks">Is woken when a peer falls silent, so that an idle group finds out whether it still has a leader.</param>
+    /// <param name="host">Is asked for a review when a peer's state changes.</param>
     /// <param name="releases">Compares the members' state machines; null in a simulation, which compares no machines either.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
     /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster, as in a simulation.</param>
-    /// <param name="livePeers">The nodes whose heartbeats arrive; null if there is no monitor, so that the group never quiesces.</param>
-    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks,
-        ReleaseCheck? releases, SkipAgreement? skips, PeerFence? fence, LivePeers? livePeers)
+    public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, IRoleHost host, ReleaseCheck? releases,
+        SkipAgreement? skips, PeerFence? fence)
     {
-        (_settings, _others, _linkPort, _groupTicks, _livePeers) = (settings, others, linkPort, groupTicks ?? new(), livePeers);
+        (_settings, _others, _linkPort, _host) = (settings, others, linkPort, host);
         _disk = new DiskStanding(settings);
         _screening = new PeerScreening(settings, _disk, fence ?? new PeerFence());
         (_releases, _skips, _verdict) = (releases, skips, _disk.Now);
@@ -91,9 +88,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     }
 
     /// <summary>See the constructor.</summary>
-    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, TickSource? groupTicks = null,
-        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null, LivePeers? livePeers = null) =>
-        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, groupTicks, releases, skips, fence, livePeers));
+    public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, IRoleHost? host = null,
+        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, host ?? IRoleHost.None, releases, skips, fence));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -119,11 +116,10 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Tick when MaySkipTick:
-                _skippedTicks++;
-                Timers.TickAfter(Interval);
-                break;
             case Tick: OnTick(); break;
+            case Review review:
+                if (review.WithPeers) _hellosLeft = Math.Max(_hellosLeft, _releases?.Own.Stage == _sentStage ? 1 : HellosAfterChange);
+                break;
             case Again:
                 if (IsDecided) break;
                 RepeatHelloLater();
@@ -142,9 +138,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             case Hello hello:
                 Answer(hello);
-                // Earlier releases do not mark their replies, but those usually come too soon to cause another.
-                if (_hasRareTicks && !hello.IsReply && Context.System.Scheduler.MonotonicClock - _sentHelloAt >= Interval / 2)
-                    SendHello(isReply: true);
+                if (!_isTicking && !hello.IsReply) Reply(hello.From);
                 break;
             case Refused refused:
                 if (_refusedBy.TryAdd(refused.From, refused.Reason))
@@ -178,20 +172,18 @@ internal sealed class Introduction : UntypedActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
-        _groupTicks.MayQuiesce = IsSettled;
+        if (!_isTicking && message is not GetSeen && (_hellosLeft > 0 || !IsSettled)) OnTick();
     }
-
-    private bool MaySkipTick => _settledTicks >= SeenForTicks && _skippedTicks < MaxSkippedTicks && !_groupTicks.IsIdle && IsSettled;
 
     private void OnTick()
     {
-        (_tick, _skippedTicks) = (_tick + 1, 0);
-        if (_hasRareTicks) BackdateSilentPeers();
-        if (_seenAt.ContainsValue(_tick - OverdueAfterTicks)) _groupTicks.Wake();
-        var isPeerLate = Reachable().Any(node => _tick - _seenAt[node] > 1);
-        var isQuiescent = _groupTicks.ScheduleNextOrQuiesce(Timers, Self, Interval, isBusy: isPeerLate);
-        _settledTicks = !isQuiescent && !isPeerLate && IsSettled ? _settledTicks + 1 : 0;
-        _hasRareTicks = isQuiescent || _settledTicks >= SeenForTicks;
+        _tick++;
+        if (!_isTicking) BackdateLostPeers();
+        if (!IsSettled) _hellosLeft = HellosAfterChange + 1;
+        _isTicking = _hellosLeft > 0 || Reachable().Any(node => _tick - _seenAt[node] > 1);
+        if (!_isTicking) return;
+        _hellosLeft = Math.Max(0, _hellosLeft - 1);
+        Timers.TickAfter(Interval);
         _screening.ForgetBefore(_tick - SeenForTicks);
         _clientUrls.ForgetRemoved();
         RecordClientUrls();
@@ -202,20 +194,45 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _releases?.Retain(reachable, _tick >= TicksForOthers);
         Decide();
         if (_tick >= TicksUntilLogged) LogVerdict();
+        if (_seenAt.ContainsValue(_tick - SeenForTicks - 1)) OnPeerChanged();
+        else if (IsSkipPlanned || _tick == TicksForOthers) _host.Request(Review.Local);
+        else _host.RequestCheck(); // the hellos report its result
     }
 
-    // Whatever involves a problem or a change of the members keeps the normal pace. A member that is absent does not.
-    // One that is running but has sent no hello may still be reading its disk, and may know of this node only from its hellos.
-    private bool IsSettled => _livePeers is not null && _tick >= TicksForOthers && !_isTurnedAway && _refusedBy.Count == 0
-        && _verdict is { MayRun: true, Problem: null } && _own is { Text: null, IsDiskSound: true } && !_screening.Foreign.Any()
-        && Reachable().Append(_settings.NodeId).All(node => _settings.Membership.Latest.Find(node) is not null)
-        && Reachable().All(node => _serving.Contains(node) && _livePeers.Contains(node))
-        && Others.All(member => !_livePeers.Contains(member.Id) || Reachable().Contains(member.Id));
+    private bool IsSettled => !_host.IsPeriodic && _tick >= TicksForOthers && !HasOwnProblem && !HasPeerProblem && !IsSkipPlanned;
 
-    // The monitor has already waited for them, while no ticks were counted here.
-    private void BackdateSilentPeers()
+    private bool HasOwnProblem => _isTurnedAway || _refusedBy.Count > 0 || !IsMember(_settings.NodeId)
+        || _verdict is not { MayRun: true, Problem: null } || _own is not { Text: null, IsDiskSound: true };
+
+    // An absent member is no problem. One that runs but sends no hello may know of this node only from its hellos.
+    private bool HasPeerProblem => _screening.Foreign.Any()
+        || Reachable().Any(node => !IsMember(node) || !_latest.GetValueOrDefault(node).IsServing || !_host.IsMonitored(node))
+        || Others.Any(member => _host.IsMonitored(member.Id) && !Reachable().Contains(member.Id));
+
+    private bool IsSkipPlanned => _skips?.Planned.IsEmpty == false;
+
+    private bool IsMember(NodeId node) => _settings.Membership.Latest.Find(node) is not null;
+
+    private void OnPeerChanged()
     {
-        foreach (var node in Reachable().Where(node => !_livePeers!.Contains(node)).ToList()) _seenAt[node] = _tick - OverdueAfterTicks;
+        _host.SetPeerWithoutHeartbeats(Reachable().Any(node => IsMember(node) && _latest.TryGetValue(node, out var latest)
+            && latest.Version < ProtocolVersion.TypedRevision));
+        _host.Request(Review.Full);
+    }
+
+    // The peer table has already waited for them, while no ticks were counted here.
+    private void BackdateLostPeers()
+    {
+        foreach (var node in Reachable().Where(node => !_host.IsMonitored(node)).ToList()) _seenAt[node] = _tick - OverdueAfterTicks;
+    }
+
+    // Earlier releases do not mark their replies, but those come too soon to cause another.
+    private void Reply(NodeId node)
+    {
+        var now = Context.System.Scheduler.MonotonicClock;
+        if (!_seenAt.ContainsKey(node) || (_repliedAt.TryGetValue(node, out var last) && now - last < Interval / 2)) return;
+        _repliedAt[node] = now;
+        _others(node).Tell(NewHello(isReply: true), Self);
     }
 
     private IEnumerable<NodeId> Reachable() => _seenAt.Where(s => _tick - s.Value <= SeenForTicks).Select(s => s.Key);
@@ -241,10 +258,10 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             IsReply = isReply,
         };
 
-    private void SendHello(bool isReply = false)
+    private void SendHello()
     {
-        _sentHelloAt = Context.System.Scheduler.MonotonicClock;
-        var hello = NewHello(isReply);
+        var hello = NewHello(isReply: false);
+        _sentStage = hello.Release?.Stage;
         foreach (var member in Others.Select(m => m.Id).Concat(Reachable().Where(_settings.Membership.IsRemoved)))
             _others(member).Tell(hello, Self);
         // Otherwise they would not learn why this node ignores them.
@@ -254,8 +271,6 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     private void Answer(Hello hello)
     {
-        if (hello is { Problem: "", Disk: { Stage: DiskStage.Member, IsSound: true } }) _serving.Add(hello.From);
-        else _serving.Remove(hello.From);
         _disk.LearnMembers(hello.Disk);
         var known = _disk.Find(hello.From, hello.Disk) is { } member ? member with { Address = _settings.AddressOf(member) ?? "" } : null;
         if (hello.Disk is { } foreign && _disk.IsForeign(hello.From, foreign))
@@ -269,7 +284,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
             // This disk may know of changes of the members that the file does not have. Should the disk be empty or unreadable, the others'
             // claims still count.
             if (hello.Disk is { } theirs) _disk.Claimed(hello.From, theirs);
-            Saw(hello.From);
+            Saw(hello);
             return;
         }
         var reason = _screening.WhyRefused(hello, known);
@@ -294,9 +309,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         _settings.Membership.Version.SetSupported(hello.From, hello.Supported);
         _settings.Membership.HasPriority(hello.From, hello.LeaderPriority);
         if (hello.Machine is { } machine) _machines?.Add(hello.From, machine);
-        if (_releases?.Add(hello.From, hello.Release) == true) _groupTicks.Wake();
+        if (_releases?.Add(hello.From, hello.Release) == true) _host.Request(Review.Local);
         // A sender with the same members knows this node as this node knows itself.
-        Saw(hello.From);
+        Saw(hello);
         if (hello.Disk is { } claim) OnClaim(hello.From, claim, hello.Skips);
         Decide();
     }
@@ -309,7 +324,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         // No other node vouches for a sole voter, so it also listens to strangers that count it as their member.
         if (!isAtMembersAddress && !_disk.IsSoleVoter) return;
         NoteProblem(hello);
-        Saw(hello.From);
+        Saw(hello);
         _disk.Claimed(hello.From, claim);
         Decide();
     }
@@ -329,11 +344,15 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         foreach (var peer in _clientUrls.NotOn(memory)) Context.Parent.Tell(new RecordClientUrl(peer), Self);
     }
 
-    private void Saw(NodeId node)
+    private void Saw(Hello hello)
     {
-        if (_hasRareTicks && !Reachable().Contains(node)) _groupTicks.Wake();
+        var node = hello.From;
+        var state = (hello is { Problem: "", Disk: { Stage: DiskStage.Member, IsSound: true } }, hello.Supported, hello.LeaderPriority);
+        var isNews = !Reachable().Contains(node) || _latest[node] != state;
+        _latest[node] = state;
         _seenAt[node] = _tick;
         _refusedBy.Remove(node);
+        if (isNews) OnPeerChanged();
     }
 
     private void OnClaim(NodeId from, DiskClaim claim, SkipReport? skips)

@@ -50,7 +50,11 @@ internal sealed class NodeCodecs : ICodecs
             ToViewOrHeartbeat),
         // An earlier release would close the link at an unknown manifest. It decodes this, and drops it for lack of a receiver.
         Codec.OfEither<NodeHeartbeat, Proto.ClusterView>("ClusterView/1",
-            m => new() { From = m.From.Value, Incarnation = m.Incarnation, IsHeartbeat = true, Suspect = m.Suspect.Value },
+            m => new()
+            {
+                From = m.From.Value, Incarnation = m.Incarnation, IsHeartbeat = true, Suspect = m.Suspect.Value,
+                Reports = { m.Reports.Select(ToProto) }, EarlierReports = m.EarlierReports,
+            },
             ToViewOrHeartbeat),
     ];
 
@@ -80,7 +84,14 @@ internal sealed class NodeCodecs : ICodecs
 
     private static object ToViewOrHeartbeat(Proto.ClusterView p) => p.IsHeartbeat
         ? new NodeHeartbeat(new(p.From), p.Incarnation, new(p.Suspect))
+        {
+            Reports = [.. p.Reports.Select(report => (report.Group, MultiPaxosCodecs.ToProgress(report.Progress ?? new())))],
+            EarlierReports = p.EarlierReports,
+        }
         : new ClusterView(new(p.From), p.Incarnation, p.Sees.ToArray(), new(p.Favours));
+
+    private static Proto.GroupProgress ToProto((string Group, Progress Progress) report) =>
+        new() { Group = report.Group, Progress = MultiPaxosCodecs.ToProto(report.Progress) };
 
     private static Proto.Release ToProto(Release release) =>
         new() { Version = release.Version, Contracts = { release.Contracts }, Stage = (Proto.Release.Types.Stage)release.Stage };

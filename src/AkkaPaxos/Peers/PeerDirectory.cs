@@ -15,6 +15,9 @@ namespace AkkaPaxos.Node;
 /// </summary>
 internal class PeerDirectory : IPeerDirectory
 {
+    /// <summary>The actor that exchanges a node's heartbeats. It belongs to no group.</summary>
+    public const string Monitor = "paxos-monitor";
+
     // Each attempt to connect is three lines in a host's log, so attempts become rare there. An actor system of the node's own logs none of
     // them, and tries at once.
     private const long HostsLongestPause = 5_000;
@@ -61,15 +64,19 @@ internal class PeerDirectory : IPeerDirectory
     {
         if (node == _settings.NodeId) return FindOwn(role);
         if (AddressOf(node) is not { } address) return ActorRefs.Nobody;
-        if (_remote.TryGetValue((node, role), out var known) && known.Address == address) return known.Link;
+        return _remote.TryGetValue((node, role), out var known) && known.Address == address ? known.Link : AddLink(node, role, address);
+    }
+
+    private IActorRef AddLink(NodeId node, string role, string address)
+    {
         var link = LinkTo(node, role, address);
-        if (role is not (Introduction.Name or ClusterJoin.Name or PeerMonitor.Name)) link = Fence.Guard(address, link);
+        if (role is not (Introduction.Name or ClusterJoin.Name or Monitor)) link = Fence.Guard(address, link);
         return _remote.AddOrUpdate((node, role), (address, link), (_, other) => other.Address == address ? other : (address, link)).Link;
     }
 
     public IActorRef FindOwn(string role) => _own.GetValueOrDefault(role, ActorRefs.Nobody);
 
-    protected string PathOf(string role) => role == PeerMonitor.Name ? $"/user/{role}" : RoleContext.PathOf("", _settings.Group, role);
+    protected string PathOf(string role) => role == Monitor ? $"/user/{role}" : RoleContext.PathOf("", _settings.Group, role);
 
     protected virtual IActorRef LinkTo(NodeId node, string role, string address)
     {
@@ -87,6 +94,9 @@ internal class PeerDirectory : IPeerDirectory
     /// <summary>The Akka address of a member, or of a removed one, which may still send requests; null if it is unknown.</summary>
     public string? AddressOf(NodeId node) =>
         _settings.Membership.History.FindLast(node) is { } member ? _settings.AddressOf(member) : null;
+
+    /// <summary>Whether a node's handshake has shown that it belongs to this group's cluster.</summary>
+    public bool IsAdmitted(NodeId node) => AddressOf(node) is { } address && Fence.Admits(address);
 
     /// <summary>Sends <see cref="PeerLost"/> to the local leader if a member has this Akka address. Any thread may call this.</summary>
     public void ReportLost(string address)

@@ -59,6 +59,7 @@ internal sealed class PeerLink : ActorRefBase
             return;
         }
 
+        _links.RequestLook();
         // The lock keeps the question behind the value that it asks for.
         lock (_gate)
         {
@@ -122,6 +123,7 @@ internal sealed class PeerLinks(long limit, long longestPause = 0)
     private readonly ConcurrentDictionary<string, PeerLink> _links = new();
     private readonly ConcurrentDictionary<(NodeId, Address), ByteBudget> _nodes = new();
     private readonly ConcurrentDictionary<Address, PeerBackoff> _backoffs = new();
+    private int _isLookDue;
 
     /// <summary>The node's <see cref="PeerLinkAnswers"/>.</summary>
     public IActorRef Asker { get; set; } = ActorRefs.Nobody;
@@ -169,15 +171,22 @@ internal sealed class PeerLinks(long limit, long longestPause = 0)
             link.Answered(number);
     }
 
+    /// <summary>A link has sent a value, or had no room for one, so <see cref="Look"/> must follow.</summary>
+    public void RequestLook()
+    {
+        if (Interlocked.Exchange(ref _isLookDue, 1) == 0) Asker.Tell(Review.Local, ActorRefs.NoSender);
+    }
+
     /// <summary>Has every link ask again where it waits for an answer.</summary>
     public void Look()
     {
+        Volatile.Write(ref _isLookDue, 0);
         foreach (var link in _links.Values) link.Look();
     }
 }
 
 /// <summary>Hears the peers' answers to the questions of the node's links, and what Akka's remoting says of connections.</summary>
-internal sealed class PeerLinkAnswers(PeerLinks links, TickSource ticks) : UntypedActor, IWithTimers
+internal sealed class PeerLinkAnswers(PeerLinks links) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
@@ -186,10 +195,8 @@ internal sealed class PeerLinkAnswers(PeerLinks links, TickSource ticks) : Untyp
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
-        TickLater();
+        Timers.TickAfter(Interval);
     }
-
-    private void TickLater() => ticks.ScheduleNextOrQuiesce(Timers, Self, Interval);
 
     protected override void OnReceive(object message)
     {
@@ -200,10 +207,8 @@ internal sealed class PeerLinkAnswers(PeerLinks links, TickSource ticks) : Untyp
             case AssociatedEvent { RemoteAddress: { } peer }: links.Note(peer, isConnected: true); break;
             case DisassociatedEvent { RemoteAddress: { } peer }: links.ReportDisassociated(peer); break;
             case AssociationEvent: break;
-            case Tick:
-                TickLater();
-                links.Look();
-                break;
+            case Review: Timers.TickAfter(Interval); break;
+            case Tick: links.Look(); break;
             default: Unhandled(message); break;
         }
     }

@@ -41,6 +41,9 @@ internal sealed class NodeSettings
     /// <summary>The groups share the links, whose buffers must fit the largest window.</summary>
     public LinkSettings Links => Groups.MaxBy(group => group.Protocol.UnderWayBytes)!.Links;
 
+    /// <summary>The groups share a failure detector, which must be as patient as the one with the longest leader timeout.</summary>
+    public MultiPaxos.ProtocolSettings SlowestProtocol => Groups.MaxBy(group => group.Protocol.LeaderTimeout)!.Protocol;
+
     /// <summary>The current members of all groups, each node once.</summary>
     public IReadOnlyList<Member> Members
     {

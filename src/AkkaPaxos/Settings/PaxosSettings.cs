@@ -18,6 +18,8 @@ public sealed class PaxosSettings
     private const long AroundAMessage = 64 << 10;
     private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
+    private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher"];
+
     // The groups of a node share what these settings describe.
     private static readonly string[] OfTheNode =
     [
@@ -35,7 +37,7 @@ public sealed class PaxosSettings
     /// <summary>Reads the settings.</summary>
     /// <param name="config">A whole configuration, with or without <see cref="DefaultConfig"/> as fallback.</param>
     /// <exception cref="ConfigurationException">A setting is missing or invalid. The message names the key.</exception>
-    public PaxosSettings(Config config) : this(config.WithFallback(DefaultConfig()), null, 0, 0, null, null)
+    public PaxosSettings(Config config) : this(config.WithFallback(DefaultConfig()), null, 0, 0, null)
     {
     }
 
@@ -43,9 +45,8 @@ public sealed class PaxosSettings
     /// <param name="group">The name in <c>akkapaxos.groups</c>; null for the default group.</param>
     /// <param name="part">The number of the group if that name stands for several; otherwise 0.</param>
     /// <param name="place">The group's index in the node, which spreads the leaders.</param>
-    /// <param name="groups">The number of groups in the node; null to count them.</param>
     /// <param name="factory">Creates the state machines; null to call their parameterless constructors.</param>
-    private PaxosSettings(Config config, string? group, int part, int place, int? groups, StateMachineSetup? factory)
+    private PaxosSettings(Config config, string? group, int part, int place, StateMachineSetup? factory)
     {
         (_config, _factory) = (config, group == ClusterMap.PlacementGroup ? null : factory);
         var section = Section.Of(config, "akkapaxos");
@@ -81,7 +82,6 @@ public sealed class PaxosSettings
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
         RoleRegistry.RequireSnapshotter(Registry.Classes);
         HasCustomRoles = Roles.Any(role => Registry.OtherClass(role) is not null);
-        ChooseIdleMode(() => groups ?? Declared(config).Count);
         foreach (var (role, type) in Registry.Classes)
             if (FaultyRolesAttribute.Covers(type))
                 throw Wrong($"role.{HoconText.Key(role)}", $": class {type.FullName} breaks the protocol on purpose and runs only "
@@ -140,9 +140,6 @@ public sealed class PaxosSettings
         string?[] warnings = [RetiredKeys.Advice(config), even, literalPath, literalGroup];
         Warning = string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
-
-    // Custom roles may rely on regular ticks, but a node with several groups cannot afford them.
-    private void ChooseIdleMode(Func<int> countGroups) => Protocol = Protocol with { MayIdle = !HasCustomRoles || countGroups() > 1 };
 
     // Each group prefers another node, so that their leaders spread by themselves.
     private void SpreadLeader(int place)
@@ -207,7 +204,7 @@ public sealed class PaxosSettings
         var declared = Declared(whole);
         var all = new PaxosSettings[declared.Count];
         foreach (var (place, (name, part)) in declared.Index())
-            all[place] = part > 1 ? all[place - 1].CopyForPart(part, place) : new(whole, name, part, place, declared.Count, factory);
+            all[place] = part > 1 ? all[place - 1].CopyForPart(part, place) : new(whole, name, part, place, factory);
         if (all[0].Protocol.StopAt.FirstOrDefault(point => all.All(group => group.Group != point.Group)) is { } stray)
             throw new SettingException("akkapaxos.stop-at",
                 $"akkapaxos.stop-at: there is no group {stray.Group}; copy the value from the node's log");
@@ -300,14 +297,12 @@ public sealed class PaxosSettings
     /// <summary>Completes a copy with what a real node takes from its host and its configuration.</summary>
     /// <param name="factory">Creates the state machines.</param>
     /// <param name="randomSeed">The <see cref="RandomSeed"/>.</param>
-    /// <param name="groups">The number of groups in the node.</param>
     /// <param name="hasCustomRoles">False for a mutant too, so that it runs as the standard roles do.</param>
-    internal void CompleteCopy(StateMachineSetup factory, int randomSeed, int groups, bool hasCustomRoles)
+    internal void CompleteCopy(StateMachineSetup factory, int randomSeed, bool hasCustomRoles)
     {
         _factory = factory;
         RandomSeed = randomSeed;
         HasCustomRoles = hasCustomRoles;
-        ChooseIdleMode(() => groups);
     }
 
     /// <summary>This node's address, from the member list.</summary>
@@ -328,6 +323,10 @@ public sealed class PaxosSettings
     public RoleRegistry Registry { get; private set; }
 
     internal bool HasCustomRoles { get; private set; }
+
+    /// <summary>Whether all standard roles run, and none is replaced. Only they can do without periodic messages.</summary>
+    internal bool HasStandardRoles => Array.TrueForAll(StandardRoles,
+        role => Roles.Contains(role) && !(HasCustomRoles && Registry.OtherClass(role) is not null));
 
     /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
     public bool Recovers { get; }

@@ -14,7 +14,7 @@ namespace AkkaPaxos.Threads;
 /// <remarks>
 /// Timers whose period is a whole number of seconds, such as Akka.Cluster's, repeat on whole seconds of <see cref="MonotonicClock"/>, so
 /// that they share a wake-up. A repeating timer skips the periods that it has missed. Delays of a minute or more end on the next
-/// tenth of a second, so that the ticks of quiescent groups share wake-ups too.
+/// tenth of a second, so that they share wake-ups too.
 /// <para>
 /// Timers that are due together fire in small batches, each after the thread pool has reached the previous one. So the ticks and timeouts
 /// of a thousand groups slow down together on an overloaded node. Otherwise they would crowd out the messages that they wait for.

@@ -1,5 +1,4 @@
 using AkkaPaxos.Kv.Upkeep;
-using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.TestKit.Simulation;
 
@@ -13,13 +12,13 @@ internal sealed class StoreNode(SimulatedProcess process) : IUpkeepNode
 
     public ulong Id => (ulong)process.Id.Value;
 
-    TickSource IUpkeepNode.Ticks => _group.Ticks;
+    RoleHost IUpkeepNode.Host => _group.Host;
 
     Task IUpkeepNode.Woken
     {
         get
         {
-            if (_group.Ticks.Woken is not { IsCompleted: false } pending) return Task.CompletedTask;
+            if (_group.Host.Changed is not { IsCompleted: false } pending) return Task.CompletedTask;
             var woken = new TaskCompletionSource();
             _waiter.WhenCompleted(pending, woken.SetResult);
             return woken.Task;

@@ -12,11 +12,11 @@ public class ClusterVersionTests
     public void Features_are_on_only_while_every_member_supports_them()
     {
         _version.SetSupported(One, ClusterVersion.OfThisRelease + 1);
-        Assert.Equal((false, false), (_version.HasStamps, _version.HasIdleMode));
+        Assert.False(_version.HasStamps);
         _version.SetSupported(Two, ProtocolVersion.Stamps);
-        Assert.Equal((true, true), (_version.HasStamps, _version.HasIdleMode));
+        Assert.True(_version.HasStamps);
         _version.SetSupported(Two, ProtocolVersion.Initial);
-        Assert.Equal((false, false), (_version.HasStamps, _version.HasIdleMode));
+        Assert.False(_version.HasStamps);
     }
 
     [Fact]

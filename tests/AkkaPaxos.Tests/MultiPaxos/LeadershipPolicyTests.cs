@@ -31,6 +31,8 @@ public class LeadershipPolicyTests
         public TimeSpan HighResMonotonicClock => MonotonicClock;
     }
 
+    private static List<LeaderStep> Tick(LeadershipPolicy policy) => [.. policy.OnTick(), .. policy.AfterTick()];
+
     // The nodes that are asked to lead within some time.
     private List<int> Asked(LeadershipPolicy policy, TimeSpan time, bool hasCallers = true)
     {
@@ -39,7 +41,7 @@ public class LeadershipPolicyTests
         {
             policy.OnQuorumAnswered(NoLease);
             if (hasCallers) policy.OnSlotChosen();
-            asked.AddRange(policy.OnTick().OfType<TellLeader>().Select(step => step.Node.Value));
+            asked.AddRange(Tick(policy).OfType<TellLeader>().Select(step => step.Node.Value));
         }
         return asked;
     }
@@ -47,7 +49,7 @@ public class LeadershipPolicyTests
     private LeadershipPolicy Watching(RoleContext context, bool isVariant = false)
     {
         var slots = new LeaderSlots(context.Window, Settings.WindowBytes) { MayBeIncomplete = isVariant };
-        var policy = new LeadershipPolicy(context, slots, () => NoLogger.Instance, () => false, _clock);
+        var policy = new LeadershipPolicy(context, slots, () => NoLogger.Instance, _clock);
         policy.Start();
         return policy;
     }
@@ -62,18 +64,18 @@ public class LeadershipPolicyTests
         return policy;
     }
 
-    // Leaves out timers, heartbeats, polls, retries and notifications of the replica.
+    // Leaves out timers, heartbeats, polls and notifications of the replica.
     private static List<LeaderStep> Decisions(IEnumerable<LeaderStep>? steps) =>
-        [.. steps!.Where(s => s is not (StartTimer or StopTimer or TellOthers or TellReplica or ResendDue))];
+        [.. steps!.Where(s => s is not (StartTimer or StopTimer or TellOthers or TellReplica))];
 
     [Fact]
     public void Leader_without_a_quorum_probes_after_one_timeout_and_steps_down_after_three()
     {
         var policy = Active();
         var probe = new Probe(ProbeReason.CheckQuorum, Own);
-        for (var tick = 1; tick < Settings.LeaderTimeoutTicks; tick++) Assert.Empty(Decisions(policy.OnTick()));
-        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Assert.Equal([probe], Decisions(policy.OnTick()));
-        Assert.Equal([probe, new EndBallot()], Decisions(policy.OnTick()));
+        for (var tick = 1; tick < Settings.LeaderTimeoutTicks; tick++) Assert.Empty(Decisions(Tick(policy)));
+        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Assert.Equal([probe], Decisions(Tick(policy)));
+        Assert.Equal([new EndBallot()], Decisions(Tick(policy)));
         Assert.False(policy.IsActive);
     }
 
@@ -84,19 +86,19 @@ public class LeadershipPolicyTests
         var policy = Active();
         for (var tick = 0; tick < 4 * Settings.LeaderTimeoutTicks; tick++)
         {
-            Assert.Equal([new Probe(ProbeReason.MasterLease, Own)], Decisions(policy.OnTick()));
+            Assert.Equal([new Probe(ProbeReason.MasterLease, Own)], Decisions(Tick(policy)));
             Assert.Empty(policy.OnQuorumAnswered(NoLease));
         }
     }
 
     [Fact]
-    public void Master_is_still_active_when_it_begins_its_epoch_in_the_tick_in_which_it_steps_down()
+    public void Master_begins_no_epoch_in_the_tick_in_which_it_steps_down()
     {
         var policy = Active();
-        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(policy.OnTick());
+        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(Tick(policy));
         _context.Master.IsWanted = true;
         _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
-        Assert.Equal([true], policy.OnTick().OfType<BeginEpoch>().Select(_ => policy.IsActive).ToList());
+        Assert.Empty(Tick(policy).OfType<BeginEpoch>());
         Assert.False(policy.IsActive);
     }
 
@@ -124,7 +126,7 @@ public class LeadershipPolicyTests
     {
         var policy = Active();
         _context.Health.IsFailing = true;
-        Assert.Equal([new TellLeader(Nodes[2], new Lead(Own)), new EndBallot()], Decisions(policy.OnTick()));
+        Assert.Equal([new TellLeader(Nodes[2], new Lead(Own)), new EndBallot()], Decisions(Tick(policy)));
     }
 
     [Fact]
@@ -204,7 +206,7 @@ public class LeadershipPolicyTests
         foreach (var insists in (bool[])[false, true]) Assert.Empty(Decisions(policy.TryToLead(insists, isAllowed: true, round: 1)));
 
         policy.Handle(Silence.Instance);
-        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(policy.OnTick());
+        while (policy.Ticks < 3 * Settings.LeaderTimeoutTicks) Decisions(Tick(policy));
         Assert.Empty(Decisions(policy.TryToLead(insists: true, isAllowed: true, round: 1)));
         Assert.Equal([new SpawnScout(Insists: false)], policy.TryToLead(insists: false, isAllowed: true, round: 1));
     }
@@ -269,7 +271,7 @@ public class LeadershipPolicyTests
         policy.OnScouting(new Ballot(9, Nodes[1]), 1);
         for (var tick = 0; tick < 2 * Settings.LeaderTimeoutTicks; tick++)
         {
-            foreach (var poll in policy.OnTick().OfType<TellOthers>().Select(step => step.Message).OfType<Poll>().ToList())
+            foreach (var poll in Tick(policy).OfType<TellOthers>().Select(step => step.Message).OfType<Poll>().ToList())
                 policy.Handle(new PollResult(Nodes[3], poll.Id, Other, true, TimeSpan.Zero));
             policy.Handle(new Heartbeat(Other));
         }
@@ -281,6 +283,51 @@ public class LeadershipPolicyTests
     {
         Assert.Equal([new EndBallot()], Decisions(Active().OnPreempted(new Preempted(Other))));
         Assert.Equal([new CancelProbes()], Decisions(Watching(_context).OnPreempted(new Preempted(Other))));
+    }
+
+    [Fact]
+    public void Leader_of_a_monitored_group_stops_its_timer_after_a_few_heartbeats()
+    {
+        var policy = Active(_context with { Host = new TestHost(2, 3) });
+        _context.Membership.Version.SetSupported(Nodes[2], ProtocolVersion.NodeReports);
+        Assert.Equal(Settings.LeaderTimeoutTicks, HeartbeatsUntilSilent());
+        Assert.Empty(policy.UpdateTimer(isProbing: false));
+
+        Assert.Contains(policy.Handle(new Poll(Nodes[2], 1))!, step => step is StartTimer);
+        Assert.Equal(1, HeartbeatsUntilSilent());
+        policy.Handle(new Poll(Nodes[3], 1)); // an earlier release
+        Assert.Equal(2 * Second, HeartbeatsUntilSilent() * Settings.HeartbeatInterval);
+
+        int HeartbeatsUntilSilent()
+        {
+            for (var count = 1; ; count++)
+            {
+                policy.OnQuorumAnswered(NoLease);
+                var steps = Tick(policy);
+                var isLast = ((Heartbeat)steps.OfType<TellOthers>().Single().Message).IsLast;
+                Assert.Equal(isLast, !steps.OfType<StartTimer>().Any());
+                if (isLast) return count;
+            }
+        }
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Follower_asks_for_further_heartbeats_only_if_the_peer_table_lacks_the_leader(bool isMonitored)
+    {
+        var policy = Watching(_context with { Host = new TestHost(isMonitored ? 2 : 3) });
+        var steps = policy.Handle(new Heartbeat(Other) { IsLast = true })!.ToList();
+        Assert.Equal(isMonitored, !steps.OfType<StartTimer>().Any());
+        Assert.Equal(isMonitored ? [] : [Nodes[2]], steps.OfType<TellLeader>().Select(step => step.Node));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Follower_starts_an_election_at_a_review_only_if_its_leader_has_stepped_down(bool stillLeads)
+    {
+        var policy = Watching(_context with { Host = new TestHost(2) });
+        policy.Handle(new Heartbeat(Other));
+        var poll = (Poll)policy.Handle(Review.Full)!.OfType<TellLeader>().Single().Message;
+        policy.Handle(new PollResult(Nodes[2], poll.Id, Other, stillLeads, stillLeads ? TimeSpan.Zero : null));
+        Assert.Equal(stillLeads, policy.NextHop is not null);
     }
 
     [Fact]

@@ -45,29 +45,28 @@ public sealed class RecollectionTests : ReplicaTestBase
     }
 
     [Fact]
-    public void An_idle_replica_checks_the_journal_at_every_tick_until_it_has_the_executed_slots()
+    public void An_idle_replica_checks_the_journal_until_it_has_the_executed_slots()
     {
-        Settings = Settings with { MayIdle = true };
-        foreach (var id in Membership.Latest.Ids) Membership.Version.SetSupported(id, ProtocolVersion.Stamps);
-        var context = Node();
+        var host = new TestHost();
+        var context = Node() with { Host = host };
         context.Health.AcceptorKeepsDigests = true;
         var replica = StartWaiting(1, context);
         HandOver(replica, null);
         replica.Tell(new Recalled(1, []));
         replica.Tell(Opens);
         Lead(replica, 1);
-        Ticks(replica, (int)(2 * TickSource.IdleAfter / Settings.ResendInterval));
-        Assert.False(context.Ticks.Woken.IsCompleted);
+        Ticks(replica, 10);
+        Assert.True(host.IsIdle);
         Received<CheckJournal>(replica, Acceptor);
 
-        Ticks(replica, 3);
-        Assert.Equal(3, Received<CheckJournal>(replica, Acceptor).Count);
+        Ticks(replica, 10);
+        Assert.InRange(Received<CheckJournal>(replica, Acceptor).Count, 2, 3);
 
         replica.Tell(new JournalChecked(2, HasGap: false));
         Sync(replica);
-        Ticks(replica, 2 * TickSource.IdleSlowdown);
+        Ticks(replica, 20);
         ExpectNone<CheckJournal>(replica, Acceptor);
-        Assert.False(context.Ticks.Woken.IsCompleted);
+        Assert.True(host.IsIdle);
     }
 
     [Fact]

@@ -42,55 +42,6 @@ public class ReplicaPartsTests
         Assert.True(log.AddAccepted(new PValue(B(2, 3), 1, Value.NoOp)));
     }
 
-    [Fact]
-    public void Group_becomes_idle_only_with_a_leader_and_without_work_or_recovery()
-    {
-        var (log, requests) = (NewLog(), new Requests(_context.Settings, _context.Memory.Commands));
-        var clock = new Clock();
-        var activity = new ReplicaActivity(_context, ActorRefs.Nobody, clock, log, _leadership, requests,
-            new Proposals(_context, null!, _leadership),
-            new VersionUpgrade(_context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
-        _context.Membership.Version.FixAtLeast(ProtocolVersion.Stamps);
-        Assert.False(IsIdleAfter(Tick.Instance, 100));
-        _leadership.Update(new LeaderChanged(B(1, 2), IsActive: true));
-        Assert.False(IsIdleAfter(Tick.Instance, 200, isRecovering: true));
-        Assert.False(IsIdleAfter(Tick.Instance, 201));
-        Assert.True(IsIdleAfter(Tick.Instance, 300));
-        Assert.False(IsIdleAfter(new Request([]), 300));
-
-        bool IsIdleAfter(object message, int seconds, bool isRecovering = false)
-        {
-            clock.MonotonicClock = TimeSpan.FromSeconds(seconds);
-            activity.Update(message, ActorRefs.Nobody, isRecovering ? ReplicaTasks.Recovery : ReplicaTasks.None);
-            return _context.Ticks.TryJoinIdle(ActorRefs.Nobody);
-        }
-    }
-
-    [Theory]
-    [InlineData(true, true, true)]
-    [InlineData(false, true, false)]
-    [InlineData(true, false, false)]
-    public void A_request_wakes_a_quiescent_group_that_has_an_older_member_or_custom_roles(bool isUpgraded, bool isStandard, bool staysIdle)
-    {
-        var (context, log, clock) = (_context with { CheckPeer = isStandard ? _ => { } : null }, NewLog(), new Clock());
-        var requests = new Requests(context.Settings, context.Memory.Commands);
-        var activity = new ReplicaActivity(context, ActorRefs.Nobody, clock, log, _leadership, requests,
-            new Proposals(context, null!, _leadership),
-            new VersionUpgrade(context, log, _leadership, requests, Akka.Event.NoLogger.Instance));
-        context.Membership.Version.FixAtLeast(isUpgraded ? ProtocolVersion.PeerChecks : ProtocolVersion.TypedRevision);
-        _leadership.Update(new LeaderChanged(B(1, 2), IsActive: true));
-        foreach (var seconds in (int[])[0, 100])
-        {
-            clock.MonotonicClock = TimeSpan.FromSeconds(seconds);
-            activity.Update(Tick.Instance, ActorRefs.Nobody, ReplicaTasks.None);
-        }
-        context.Ticks.MayQuiesce = true;
-        Assert.True(context.Ticks.IsQuiescent);
-
-        activity.Update(new Request([]), ActorRefs.Nobody, ReplicaTasks.None);
-        Assert.Equal(staysIdle, context.Ticks.IsQuiescent);
-    }
-
     [Theory]
     [InlineData(0, true)]
     [InlineData(3, false)]

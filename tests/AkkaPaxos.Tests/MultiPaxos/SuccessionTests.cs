@@ -22,6 +22,8 @@ public class SuccessionTests
         public Membership Membership { get; } =
             new(Enumerable.Range(1, size).Select(n => new Member(new NodeId(n), $"akka.tcp://akkapaxos@10.0.0.{n}:4053")));
 
+        private IRoleHost Host { get; set; } = IRoleHost.None;
+
         public List<int> Scouts { get; } = [];
 
         public HashSet<int> Unfit { get; } = [];
@@ -29,11 +31,13 @@ public class SuccessionTests
         public List<(int Node, LeaderStep Step)> Steps { get; } = [];
 
         public Election Add(int node) => _up[node] =
-            new Election(new RoleContext(new NodeId(node), name, Membership, null!, settings ?? Defaults, () => null!, node));
+            new Election(new RoleContext(new NodeId(node), name, Membership, null!, settings ?? Defaults, () => null!, node)
+            { Host = Host });
 
         public Group Following(bool isIdle = false, params int[] except)
         {
-            foreach (var node in Enumerable.Range(2, size - 1).Except(except)) Add(node).Handle(new Heartbeat(Old) { IsIdle = isIdle }, 1);
+            if (isIdle) Host = new TestHost(1);
+            foreach (var node in Enumerable.Range(2, size - 1).Except(except)) Add(node).Handle(new Heartbeat(Old), 1);
             return this;
         }
 

@@ -43,7 +43,7 @@ public sealed class NodeGroupsTests : GroupsTestBase
         Assert.All(groups, g => Assert.True(g.JoinCluster));
         // The second and fourth place are this node's.
         Assert.Equal([1, 2, 1, 0], groups.Select(g => g.Protocol.LeaderPriority));
-        Assert.All(groups, g => Assert.True(g.Protocol.MayIdle));
+        Assert.All(groups, g => Assert.True(g.HasStandardRoles));
     }
 
     [Theory]

@@ -13,9 +13,8 @@ public sealed class IntroductionTests : RoleTestBase
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
     private readonly PaxosSettings _settings;
     private readonly IActorRef _introduction;
-    private readonly TickSource _ticks = new();
+    private readonly TestHost _host = new();
     private readonly PeerFence _fence = new();
-    private readonly LivePeers _live = new(_ => { });
     private volatile IActorRef? _allPeers; // if set, it receives the hellos
 
     public IntroductionTests()
@@ -31,8 +30,7 @@ public sealed class IntroductionTests : RoleTestBase
             """));
         _introduction =
             ChildActorOf(Introduction.Props(
-                _settings, id => _allPeers ?? new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _ticks, fence: _fence,
-                livePeers: _live));
+                _settings, id => _allPeers ?? new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _host, fence: _fence));
         ExpectMsg<GetDisk>(InTime);
     }
 
@@ -110,52 +108,60 @@ public sealed class IntroductionTests : RoleTestBase
         Assert.Equal(7, (doAllAnswer ? Told().OfType<Join>().First() : Next<Join>()).Epoch);
     }
 
-    [Fact]
-    public void A_running_member_that_has_sent_no_hello_keeps_the_group_from_quiescing()
+    private Hello ServingHello(int node, ProtocolVersion version = ClusterVersion.OfThisRelease) =>
+        new(new NodeId(node), $"akka.tcp://a@10.0.0.{node}:4053", _settings.Membership.Members, "",
+            Claim(node, DiskStage.Member, Known(1, node)))
+        { Version = version, IsReply = true };
+
+    // Lets these peers answer for six seconds, and returns a probe that has the hellos of the following second.
+    private TestProbe HellosAfterAnswersFrom(params Hello[] answers)
     {
         _introduction.Tell(Founded);
         _introduction.Tell(new OwnProblem(null, IsDiskSound: true));
-        bool MayQuiesceAfterHellosFrom(params int[] nodes)
+        var peers = CreateTestProbe();
+        for (var round = 0; round < 16; round++)
         {
-            for (var round = 0; round < 12; round++)
-            {
-                foreach (var node in nodes) Hello(node, Claim(node, DiskStage.Member, Known(1, node)));
-                Told();
-            }
-            return _ticks.MayQuiesce;
+            if (round == 14) _allPeers = peers.Ref;
+            foreach (var answer in answers) _introduction.Tell(answer, TestActor);
+            Told();
         }
+        return peers;
+    }
 
-        foreach (var node in (int[])[2, 3, 4]) _live.Add(new NodeId(node), incarnation: 1);
-        Assert.True(MayQuiesceAfterHellosFrom(2, 3, 4)); // node 5 is absent
-        _live.Add(new NodeId(5), incarnation: 1);
-        Assert.False(MayQuiesceAfterHellosFrom(2, 3, 4));
-        Assert.True(MayQuiesceAfterHellosFrom(2, 3, 4, 5));
+    [Theory]
+    [InlineData(false, ProtocolVersion.TypedRevision, false)]
+    [InlineData(true, ProtocolVersion.TypedRevision, true)]
+    [InlineData(false, ProtocolVersion.Stamps, true)]
+    public void Hellos_end_unless_a_running_member_sends_none_or_a_release_needs_them(bool fifthRuns, object release, bool goOn)
+    {
+        _host.Reachable.UnionWith(fifthRuns ? [2, 3, 4, 5] : [2, 3, 4]);
+        Assert.Equal(goOn, HellosAfterAnswersFrom(ServingHello(2), ServingHello(3), ServingHello(4, (ProtocolVersion)release)).HasMessages);
     }
 
     [Fact]
-    public void A_quiescent_group_replies_to_a_hello_but_not_to_a_late_reply()
+    public void An_idle_handshake_replies_to_a_hello_but_not_to_a_reply()
     {
-        int[] others = [2, 3, 4, 5];
-        _introduction.Tell(Founded);
-        _introduction.Tell(new OwnProblem(null, IsDiskSound: true));
-        foreach (var node in others) _live.Add(new NodeId(node), incarnation: 1);
-        for (var round = 0; round < 16; round++)
-        {
-            if (round == 13) _ticks.Suspend();
-            foreach (var node in others) Hello(node, Claim(node, DiskStage.Member, Known(1, node)));
-            Told();
-        }
-        var peers = CreateTestProbe();
-        _allPeers = peers.Ref;
-        var hello = new Hello(
-            new NodeId(2), "akka.tcp://a@10.0.0.2:4053", _settings.Membership.Members, "", Claim(2, DiskStage.Member, Known(1, 2)));
-
-        _introduction.Tell(hello with { IsReply = true }, TestActor);
-        Handled(_introduction);
+        _host.Reachable.UnionWith([2, 3]);
+        var peers = HellosAfterAnswersFrom(ServingHello(2), ServingHello(3));
         Assert.False(peers.HasMessages);
 
-        _introduction.Tell(hello, TestActor);
+        _introduction.Tell(ServingHello(2) with { IsReply = false }, TestActor);
         Assert.True(peers.ExpectMsg<Hello>(InTime).IsReply);
+    }
+
+    [Fact]
+    public void A_review_finds_a_peer_whose_node_runs_but_whose_group_has_stopped()
+    {
+        _host.Reachable.UnionWith([2, 3]);
+        HellosAfterAnswersFrom(ServingHello(2), ServingHello(3));
+        _introduction.Tell(Review.Full);
+        for (var round = 0; round < 5; round++)
+        {
+            _introduction.Tell(ServingHello(2), TestActor);
+            Told();
+        }
+        _introduction.Tell(new GetSeen(), TestActor);
+        Assert.Equal([1, 2], Next<Seen>().Nodes.Select(node => node.Value));
     }
 
     [Fact]
@@ -173,34 +179,6 @@ public sealed class IntroductionTests : RoleTestBase
         NobodyRuns();
         Hello(3, Claim(3, DiskStage.Member, Known(1, 3)));
         MayRun();
-    }
-
-    [Fact]
-    public void An_overdue_hello_wakes_an_idle_group_once()
-    {
-        _introduction.Tell(Founded);
-        EnterIdle();
-        for (var i = 0; i < 4; i++)
-        {
-            Hello(2, Claim(2, DiskStage.Member));
-            Assert.True(IsIdleAfter(intervals: 1));
-        }
-        Assert.False(IsIdleAfter(intervals: 3));
-        EnterIdle();
-        Assert.True(IsIdleAfter(intervals: 4));
-
-        void EnterIdle()
-        {
-            _ticks.EnterIdleIfQuiet(TimeSpan.Zero);
-            _ticks.EnterIdleIfQuiet(TickSource.IdleAfter);
-        }
-
-        bool IsIdleAfter(int intervals)
-        {
-            for (var i = 0; i < intervals; i++) Told();
-            Handled(_introduction);
-            return _ticks.TryJoinIdle(ActorRefs.Nobody);
-        }
     }
 
     [Fact]

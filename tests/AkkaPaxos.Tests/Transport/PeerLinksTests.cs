@@ -134,7 +134,7 @@ public sealed class PeerLinksTests : RoleTestBase
     public void Any_actor_answers_the_questions()
     {
         var echo = CreateTestProbe(); // a test actor, as any other, answers Identify itself
-        var answers = Sys.ActorOf(Props.Create(typeof(PeerLinkAnswers), _links, new TickSource()));
+        var answers = Sys.ActorOf(Props.Create(typeof(PeerLinkAnswers), _links));
         _links.Asker = answers;
         var link = _links.Add(Two, "acceptor", echo.Ref);
         for (var slot = 1; slot <= 30; slot++)

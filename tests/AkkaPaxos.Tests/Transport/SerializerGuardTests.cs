@@ -92,7 +92,7 @@ public class SerializerGuardTests() : RoleTestBase("""
             // process only.
             .Where(t => t.Assembly == ours && !t.IsNestedPrivate && !t.IsAssignableTo(typeof(Exception)))
             .Where(t => t.Namespace != typeof(Command).Namespace && t.Namespace != typeof(LogJournal).Namespace)
-            .Where(t => !t.IsAssignableTo(typeof(LeaderStep)) && !t.IsAssignableTo(typeof(Node.GroupStep))) // returned, never sent
+            .Where(t => !new[] { typeof(LeaderStep), typeof(Node.GroupStep), typeof(Node.PeerStep) }.Any(t.IsAssignableTo)) // never sent
             .Except([typeof(AkkaPaxos.Storage.IEncodesInPlace), typeof(AkkaPaxos.StateMachine.ILoadsInBulk)]) // they are no messages
             .ToHashSet();
         HashSet<Type> some = [typeof(Accept), typeof(AcceptorAccepted), typeof(Learned), typeof(Synod.Submit), typeof(ReplicaSnapshotDue)];

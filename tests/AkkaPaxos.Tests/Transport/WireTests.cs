@@ -131,7 +131,11 @@ public class WireTests : RoleTestBase
         new Refused(new NodeId(2), "node id 1 belongs to another"),
         new ClusterView(new NodeId(2), -7, [-7, int.MaxValue], NodeId.None),
         new ClusterView(new NodeId(2), 7, [], new NodeId(1)),
-        new NodeHeartbeat(new NodeId(2), 7, Suspect: new NodeId(3)),
+        new NodeHeartbeat(new NodeId(2), 7, Suspect: new NodeId(3))
+        {
+            Reports = [("orders", new Progress(new NodeId(2), 9, 4, 77) { ExpectsNoReply = true })],
+            EarlierReports = 12,
+        },
         new Synod.Request("X"),
         new Synod.Request(""),
         new Synod.Response(new NodeId(2), "X"),
@@ -201,7 +205,7 @@ public class WireTests : RoleTestBase
     [Theory]
     [InlineData("", 1)]
     [InlineData("3801", 3)] // reads stamps, and reports no version
-    [InlineData("38015809", 9)] // of a later release
+    [InlineData("38015863", 99)] // of a later release
     public void A_hello_reports_or_implies_a_protocol_version(string fields, int version)
     {
         var hello = new PaxosSerializer((ExtendedActorSystem)Sys).FromBinary(Convert.FromHexString($"0801120161{fields}"), "Hello/1");

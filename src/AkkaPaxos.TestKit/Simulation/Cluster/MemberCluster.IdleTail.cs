@@ -6,6 +6,9 @@ namespace AkkaPaxos.TestKit.Simulation;
 // This part lets the cluster go idle, and then makes a few calls during one fault. No later call makes up for a missed wake-up.
 internal sealed partial class MemberCluster
 {
+    /// <summary>The time without calls after which no role has a timer.</summary>
+    public static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan MaxIdleWait = TimeSpan.FromSeconds(10);
 
     private IEnumerable<GroupRuntime> MemberGroups =>
@@ -27,16 +30,16 @@ internal sealed partial class MemberCluster
 
     private void WaitUntilQuiescent()
     {
-        if (!MemberGroups.Any(group => group.Settings.Protocol.MayIdle))
+        if (MemberGroups.All(group => group.Host.IsPeriodic))
         {
-            RunTo(Now + TickSource.IdleAfter);
+            RunTo(Now + IdleAfter);
             return;
         }
         for (var until = Now + MaxIdleWait; Now < until && IsSound; RunTo(Now + Introduction.Interval))
-            if (MemberGroups.All(group => group.Ticks.IsQuiescent))
+            if (MemberGroups.All(group => group.Host.IsIdle))
             {
                 Observer.Count("quiescent");
-                RunTo(Now + Introduction.Interval); // each actor slows down at its next tick
+                RunTo(Now + Introduction.Interval); // the last background ticks
                 return;
             }
     }

@@ -100,7 +100,6 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     private ProtocolSettings ProtocolOf(SimulatedGroup group, int node) => _protocol with
     {
-        MayIdle = _groups.Count > 1, // with production wiring, the node decides
         LeaderPriority = Settings.GroupSize is null ? Settings.LeaderPriorities?.Invoke(node) ?? _protocol.LeaderPriority
             : node == group.Nodes[0] ? 2 : 1,
     };
@@ -148,7 +147,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     // first three groups that is.
     private SimulationSettings ClientSettings(SimulatedGroup group) =>
         _groups.Count > 2 && _groups.IndexOf(group) is var place && (place > 2 || place == (uint)Seed % 3)
-            ? Settings with { Clients = 1, Think = 4 * TickSource.IdleAfter } : Settings;
+            ? Settings with { Clients = 1, Think = 4 * IdleAfter } : Settings;
 
     public void Give(SimulatedOperation operation, int group) => Tell(ClientNode, $"{_groups[group - 1].Prefix}user", operation);
 
@@ -178,7 +177,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     /// <summary>The groups whose built-in clients have completed fewer than that many operations, and may begin more.</summary>
     public List<SimulatedGroup> GroupsWithFewerOperations(int count) => _groups.FindAll(g => g.Observer.Disks.CanDecide
         && Settings is { StateMachine: null, Clients: > 0 } && g.Clients.Begun < Settings.Operations
-        && g.Clients.Written + g.Clients.Read < count && ClientSettings(g).Think < TickSource.IdleAfter);
+        && g.Clients.Written + g.Clients.Read < count && ClientSettings(g).Think < IdleAfter);
 
     /// <summary>A group that has not answered all clients, or whose replicas are not at one slot; null if there is none.</summary>
     public SimulatedGroup? Unquiet() => _groups.Find(group => !IsQuiet(group));

@@ -14,7 +14,7 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
     public virtual void Start()
     {
         foreach (var group in Settings.Groups)
-            group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1, Settings.Groups.Count,
+            group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1,
                 hasCustomRoles: !Cluster.HasStandardRoles);
         if (World.Settings.HasStoreGuard) GuardStores();
         OpenGroups(PeersOf, group => Release.Of(group.NewStateMachine()));

@@ -47,6 +47,9 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
         return done.Task;
     }
 
+    public override Task<T?> AskStatus<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class =>
+        Ask<T>(actor, question, cancellation);
+
     /// <summary>Makes a call through a session of this node. The result is null if it fails or times out.</summary>
     public Task<ReadOnlyMemory<byte>?> Send(PaxosSession session, byte[] operation, CallKind kind, TimeSpan timeout)
     {

@@ -7,13 +7,9 @@ namespace AkkaPaxos.TestKit.Simulation;
 internal sealed class LegacyMemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups)
     : MemberNode(cluster, life, groups)
 {
-    private bool HasMonitor => World.Settings is { Groups: > 1, OldRelease: false };
-
     public override void Start()
     {
         StartBareGroups();
-        if (HasMonitor) StartMonitor(Life.Number);
-        foreach (var group in AllGroups) group.Ticks.MayQuiesce = HasMonitor && !World.HasHandshakes;
         CompeteForMaster();
     }
 
@@ -25,8 +21,6 @@ internal sealed class LegacyMemberNode(MemberCluster cluster, Incarnation life, 
         Seed = SeededChance.Seed(Cluster[context.Group].Seed(World.Seed), $"{role} of {Name}", Life.Number),
         ElectsAtStart = World.ElectsEarly && (context.ElectsAtStart || Life.Number == 1),
         ReusesChildren = World.ElectsEarly && World.Settings.Roles.Values.All(type => type.Assembly == typeof(Leader).Assembly),
-        LivePeers = HasMonitor ? LivePeers : null,
-        CheckPeer = HasMonitor ? context.CheckPeer : null,
         Versions = World.Settings.Versions,
     };
 }

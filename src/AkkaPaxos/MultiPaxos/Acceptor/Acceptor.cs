@@ -188,7 +188,6 @@ public class Acceptor : JournaledRole
 
     private void SendHint(PValue pvalue)
     {
-        if (_context.Ticks.IsIdle) return; // the local leader would expect further heartbeats
         if (_hints.Observe(pvalue) is { } hint) Link.Tell(_context.Self, "leader", _context.Peers.Leader(_context.Self), hint);
     }
 

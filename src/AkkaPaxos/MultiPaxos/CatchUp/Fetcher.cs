@@ -18,13 +18,18 @@ public class Fetcher : UntypedActor, IWithTimers
     private const long Patience = 3;
     // After this many looks without an answer from the local snapshotter, a chunk is fetched again.
     private const long WriteTimeout = 30;
+    // A peer whose replica does not run is asked for a report this many times.
+    private const int MaxRequests = 20;
 
     private readonly RoleContext _context;
     private readonly RoleLink _link;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ReplicaLag _lag;
+    private readonly RoleTimer _timer;
+    private readonly HashSet<NodeId> _answered = []; // since the fetcher began to request reports
+    private int _requestsLeft;
     private long _looks;
-    private TimeSpan _lookedAt;
+    private long _decided;                 // the highest slot that the replica knows to be decided
     private bool _isLooking;               // the replica was asked where it is, and has not answered
     private long _slotOut = 1;             // the replica's, as it last said
     private readonly HashSet<NodeId> _strangers = []; // who were answered since the last look
@@ -44,12 +49,11 @@ public class Fetcher : UntypedActor, IWithTimers
         _context = context;
         _link = new RoleLink(Context, context, "fetcher");
         _lag = new ReplicaLag(context.Self);
+        _timer = new RoleTimer(this, context.Host, Context.System.Scheduler, context.Settings.ProgressInterval);
     }
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private IActorRef Replica => _context.Peers.Replica(_context.Self);
 
@@ -58,10 +62,14 @@ public class Fetcher : UntypedActor, IWithTimers
     // Fetched decisions stay in memory until the replica has saved a snapshot (B1).
     private bool MustWaitForSnapshot => _awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory.MustWaitForSnapshot;
 
-    /// <inheritdoc/>
-    protected override void PreStart() => TickLater();
+    // A transfer times out by the peers' reports, a full log is truncated by them, and a removed node is dismissed by them.
+    private bool NeedsReports => _source is not null || _lag.Asked != NodeId.None || _context.Memory.WantedSnapshot > 0
+        || _context.Membership.Latest.Find(_context.Self) is null;
 
-    private void TickLater() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ProgressInterval, _lag.Asked != NodeId.None);
+    private bool HasWork => _requestsLeft > 0 || NeedsReports || _decided >= _slotOut || _lag.HighestSlotOut > _slotOut;
+
+    /// <inheritdoc/>
+    protected override void PreStart() => _timer.Start();
 
     /// <inheritdoc/>
     protected override void OnReceive(object message)
@@ -69,9 +77,12 @@ public class Fetcher : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick:
-                TickLater();
+                _timer.OnTick();
                 Look();
                 break;
+            case Review { WithPeers: true }: RequestReports(); break;
+            case Review: break;
+            case ReplicaAdvanced m: Report(m.Status); break;
             case ReplicaStatus m: OnReplicaStatus(m); break;
             case Progress m: OnProgress(m); break;
             case Decisions m: OnDecisions(m); break;
@@ -83,13 +94,16 @@ public class Fetcher : UntypedActor, IWithTimers
             case GetOthersProgress: Sender.Tell(new OthersProgress([.. _lag.Peers]), Self); break;
             default: Unhandled(message); break;
         }
+        _timer.RunIf(HasWork);
     }
 
     // ---- how far each replica is ----
 
     private void Look()
     {
-        (_looks, _lookedAt) = (_looks + 1, Now);
+        _looks++;
+        if (NeedsReports) RequestReports();
+        if (_requestsLeft > 0) _requestsLeft--;
         _isLooking = true;
         Replica.Tell(GetReplicaStatus.Instance, Self);
     }
@@ -99,14 +113,7 @@ public class Fetcher : UntypedActor, IWithTimers
         if (!_isLooking) return; // a replica that had no state for a while answers all earlier looks at once
         _isLooking = false;
         _strangers.Clear();
-        (_slotOut, _awaitsDigests) = (replica.SlotOut, replica.AwaitsDigests);
-        // Nodes that replay with the same changed release would otherwise outvote the one that still has the true state (U1).
-        var state = replica.LastVerified ?? new StateChecksum(replica.SlotOut, replica.Checksum) { Digest = replica.Digest };
-        var agreed = replica.Agreed.Slot <= state.Slot ? replica.Agreed : default;
-        _progress = new Progress(_context.Self, state.Slot, replica.SnapshotSlot, state.Checksum, _context.Disk, agreed)
-        { Digest = state.Digest, WantedSnapshot = _context.Memory.WantedSnapshot };
-        foreach (var peer in _context.Membership.Replicas(_slotOut).Where(n => n != _context.Self)) Tell(peer, _progress);
-
+        Report(replica);
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;
         var isPaused = replica.IsRecalling || MustWaitForSnapshot;
         if (_transfer is null ? !isPaused : !_isWriting) ReviewSource(); // otherwise the delay is this node's own
@@ -119,19 +126,43 @@ public class Fetcher : UntypedActor, IWithTimers
         if (_lag.Look(_slotOut, replica.Decided, replica.DecidedBy, _looks, Patience) is { } next) Ask(next);
     }
 
+    private void Report(ReplicaStatus replica)
+    {
+        (_slotOut, _decided, _awaitsDigests) = (replica.SlotOut, replica.Decided, replica.AwaitsDigests);
+        // Nodes that replay with the same changed release would otherwise outvote the one that still has the true state (U1).
+        var state = replica.LastVerified ?? new StateChecksum(replica.SlotOut, replica.Checksum) { Digest = replica.Digest };
+        var agreed = replica.Agreed.Slot <= state.Slot ? replica.Agreed : default;
+        var (before, isPeriodic) = (_progress, _context.Host.IsPeriodic);
+        _progress = new Progress(_context.Self, state.Slot, replica.SnapshotSlot, state.Checksum, _context.Disk, agreed)
+        { Digest = state.Digest, WantedSnapshot = _context.Memory.WantedSnapshot, ExpectsNoReply = !isPeriodic };
+        if (_progress.SnapshotSlot != before?.SnapshotSlot) RequestReports(); // all logs can be truncated sooner then
+        var isAwaiting = false;
+        foreach (var peer in _context.Membership.Replicas(_slotOut))
+        {
+            if (peer == _context.Self) continue;
+            if ((isPeriodic || _progress != before) && !_context.Host.TryPost(peer, _progress)) Tell(peer, _progress);
+            if (_requestsLeft == 0 || _answered.Contains(peer) || !_context.Host.IsMonitored(peer)) continue;
+            isAwaiting = true;
+            Tell(peer, _progress with { ExpectsNoReply = false });
+        }
+        if (!isAwaiting) _requestsLeft = 0;
+    }
+
+    private void RequestReports()
+    {
+        _requestsLeft = MaxRequests;
+        _answered.Clear();
+    }
+
     // A node that is no member, or none any more, learns from the answer what has become of the cluster. It gets one answer between two
     // looks, as it may take this node for a stranger, too.
     private void OnProgress(Progress other)
     {
         _lag.Heard(other);
+        _answered.Add(other.From);
         _source?.OnReport(other.From, isBehind: other.SlotOut < _slotOut);
-        // A peer that is awake gets reports as from an idle group. The answer to this replica's own report comes too soon to cause another.
-        if (_context.Ticks.IsQuiescent && Now - _lookedAt >= TickSource.ReportInterval(_context.Settings))
-        {
-            TickLater();
-            Look();
-        }
-        if (_progress is not null && !_context.Membership.Replicas(_slotOut).Contains(other.From) && _strangers.Add(other.From))
+        if (_progress is null || other.ExpectsNoReply) return;
+        if (_progress.ExpectsNoReply || (!_context.Membership.Replicas(_slotOut).Contains(other.From) && _strangers.Add(other.From)))
             Tell(other.From, _progress);
     }
 
@@ -164,6 +195,7 @@ public class Fetcher : UntypedActor, IWithTimers
     // The leader may have brought the same decisions meanwhile. The fetcher still asks for those behind them at once.
     private void OnCaughtUp(CaughtUp replica)
     {
+        _timer.Start(); // the replica may have a new snapshot or state
         if (!_isBrought) return; // another node was asked meanwhile
         _isBrought = false;
         _slotOut = replica.SlotOut;
@@ -296,9 +328,14 @@ internal sealed class ReplicaLag(NodeId self)
     /// <summary>The node to ask even if it is silent; <see cref="NodeId.None"/> if any will do.</summary>
     public NodeId Preferred { get; set; }
 
+    /// <summary>The highest slot_out among those reports; 0 if there is none.</summary>
+    public long HighestSlotOut { get; private set; }
+
     public void Heard(Progress progress)
     {
-        if (progress.From != self) _peers[progress.From] = progress;
+        if (progress.From == self) return;
+        _peers[progress.From] = progress;
+        HighestSlotOut = progress.SlotOut >= HighestSlotOut ? progress.SlotOut : _peers.Values.Max(p => p.SlotOut);
     }
 
     /// <summary>Looks whether the replica is behind, once a progress interval.</summary>
@@ -317,7 +354,7 @@ internal sealed class ReplicaLag(NodeId self)
         }
         var isBehind = slotOut < _ahead && slotOut == _slotOut;
         _slotOut = slotOut;
-        _ahead = Math.Max(decided + 1, _peers.Count == 0 ? 0 : _peers.Values.Max(p => p.SlotOut));
+        _ahead = Math.Max(decided + 1, HighestSlotOut);
         if (!isBehind) return null;
 
         var ahead = _peers.Values.Where(p => p.SlotOut > slotOut)

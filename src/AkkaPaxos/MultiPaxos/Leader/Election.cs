@@ -23,12 +23,16 @@ namespace AkkaPaxos.MultiPaxos;
 /// from trying.
 /// </para>
 /// <para>
-/// An idle group (<see cref="TickSource"/>) needs no leader, so heartbeats are rare. A node that gets work wakes all others with a poll,
-/// and their timeouts run from then on: its client waits for a dead leader no longer than in a busy group.
+/// A leader announces itself with a few heartbeats, and answers each poll with more. From then on its followers rely on their peer table,
+/// which reports <see cref="PeerLost"/>. Only a periodic group sends heartbeats all the time.
 /// </para>
 /// </remarks>
 internal sealed class Election
 {
+    // A follower of an earlier release polls when it has work, and then expects heartbeats.
+    private static readonly TimeSpan EarlierReleaseWindow = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RelayedPollInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly RoleContext _context;
     private readonly FailureDetector _detector;
     private readonly Poller _poller;
@@ -37,10 +41,11 @@ internal sealed class Election
     // These are ticks.
     private long _pollsSince, _scoutsSince;
     private long _insistsUntil;
-    private long _polledAt; // by another node, which is not idle then
+    private long _beatsUntil;
 
     private long _highestRound; // Known goes back if its campaign has failed
     private Succession? _succession; // only while watching
+    private bool _isTicking; // at the heartbeat interval
     private bool _scoutAdvanced; // since the last tick
 
     public Election(RoleContext context) =>
@@ -51,9 +56,6 @@ internal sealed class Election
 
     /// <summary>Whether the leader has a ballot of its own in flight.</summary>
     public bool IsRunning => Phase is LeaderPhase.Scouting or LeaderPhase.Active;
-
-    /// <summary>Whether the last heartbeat, sent or received, was that of an idle leader.</summary>
-    public bool IsIdle { get; private set; }
 
     /// <summary>The highest ballot seen, the leader's own among them.</summary>
     public Ballot Known { get; private set; }
@@ -92,31 +94,35 @@ internal sealed class Election
         switch (message)
         {
             case Heartbeat { IsScouting: true } m: OnScouting(m.Ballot); break;
-            case Heartbeat m: OnHeartbeat(m.Ballot, m.IsIdle); break;
+            case Heartbeat m: OnHeartbeat(m.Ballot, m.IsLast); break;
+            case FailureDetector.Waiting m: _steps.Add(_detector.OnTimer(m)); break;
             case Silence: OnSilence(fromSlot); break;
             case PeerLost m: OnPeerLost(m.Node, fromSlot); break;
+            case Review m: OnReview(m); break;
             case Succession.LeaseExpired m: _succession?.OnLeaseExpired(m, fromSlot, Ticks); break;
             case Poll m: OnPoll(m); break;
             case PollResult m: OnPollResult(m, fromSlot); break;
             case Lead m: OnLead(m); break;
             case ScoutAdvanced m: _scoutAdvanced |= m.Ballot == Known; break;
             case Preempted m: OnPreempted(m.Ballot); break;
-            default: return _detector.Handle(message);
+            default: return null;
         }
         return _steps.Take();
     }
 
     /// <summary>A heartbeat interval has passed in which the leader did not just watch.</summary>
     /// <param name="fromSlot">As in <see cref="Handle"/>.</param>
-    /// <param name="mayIdle">Whether the leader is active, and its node has nothing to do.</param>
-    public IReadOnlyList<LeaderStep> OnTick(long fromSlot, bool mayIdle = false)
+    /// <param name="isAwaited">Whether a node that is about to take over counts the heartbeats.</param>
+    public IReadOnlyList<LeaderStep> OnTick(long fromSlot, bool isAwaited = false)
     {
-        IsIdle = mayIdle && (Ticks - _polledAt) * _context.Settings.HeartbeatInterval >= TickSource.IdleAfter;
-        TickLater();
+        _isTicking = false;
         Ticks++;
+        if (isAwaited || _context.Host.IsPeriodic) _beatsUntil = Math.Max(_beatsUntil, Ticks + 1);
+        if (IsRelayedSteadily) _steps.Add(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance, RelayedPollInterval));
+        else if (Phase != LeaderPhase.Active || Ticks < _beatsUntil) TickLater();
         switch (Phase)
         {
-            case LeaderPhase.Active: Beat(); break;
+            case LeaderPhase.Active when Ticks <= _beatsUntil: Beat(); break;
             // One whose scout does not advance must not keep others from trying, ...
             case LeaderPhase.Scouting when _scoutAdvanced: Beat(); break;
             case LeaderPhase.Scouting when Ticks < _insistsUntil: break;
@@ -130,6 +136,27 @@ internal sealed class Election
 
         _scoutAdvanced = false;
         return _steps.Take();
+    }
+
+    // The relaying node monitors the leader's, and the peer table the relaying one.
+    private bool IsRelayedSteadily => Phase == LeaderPhase.Polling && _poller.Route(Ticks) is var (ballot, via, age)
+        && age <= _context.Settings.HeartbeatInterval && via != ballot.Leader && _context.Host.IsMonitored(via);
+
+    /// <summary>Starts or stops the active leader's timer, which must also run while heartbeats are due.</summary>
+    public IReadOnlyList<LeaderStep> TickIf(bool hasWork)
+    {
+        var mustTick = hasWork || Ticks < _beatsUntil;
+        if (mustTick && !_isTicking) TickLater();
+        else if (!mustTick && _isTicking) StopTicking();
+        return _steps.Take();
+    }
+
+    private void OnReview(Review review)
+    {
+        if (Phase != LeaderPhase.Watching) BeatFor(review.WithPeers ? 1 : 0);
+        else if (!review.WithPeers || _succession is not null) return;
+        else if (_detector.HearsLeader) VerifyLeader();
+        else if (!_detector.IsHearing) _poller.SendNew(); // the leader answers with a heartbeat
     }
 
     // ---- watching ----
@@ -164,11 +191,17 @@ internal sealed class Election
 
     private void StopRunning()
     {
-        (Phase, IsIdle, _succession) = (LeaderPhase.Watching, false, null);
+        (Phase, _succession) = (LeaderPhase.Watching, null);
+        StopTicking();
+    }
+
+    private void StopTicking()
+    {
+        _isTicking = false;
         _steps.Add(new LeaderStep.StopTimer(Tick.Instance));
     }
 
-    private void OnHeartbeat(Ballot ballot, bool isIdle)
+    private void OnHeartbeat(Ballot ballot, bool isLast)
     {
         // The sender of a lower ballot has usually been preempted, and is about to learn it.
         if ((ballot < Known && !HasOutlasted(ballot)) || ballot.Leader == _context.Self) return;
@@ -176,35 +209,19 @@ internal sealed class Election
         if (IsRunning) GiveUp(ballot);
         Follow(ballot, leads: true);
         _steps.Announce(ballot, true);
-        IsIdle = isIdle;
-        if (isIdle) _steps.Add(_detector.ExpectIdleHeartbeat());
+        if (isLast && _detector.HasTimer) _poller.SendTo(ballot.Leader);
     }
 
     // A timeout of polling has found no higher ballot that leads, so the campaign for Known has failed.
     private bool HasOutlasted(Ballot lower) =>
         Phase == LeaderPhase.Polling && Ticks - _pollsSince >= TimeoutTicks && _poller.Route(Ticks)?.Ballot == lower;
 
-    /// <summary>The node has work, and needs a leader that is awake.</summary>
-    public IReadOnlyList<LeaderStep> Wake()
+    // A node may be up although its leader has stopped, or has been replaced by one that this node does not reach.
+    private void VerifyLeader()
     {
-        LeaveIdle();
-        return _steps.Take();
-    }
-
-    private void LeaveIdle()
-    {
-        if (!IsIdle) return;
-        IsIdle = false;
-        if (Phase == LeaderPhase.Active)
-        {
-            TickLater();
-            Beat();
-        }
-        else if (_detector.HearsLeader)
-        {
-            _steps.Add(_detector.Hear(_detector.Heard, leads: true));
-            _poller.SendNew(); // any poll ends its receiver's idle mode
-        }
+        if (!_detector.HasTimer || !_context.Host.IsMonitored(_detector.Heard.Leader)) _steps.Add(_detector.ExpectReply());
+        _poller.Begin();
+        _poller.SendTo(_detector.Heard.Leader);
     }
 
     // Another leader's scout advances: it is given the time that it needs. Whether its ballot is adopted the acceptors decide.
@@ -233,8 +250,7 @@ internal sealed class Election
     private void OnPeerLost(NodeId node, long fromSlot)
     {
         if (!_detector.IsHearing || _detector.Heard.Leader != node || _succession is not null) return;
-        if (IsIdle) _steps.Add(_detector.Hear(_detector.Heard, leads: true)); // restores the normal timeout
-        IsIdle = false;
+        if (!_context.Host.IsPeriodic) _steps.Add(_detector.ExpectHeartbeat());
         BeginSuccession(node, fromSlot);
     }
 
@@ -248,7 +264,7 @@ internal sealed class Election
     {
         if (!_poller.Take(result, Ticks)) return;
         // Only an active leader gives this answer about itself.
-        if (result is { IsHeard: true, Age: not null } && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isIdle: false);
+        if (result is { IsHeard: true, Age: not null } && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isLast: false);
         else _succession?.TryIfNext(fromSlot, Ticks);
     }
 
@@ -264,7 +280,7 @@ internal sealed class Election
     private void BeginPoll(long fromSlot)
     {
         if (Phase == LeaderPhase.Active) _steps.Announce(Known, false);
-        (Phase, _pollsSince, IsIdle, _succession) = (LeaderPhase.Polling, Ticks, false, null);
+        (Phase, _pollsSince, _succession) = (LeaderPhase.Polling, Ticks, null);
         _steps.Add(_detector.Stop());
         TickLater();
         _poller.SendNew();
@@ -288,8 +304,8 @@ internal sealed class Election
 
     private void OnPoll(Poll poll)
     {
-        _polledAt = Ticks;
-        LeaveIdle();
+        var needsHeartbeats = !_context.Membership.Version.IsSupportedBy(poll.From, ProtocolVersion.NodeReports);
+        if (Phase == LeaderPhase.Active) BeatFor(needsHeartbeats ? (long)(EarlierReleaseWindow / _context.Settings.HeartbeatInterval) : 1);
         // This node's leader is polling, so no quorum answers it any more. Its followers must not all campaign at once.
         if (_detector.HearsLeader && _detector.Heard.Leader == poll.From)
         {
@@ -320,6 +336,7 @@ internal sealed class Election
     private void OnPollResult(PollResult result, long fromSlot)
     {
         if (_succession is not null) OnEarlyResult(result, fromSlot);
+        else if (HasSteppedDown(result)) BeginPoll(fromSlot);
         if (Phase is not (LeaderPhase.Polling or LeaderPhase.Scouting) || !_poller.Take(result, Ticks)) return;
         if (Phase == LeaderPhase.Scouting)
         {
@@ -331,13 +348,18 @@ internal sealed class Election
         _poller.CampaignOrRoute(fromSlot, Ticks);
     }
 
+    // The answer to VerifyLeader.
+    private bool HasSteppedDown(PollResult result) => _detector.HearsLeader && result.From == _detector.Heard.Leader
+        && _context.Host.IsMonitored(result.From) && _detector.HasTimer && _poller.Take(result, Ticks)
+        && !(result is { IsHeard: true, Age: not null } && result.Ballot == Known);
+
     // ---- scouting and active ----
 
     /// <summary>The leader begins a ballot; <see cref="Tries"/> says which, once its round is in the journal.</summary>
     /// <param name="insists">As in <see cref="LeaderStep.TryToLead"/>.</param>
     public IReadOnlyList<LeaderStep> Begin(bool insists)
     {
-        (Phase, _scoutsSince, _scoutAdvanced, IsIdle) = (LeaderPhase.Scouting, Ticks, false, false);
+        (Phase, _scoutsSince, _scoutAdvanced) = (LeaderPhase.Scouting, Ticks, false);
         _succession = null;
         _insistsUntil = insists ? Ticks + 2 * TimeoutTicks : Ticks;
         _steps.Add(_detector.Stop());
@@ -360,6 +382,7 @@ internal sealed class Election
         Phase = LeaderPhase.Active;
         _detector.Timeout.Shrink();
         _steps.Announce(Known, true);
+        _beatsUntil = Ticks + TimeoutTicks;
         Beat();
         return _steps.Take();
     }
@@ -374,6 +397,7 @@ internal sealed class Election
         if (!IsRunning)
         {
             Known = ballot;
+            if (_detector.HearsLeader && !_detector.HasTimer) VerifyLeader();
             return;
         }
 
@@ -389,11 +413,23 @@ internal sealed class Election
         _steps.Add(new LeaderStep.EndBallot());
     }
 
-    private void TickLater() => _steps.Add(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance,
-        IsIdle ? _context.Ticks.IdleInterval(_context.Settings.HeartbeatInterval) : _context.Settings.HeartbeatInterval));
+    private void TickLater()
+    {
+        _isTicking = true;
+        _steps.Add(new LeaderStep.StartTimer(Tick.Instance, Tick.Instance, _context.Settings.HeartbeatInterval));
+    }
 
-    private void Beat() =>
-        _steps.Add(new LeaderStep.TellOthers(new Heartbeat(Known, IsScouting: Phase == LeaderPhase.Scouting) { IsIdle = IsIdle }));
+    private void BeatFor(long ticks)
+    {
+        _beatsUntil = Math.Max(_beatsUntil, Ticks + ticks);
+        if (!_isTicking) TickLater();
+    }
+
+    private void Beat()
+    {
+        var isScouting = Phase == LeaderPhase.Scouting;
+        _steps.Add(new LeaderStep.TellOthers(new Heartbeat(Known, isScouting) { IsLast = !isScouting && Ticks == _beatsUntil }));
+    }
 
     /// <summary>Repeats who leads, because the replica may have restarted.</summary>
     public IReadOnlyList<LeaderStep> AnnounceAgain() => _steps.Announced is { } change ? [new LeaderStep.TellReplica(change)] : [];

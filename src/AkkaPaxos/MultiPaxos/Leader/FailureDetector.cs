@@ -2,7 +2,7 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>Timer of a leader that watches: it has heard no other one for as long as it bears.</summary>
+/// <summary>A watching leader's timer: it has received no heartbeat for a timeout.</summary>
 internal sealed record Silence : INodeMessage
 {
     /// <summary>The only one.</summary>
@@ -10,104 +10,91 @@ internal sealed record Silence : INodeMessage
 }
 
 /// <summary>
-/// The failure detector of PMMC 3: which leader a node hears, and for how long it bears that leader's silence. It runs no timer itself, but
-/// returns the one to start.
+/// The failure detector of PMMC 3 for one group: which leader a node follows. It leaves a monitored node to the peer table, and otherwise
+/// returns a timer for the next heartbeat.
 /// </summary>
 /// <remarks>
-/// A silent leader counts as no longer heard shortly before anybody's patience ends. So when the first node polls the others, they do not
-/// hear that leader either.
-/// <para>
-/// The detector waits in steps, and each counts for as long as it was meant to take, however late it ends. A paused machine receives no
-/// heartbeats, which is no evidence that the leader has failed. The timeout is longer for a busy node (<see cref="LivePeers"/>).
-/// </para>
+/// A silent leader counts as lost shortly before any node's timeout ends, so the first poll finds that the others have lost it too. The
+/// detector waits in steps, and each counts for its nominal length, because a pause of this machine says nothing about the leader.
 /// </remarks>
-/// <param name="context">The node's.</param>
 internal sealed class FailureDetector(RoleContext context)
 {
-    private const int ExtraTimeoutsIfBusy = 4;
+    // A node that the peer table has as reachable is slow rather than down.
+    private const int TimeoutsForReply = 5;
 
     private readonly TimeSpan _hearsFor = context.Settings.LeaderTimeout
         - (context.Settings.HeartbeatInterval < context.Settings.LeaderTimeout / 4
             ? context.Settings.HeartbeatInterval : context.Settings.LeaderTimeout / 4);
 
-    // A step is longer than the time between two heartbeats: while a leader is heard none comes to its end.
+    // Longer than the time between two heartbeats, so that no step ends while they arrive.
     private readonly TimeSpan _step = 2 * context.Settings.HeartbeatInterval;
 
-    private NodeId _late; // the leader whose heartbeat has been due for a whole step
-    private bool _hasExtended; // since the last heartbeat
+    /// <summary>The timer of a wait. When its steps are over, the leader counts as lost and the rest of the timeout follows.</summary>
+    internal sealed record Waiting(TimeSpan Remaining, TimeSpan? RestOfTimeout) : INodeMessage;
 
-    // The leader counts as no longer heard; the rest of the patience is still to pass.
-    private sealed record Doubt(TimeSpan Remaining) : INodeMessage;
-
-    // A step is over, and the message is due after the rest.
-    private sealed record StillWaiting(object Message, TimeSpan Remaining) : INodeMessage;
-
-    /// <summary>How long the node bears silence.</summary>
+    /// <summary>The adaptive timeout.</summary>
     public LeaderTimeout Timeout { get; } = new(context.Settings, new Random(context.Seed));
 
-    /// <summary>The ballot whose leader the node hears; <see cref="Ballot.Bottom"/> where it hears nobody.</summary>
+    /// <summary>The ballot whose leader the node follows; <see cref="Ballot.Bottom"/> if there is none.</summary>
     public Ballot Heard { get; private set; }
 
-    /// <summary>Whether the node hears anybody.</summary>
     public bool IsHearing => Heard != Ballot.Bottom;
 
-    /// <summary>Whether the one that it hears is active, and not still scouting.</summary>
+    /// <summary>Whether that leader is active, and not still scouting.</summary>
     public bool HearsLeader { get; private set; }
 
-    /// <summary>A heartbeat has come.</summary>
+    /// <summary>Whether a timer runs. Otherwise only the peer table watches the leader's node.</summary>
+    public bool HasTimer { get; private set; }
+
+    /// <summary>A heartbeat has arrived.</summary>
     /// <param name="ballot">The ballot of its sender.</param>
     /// <param name="leads">Whether that ballot is adopted.</param>
     public LeaderStep Hear(Ballot ballot, bool leads)
     {
-        if (_late == ballot.Leader) context.LivePeers?.CountLateHeartbeat(_late);
-        (Heard, HearsLeader, _late, _hasExtended) = (ballot, leads, NodeId.None, false);
+        (Heard, HearsLeader) = (ballot, leads);
         if (leads) Timeout.Shrink();
-        return After(_hearsFor, new Doubt(Timeout.Next() - _hearsFor));
+        if (!leads || !context.Host.IsMonitored(ballot.Leader)) return ExpectHeartbeat();
+        Timeout.Reset(); // no further heartbeats will shrink it
+        return StopTimer();
     }
 
-    /// <summary>The leader has announced that it is idle, so its next heartbeat will be late.</summary>
-    /// <remarks>It may be quiescent. If its node falls silent, this node wakes the group long before this timer ends.</remarks>
-    public LeaderStep ExpectIdleHeartbeat() => new LeaderStep.StartTimer(
-        Silence.Instance, new Doubt(Timeout.Next()), TickSource.QuiescentInterval + (TickSource.IdleSlowdown * _hearsFor));
+    /// <summary>The leader must send a heartbeat within the timeout.</summary>
+    public LeaderStep ExpectHeartbeat() => After(_hearsFor, Timeout.Next() - _hearsFor);
 
-    /// <summary>The node hears nobody, and bears that for a while.</summary>
-    public LeaderStep Wait(TimeSpan patience)
+    /// <summary>The leader has been polled, and must answer with a heartbeat.</summary>
+    public LeaderStep ExpectReply() =>
+        context.Host.IsMonitored(Heard.Leader) ? After(TimeoutsForReply * _hearsFor, Timeout.NextPart()) : ExpectHeartbeat();
+
+    /// <summary>The node follows no leader, and waits for one.</summary>
+    public LeaderStep Wait(TimeSpan timeout)
     {
         (Heard, HearsLeader) = (Ballot.Bottom, false);
-        return After(patience, Silence.Instance);
+        return After(timeout, null);
     }
 
-    /// <summary>The node does not wait for anybody: it polls, scouts or leads.</summary>
+    /// <summary>The node waits for no leader: it polls, scouts or leads.</summary>
     public LeaderStep Stop()
     {
         (Heard, HearsLeader) = (Ballot.Bottom, false);
+        return StopTimer();
+    }
+
+    public LeaderStep OnTimer(Waiting wait) =>
+        wait.Remaining > TimeSpan.Zero ? After(wait.Remaining, wait.RestOfTimeout) : Wait(wait.RestOfTimeout!.Value);
+
+    private LeaderStep.StopTimer StopTimer()
+    {
+        HasTimer = false;
         return new LeaderStep.StopTimer(Silence.Instance);
     }
 
-    /// <summary>One of its own timers has struck; null where the message is something else.</summary>
-    public IReadOnlyList<LeaderStep>? Handle(object message) => message switch
+    private LeaderStep.StartTimer After(TimeSpan time, TimeSpan? restOfTimeout)
     {
-        StillWaiting m => [KeepWaiting(m)],
-        Doubt m when HearsLeader && !_hasExtended && context.LivePeers?.IsBusy(Heard.Leader) == true => [Extend(m)],
-        Doubt m => IsHearing ? [Wait(m.Remaining)] : [],
-        _ => null,
-    };
-
-    private LeaderStep.StartTimer KeepWaiting(StillWaiting wait)
-    {
-        if (HearsLeader) _late = Heard.Leader;
-        return After(wait.Remaining, wait.Message);
+        HasTimer = true;
+        var step = time < _step ? time : _step;
+        var isLast = time == step && restOfTimeout is null;
+        return new(Silence.Instance, isLast ? Silence.Instance : new Waiting(time - step, restOfTimeout), step);
     }
-
-    private LeaderStep.StartTimer Extend(Doubt doubt)
-    {
-        _hasExtended = true;
-        return After(ExtraTimeoutsIfBusy * context.Settings.LeaderTimeout, doubt);
-    }
-
-    private LeaderStep.StartTimer After(TimeSpan time, object message) => time <= _step
-        ? new LeaderStep.StartTimer(Silence.Instance, message, time)
-        : new LeaderStep.StartTimer(Silence.Instance, new StillWaiting(message, time - _step), _step);
 }
 
 /// <summary>
@@ -126,6 +113,8 @@ internal sealed class LeaderTimeout(ProtocolSettings settings, Random random)
 
     /// <summary>A fresh random part alone, for nodes that need not wait but had better not all begin at one moment.</summary>
     public TimeSpan NextPart() => Base * (settings.LeaderJitter * random.NextDouble());
+
+    public void Reset() => Base = settings.LeaderTimeout;
 
     /// <summary>The leader was preempted.</summary>
     public void Grow()

@@ -23,6 +23,9 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
 
+    /// <summary>Whether it may soon be unable to serve, so that an active leader must keep checking.</summary>
+    public bool IsInDoubt => !CanServe || Delay >= Limit / 4 || context.Memory.MustWaitForSnapshot;
+
     /// <summary>How long the journal or the replica has not responded, or the replica has waited for its snapshot.</summary>
     public TimeSpan Delay => Longer(context.Health.Delay(clock), SnapshotDelay);
 
@@ -49,7 +52,7 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
     public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);
 
-    /// <summary>Remembers the current delay, unless it is the journal's recovery. Call it at every heartbeat.</summary>
+    /// <summary>Remembers the current delay, unless it is the journal's recovery. Call it at every heartbeat and review.</summary>
     public void Sample()
     {
         var forgetsAt = clock.MonotonicClock + (Memory * Delay);

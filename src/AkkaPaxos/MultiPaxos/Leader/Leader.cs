@@ -46,7 +46,7 @@ public class Leader : JournaledRole, IWithTimers
             MayBeIncomplete = GetType().IsDefined(typeof(ProtocolVariantAttribute), inherit: true),
             MaxPassiveBytes = context.Memory.Node.MaxWaitingBytes,
         };
-        _leadership = new LeadershipPolicy(context, _slots, () => Log, () => context.Ticks.TryJoinIdle(Self), _clock);
+        _leadership = new LeadershipPolicy(context, _slots, () => Log, _clock);
         // Highest advances only while this node leads, but a follower must probe the current voters too.
         _probes = new QuorumProbe(context, _clock, () => Math.Max(_slots.Answerable, HearsFirst ? 0 : _slots.Highest), SpawnConfirmer,
             confirmer => _idleConfirmers?.Add(confirmer));
@@ -66,6 +66,7 @@ public class Leader : JournaledRole, IWithTimers
             case Preempted m: OnPreempted(m); break;
             default: OnOtherMessage(message); break;
         }
+        Do(_leadership.UpdateTimer(_probes.IsInFlight));
     }
 
     // The first proposal for a slot wins.
@@ -149,7 +150,7 @@ public class Leader : JournaledRole, IWithTimers
                 if (_probes.Complete(m) is { Reason: ProbeReason.Read } result) _reads.OnConfirmed(result);
                 Do(_leadership.OnQuorumAnswered(_probes.Lease));
                 break;
-            case Tick: Do(_leadership.OnTick()); break;
+            case Tick: OnTick(); break;
             case TryJournal: // after a failed write, test the journal with a round that it already holds
                 Journal.Writes();
                 PersistAsync(new LeaderRound(_round), _ => Journal.Wrote());
@@ -158,9 +159,24 @@ public class Leader : JournaledRole, IWithTimers
             default:
                 if (_leadership.Handle(message) is { } steps) Do(steps);
                 else Unhandled(message);
-                Do(_leadership.WakeIfBusy());
                 break;
         }
+    }
+
+    private void OnTick()
+    {
+        Do(_leadership.OnTick());
+        Do(_leadership.AfterTick());
+        _scout?.ResendIfDue(_leadership.Ticks, _resendTicks);
+        foreach (var commander in _slots.Commanders) commander.ResendIfDue(_leadership.Ticks, ValueResendTicks);
+        foreach (var confirmer in _probes.Confirmers) confirmer.ResendIfDue(_leadership.Ticks, _resendTicks);
+    }
+
+    /// <summary>Followers rely on the heartbeats of this node, which go on. A poll shows them that it no longer leads.</summary>
+    protected override void PostStop()
+    {
+        if (IsActive && !_context.Host.IsPeriodic) Do(_leadership.Broadcast(new Poll(_context.Self, 0)));
+        base.PostStop();
     }
 
     private void OnSlotChosen(SlotChosen chosen)
@@ -210,11 +226,6 @@ public class Leader : JournaledRole, IWithTimers
                 case LeaderStep.BeginEpoch:
                     _slots.BeginEpoch(NewStamp);
                     SpawnCommanders();
-                    break;
-                case LeaderStep.ResendDue:
-                    _scout?.ResendIfDue(_leadership.Ticks, _resendTicks);
-                    foreach (var commander in _slots.Commanders) commander.ResendIfDue(_leadership.Ticks, ValueResendTicks);
-                    foreach (var confirmer in _probes.Confirmers) confirmer.ResendIfDue(_leadership.Ticks, _resendTicks);
                     break;
             }
     }

@@ -41,9 +41,6 @@ internal abstract record LeaderStep
 
     /// <summary>Propose the value that begins the active ballot's epoch.</summary>
     internal sealed record BeginEpoch : LeaderStep;
-
-    /// <summary>Send <see cref="Resend"/> to each child whose retry is due.</summary>
-    internal sealed record ResendDue : LeaderStep;
 }
 
 /// <summary>Collects the steps that an <see cref="Election"/> returns for the current event.</summary>

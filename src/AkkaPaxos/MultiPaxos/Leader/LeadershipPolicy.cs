@@ -22,16 +22,13 @@ namespace AkkaPaxos.MultiPaxos;
 /// the log shows a later epoch                  Active -> Watching                   OnExecuted
 /// the master lease is renewed at every tick    stays Active                         Mastership
 /// </code>
-/// It takes events and returns steps, which the leader must run in order. Sequences can be lazy: each step must have run before the next is
-/// requested, because later decisions depend on its outcome. The events that occur per write or read allocate nothing.
+/// It takes events and returns steps, which the leader must run in order. The events that occur per write or read allocate nothing.
 /// </remarks>
 /// <param name="context">The node's context.</param>
 /// <param name="slots">The leader's proposals.</param>
 /// <param name="log">Returns the leader's log, which a custom leader can override.</param>
-/// <param name="tryJoinIdle">Returns whether the group is idle and, if so, registers the leader for a tick when that ends.</param>
 /// <param name="clock">The node's clock.</param>
-internal sealed class LeadershipPolicy(
-    RoleContext context, LeaderSlots slots, Func<ILoggingAdapter> log, Func<bool> tryJoinIdle, ITimeProvider clock)
+internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, Func<ILoggingAdapter> log, ITimeProvider clock)
 {
     // The leader probes after one timeout without a reply. It steps down only after three, because replies queue behind large values.
     private const int MaxTimeoutsWithoutQuorum = 3;
@@ -45,6 +42,7 @@ internal sealed class LeadershipPolicy(
     private readonly ScoutedConfigurations _scouted = new(context.Membership);
 
     private Ballot _ballot; // the leader's latest own ballot
+    private long _reviewedEpoch;
     private bool _hasQuorumAnswered; // whether any probe has succeeded since the leader started
 
     // While the leader is active:
@@ -80,7 +78,9 @@ internal sealed class LeadershipPolicy(
         _fitness.Sample();
         if (message is Lead { Delay: not null } request)
             return !_election.IsRunning && Transfer.TryAccept(request) ? RestartProbe(ProbeReason.Takeover) : [];
+        if (message is Heartbeat { Ballot.Leader: var sender }) context.Host.ObservePeer(sender);
         if (_election.Handle(message, slots.Floor) is not { } steps) return null;
+        if (message is Review { WithPeers: true } && IsActive) return [.. steps, new LeaderStep.Probe(ProbeReason.CheckQuorum, _ballot)];
         if (message is not Heartbeat { IsScouting: false } heartbeat || _election.Phase != LeaderPhase.Watching
             || heartbeat.Ballot != _election.Known || context.IsNodeStopping()) return steps;
         return Transfer.TryAccept(heartbeat) ? [.. steps, .. RestartProbe(ProbeReason.Takeover)] : steps;
@@ -191,7 +191,12 @@ internal sealed class LeadershipPolicy(
     {
         _master.OnExecuted(executed);
         // Acceptors added by a reconfiguration may not know of a higher ballot. Its epoch would otherwise continue under this one.
-        return IsActive && executed.Epoch > _ballot.Epoch ? OnPreempted(new Preempted(Ballot.OfEpoch(executed.Epoch))) : [];
+        if (IsActive) return executed.Epoch > _ballot.Epoch ? OnPreempted(new Preempted(Ballot.OfEpoch(executed.Epoch))) : [];
+        // The heartbeats of a new leader may not have reached this node.
+        var isOutdated = executed.Epoch > _election.Known.Epoch && executed.Epoch > _reviewedEpoch && !context.Host.IsPeriodic;
+        if (!isOutdated) return [];
+        _reviewedEpoch = executed.Epoch;
+        return _election.Handle(Review.Full, slots.Floor)!;
     }
 
     /// <summary>The local replica has executed more slots.</summary>
@@ -217,46 +222,40 @@ internal sealed class LeadershipPolicy(
     public IEnumerable<LeaderStep> Broadcast(object message)
     {
         if (message is Heartbeat heartbeat && Transfer.IsAwaited) message = heartbeat with { Executed = slots.Executed - 1 };
-        foreach (var node in context.Membership.Replicas(slots.Floor))
-            if (node != context.Self)
-                yield return new LeaderStep.TellLeader(node, message);
+        return context.Membership.Replicas(slots.Floor).Where(node => node != context.Self)
+            .Select(node => new LeaderStep.TellLeader(node, message));
     }
 
-    /// <summary>Ends the election's idle mode if the local group has work.</summary>
-    public IEnumerable<LeaderStep> WakeIfBusy() => _election.IsIdle && !tryJoinIdle() ? _election.Wake() : [];
+    /// <summary>Runs the active leader's timer only while it has work. Call it after each message.</summary>
+    public IReadOnlyList<LeaderStep> UpdateTimer(bool isProbing) =>
+        IsActive && !context.Host.IsPeriodic ? _election.TickIf(isProbing || HasWork) : [];
 
-    /// <summary>A heartbeat interval has passed. A watching leader gets a tick only when its group stops being idle.</summary>
-    public IEnumerable<LeaderStep> OnTick() => _election.Phase == LeaderPhase.Watching ? _election.Wake() : TickSteps();
+    private bool HasWork => slots.MayHavePending || _master.IsWanted || _fitness.IsInDoubt || Transfer.IsAwaited;
 
-    private IEnumerable<LeaderStep> TickSteps()
+    /// <summary>A heartbeat interval has passed. <see cref="AfterTick"/> follows once the leader has run these steps.</summary>
+    public IEnumerable<LeaderStep> OnTick()
     {
-        foreach (var step in CheckReplica()) yield return step;
+        if (_election.Phase == LeaderPhase.Watching) return [];
+        var stepDown = CheckReplica();
         if (IsActive && _hasProgressed) _election.Succeeds();
+        _fitness.Sample();
+        return [.. stepDown, .. _election.OnTick(slots.Floor, IsActive && Transfer.IsAwaited)];
+    }
+
+    /// <summary>The periodic checks, which depend on the phase that the steps of <see cref="OnTick"/> have led to.</summary>
+    public IEnumerable<LeaderStep> AfterTick()
+    {
         // A replica that is blocked, or has no room, proposes nothing for the work that waits.
         var hasCallers = _hasProgressed || slots.MayHavePending || context.Memory.MustWaitForSnapshot || context.HasDueWork();
         _hasProgressed = false;
-        _fitness.Sample();
-
-        // A master must renew its lease, and a node that is about to take over counts heartbeats.
-        var mayIdle = IsActive && tryJoinIdle() && !_master.IsWanted && !Transfer.IsAwaited && !slots.Commanders.Any() && _fitness.CanServe;
-        foreach (var step in _election.OnTick(slots.Floor, mayIdle)) yield return step;
-
+        if (!IsActive) return _election.NeedsAcceptors ? RestartProbe(ProbeReason.UnansweredPoll) : [];
         // A variant may have used the next slot already (C1), so it can begin an epoch only with a ballot.
-        if (IsActive && IsEpochDue && slots.MayBeIncomplete)
-        {
-            foreach (var step in NewBallot) yield return step;
-        }
-        else if (IsActive)
-        {
-            foreach (var step in CheckStall(hasCallers)) yield return step;
-            foreach (var step in RenewMasterLease()) yield return step;
-            foreach (var step in CheckQuorum()) yield return step;
-        }
-        else if (_election.NeedsAcceptors)
-        {
-            foreach (var step in RestartProbe(ProbeReason.UnansweredPoll)) yield return step;
-        }
-        yield return new LeaderStep.ResendDue();
+        if (IsEpochDue && slots.MayBeIncomplete) return NewBallot;
+        var transfer = CheckStall(hasCallers);
+        var silence = Ticks - _quorumAnsweredAt;
+        if (silence > MaxTimeoutsWithoutQuorum * _election.TimeoutTicks) return [.. transfer, .. StepDownWithoutQuorum()];
+        LeaderStep[] probe = silence >= _election.TimeoutTicks ? [new LeaderStep.Probe(ProbeReason.CheckQuorum, _ballot)] : [];
+        return [.. transfer, .. RenewMasterLease(), .. probe];
     }
 
     // A leader proposes at most a window beyond what the local replica has executed, so a failed replica would stall the whole group.
@@ -281,21 +280,18 @@ internal sealed class LeadershipPolicy(
     // The last member may have been upgraded since the ballot was adopted, and a master needs its epoch.
     private bool IsEpochDue => _master.IsWanted && !slots.HasBegunEpoch && context.Membership.Version.HasStamps;
 
-    private IEnumerable<LeaderStep> RenewMasterLease()
+    private LeaderStep[] RenewMasterLease()
     {
-        if (!_master.IsWanted) yield break;
-        if (IsEpochDue) yield return new LeaderStep.BeginEpoch();
-        yield return new LeaderStep.Probe(ProbeReason.MasterLease, _ballot);
+        if (!_master.IsWanted) return [];
+        var probe = new LeaderStep.Probe(ProbeReason.MasterLease, _ballot);
+        return IsEpochDue ? [new LeaderStep.BeginEpoch(), probe] : [probe];
     }
 
-    private IEnumerable<LeaderStep> CheckQuorum()
+    private IEnumerable<LeaderStep> StepDownWithoutQuorum()
     {
-        var silence = Ticks - _quorumAnsweredAt;
-        if (silence >= _election.TimeoutTicks) yield return new LeaderStep.Probe(ProbeReason.CheckQuorum, _ballot);
-        if (silence <= MaxTimeoutsWithoutQuorum * _election.TimeoutTicks) yield break;
         log().Info("leader of node {0} steps down from ballot {1}: no {2} is reachable", context.Self, _ballot,
             context.Membership.Latest.Quorums.One);
-        foreach (var step in StepDown()) yield return step;
+        return StepDown();
     }
 
     // A reply to the previous probe may have been lost, and that probe would block a new one.

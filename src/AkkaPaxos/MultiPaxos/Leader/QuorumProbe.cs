@@ -66,6 +66,8 @@ internal sealed class QuorumProbe(RoleContext context, ITimeProvider clock, Func
     /// <summary>The highest slot from which a client can have received a response, as far as the leader knows.</summary>
     public long ReadSlot => readSlot();
 
+    public bool IsInFlight => _probes.Count > 0;
+
     /// <summary>The confirmers in flight, oldest first.</summary>
     public IEnumerable<LeaderChild> Confirmers => _probes.Values.Select(p => p.Confirmer);
 

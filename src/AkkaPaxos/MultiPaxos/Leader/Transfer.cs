@@ -11,6 +11,9 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
     private const int MaxTolerance = 30; // times the limit
     private const long MinPause = 20, MaxPause = 20_000; // heartbeats before a takeover by priority
 
+    private readonly Func<NodeId, bool> _isPreferred = voter => context.Membership.PriorityOf(voter) > context.Settings.LeaderPriority
+        && (context.Host.IsPeriodic || context.Host.IsMonitored(voter));
+
     private long _pause = MinPause;
     private long _heartbeats; // from a leader of lower priority, since this node can serve
     private long _activeTicks; // since the last attempt
@@ -20,9 +23,8 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
     private NodeId _lastPicked = context.Self;
     private Lead? _accepted; // until a quorum has answered
 
-    /// <summary>Whether another voter has a higher priority, and so is expected to take over. The return of one wakes the group.</summary>
-    public bool IsAwaited => context.Membership.Latest.Voters.Any(v => context.Membership.PriorityOf(v) > context.Settings.LeaderPriority
-        && !(context.Ticks.MayQuiesce && context.LivePeers?.Contains(v) == false));
+    /// <summary>Whether another voter has a higher priority, and so is expected to take over.</summary>
+    public bool IsAwaited => context.Membership.Latest.Voters.Any(_isPreferred);
 
     /// <summary>Counts a tick of the active leader, and returns the request to send to a successor now, if any.</summary>
     public Lead? OnActiveTick(Ballot ballot, long tick, bool hasCallers)

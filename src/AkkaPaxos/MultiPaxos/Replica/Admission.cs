@@ -19,20 +19,23 @@ public class Admission : UntypedActor, IWithTimers
 
     private readonly RoleContext _context;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly RoleTimer _timer;
     private MemberChange? _asked;
     private string _refused = "";
     private int _looks;
 
     /// <summary>Creates the role.</summary>
-    public Admission(RoleContext context) => _context = context;
+    public Admission(RoleContext context)
+    {
+        _context = context;
+        _timer = new RoleTimer(this, context.Host, Context.System.Scheduler, context.Settings.ProgressInterval);
+    }
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <inheritdoc/>
-    protected override void PreStart() => TickLater();
-
-    private void TickLater() => _context.Ticks.ScheduleNext(Timers, Self, _context.Settings.ProgressInterval, Needed() is not null);
+    protected override void PreStart() => _timer.Start();
 
     /// <inheritdoc/>
     protected override void OnReceive(object message)
@@ -40,12 +43,14 @@ public class Admission : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick:
-                TickLater();
+                _timer.OnTick();
                 Look();
                 break;
             case Reconfigured m: OnReconfigured(m); break;
+            case Review: break;
             default: Unhandled(message); break;
         }
+        _timer.RunIf(Needed() is not null);
     }
 
     private void Look()

@@ -56,27 +56,16 @@ internal sealed class Reads
         _linearizable = new LinearizableReads(replica.System.Scheduler);
     }
 
-    /// <summary>The reads that need the replica's ticks.</summary>
-    public ReplicaTasks Tasks =>
-        (_linearizable.Bytes > 0 ? ReplicaTasks.LinearizableReads : 0) | (_held.Bytes > 0 ? ReplicaTasks.LongPolls : 0);
+    /// <summary>Whether linearizable reads wait for the leader, or for their slot.</summary>
+    public bool HasLinearizable => _linearizable.Bytes > 0;
 
-    /// <summary>Handles a message to the replica; returns false if it is not about reads.</summary>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case QueryRequest m: OnRequest(m); return true;
-            case ReadIndexResult m: OnReadIndexResult(m); return true;
-            case ContinueReads: AnswerBacklog(); return true;
-            case LongAnswer m: OnLongAnswer(m); return true;
-            case FetchAnswer m: SendPart(m); return true;
-            case Withdraw m: Withdraw([.. m.Ids]); return true;
-            case Subscriptions.HasRoom: Push(); return true;
-            default: return false;
-        }
-    }
+    /// <summary>Whether long polls or large answers have yet to time out.</summary>
+    public bool HasWaiting => _held.Bytes > 0 || _context.Memory.Answers.Used > 0;
 
-    private void OnRequest(QueryRequest request)
+    /// <summary>The number of requests for a read index that the leader has answered.</summary>
+    public long Confirmed { get; private set; }
+
+    public void OnRequest(QueryRequest request)
     {
         var serializable = new List<PendingRead>();
         foreach (var query in request.Queries)
@@ -130,7 +119,7 @@ internal sealed class Reads
         reads.TrueForAll(read => ReferenceEquals(read.Client, reads[0].Client)) ? reads
             : reads.GroupBy(read => read.Client).SelectMany(ofClient => ofClient);
 
-    private void AnswerBacklog()
+    public void AnswerBacklog()
     {
         _isContinuing = false;
         AnswerForOneTurn(_backlog.Dequeue);
@@ -229,9 +218,10 @@ internal sealed class Reads
         if (_leadership.IsLed && _linearizable.AskAgain(_tick, 0) is { } question) _relay.Ask(question);
     }
 
-    private void OnReadIndexResult(ReadIndexResult result)
+    public void OnReadIndexResult(ReadIndexResult result)
     {
         if (!_linearizable.Answered(result)) return;
+        Confirmed++;
         _leadership.ObserveRound(result.Round);
         AnswerReady();
     }
@@ -248,7 +238,7 @@ internal sealed class Reads
 
     // ---- long polls: a client's are answered once, and those of the node's own process repeatedly ----
 
-    private void Push()
+    public void Push()
     {
         if (IsKnown && !_log.IsUnverified) _context.Subscriptions.Push(_log.State.Application, _log.State.QueriedAt, Failed);
     }
@@ -285,7 +275,7 @@ internal sealed class Reads
 
     // ---- long reads: each is answered from the state at the moment when its turn comes ----
 
-    private void OnLongAnswer(LongAnswer answer)
+    public void OnLongAnswer(LongAnswer answer)
     {
         if (answer.Failure is { } failure) Failed(answer.Asked, failure);
         if (answer.Result is { } result) Send(answer.Asked, result);
@@ -311,7 +301,7 @@ internal sealed class Reads
         return null;
     }
 
-    private void SendPart(FetchAnswer fetch)
+    public void SendPart(FetchAnswer fetch)
     {
         if (_largeAnswers.Part(_replica.Sender, fetch.Id, fetch.Offset, _settings.PageBytes, _tick) is { } part)
             _link.Tell(NodeId.None, "client", _replica.Sender, new AnswerPart(fetch.Id, fetch.Offset, part));
@@ -319,7 +309,7 @@ internal sealed class Reads
 
     // ---- abandoned reads ----
 
-    private void Withdraw(HashSet<long> ids)
+    public void Withdraw(HashSet<long> ids)
     {
         var client = _replica.Sender;
         _linearizable.Withdraw(client, ids);
@@ -337,9 +327,9 @@ internal sealed class Reads
         _tick++;
         if (_leadership.IsLed && _linearizable.AskAgain(_tick, timeoutTicks) is { } question) _relay.AskAgain(question);
         var forgotten = _tick - ForwardTimeouts * _settings.ForwardTicks;
-        _linearizable.Forget(forgotten);
+        if (HasLinearizable) _linearizable.Forget(forgotten);
         if (!_log.IsUnverified) AnswerHeld();
-        _largeAnswers.Forget(forgotten);
+        if (HasWaiting) _largeAnswers.Forget(forgotten);
         ReportMemory();
     }
 }

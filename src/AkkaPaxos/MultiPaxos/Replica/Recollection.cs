@@ -38,7 +38,7 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
     /// <summary>Whether more decisions may come from the acceptor, so that other nodes need not be asked yet.</summary>
     public bool IsUnderWay { get; private set; } = true;
 
-    /// <summary>Whether the journal may lack executed slots. Ticks must keep their pace until it has them, also in an idle group.</summary>
+    /// <summary>Whether the journal may lack executed slots.</summary>
     public bool IsJournalBehind => FirstUnjournaled < _dueBelow && context.Health.AcceptorKeepsDigests;
 
     /// <summary>Whether the next ticks have executed slots to report, or to have written.</summary>
@@ -75,9 +75,10 @@ internal sealed class Recollection(IActorRef replica, RoleContext context, Decis
         return IsUnderWay = answer.Entries.Count > 0;
     }
 
-    /// <summary>A resend interval has passed.</summary>
-    public void Tick(long slotOut)
+    /// <summary>Reports what was executed, and has it written if no pvalue has carried it by the next tick, or none is expected.</summary>
+    public void Tick(long slotOut, bool isQuiet)
     {
+        if (isQuiet) Report();
         _dueBelow = _reportedBelow;
         if (!Report() && _isUnwritten)
         {

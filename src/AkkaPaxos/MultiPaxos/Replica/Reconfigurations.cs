@@ -19,7 +19,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     private const int MostAsked = 100;
     private static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan WakeUpDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
 
     private sealed record Asked(Reconfigure What, IActorRef Client, TimeSpan At);
 
@@ -33,7 +33,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
     /// <summary>Whether there is a change to propose.</summary>
     public bool IsWaiting => _asked.Count > 0 && _proposed is null;
 
-    /// <summary>Measures how long a node has been silent. Ticks cannot, as they slow down while the group is idle.</summary>
+    /// <summary>Measures how long a node has been silent. Ticks cannot, because an idle replica has none.</summary>
     public ITimeProvider Clock { private get; set; } = null!;
 
     /// <summary>Another replica reports how far it is.</summary>
@@ -85,9 +85,9 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
             .All(node => context.Membership.Version.IsSupportedBy(node, ProtocolVersion.MemberAttributes))
             ? changes : [.. changes.Select(change => change with { Attributes = MemberAttributes.None })];
 
-    // The members of a quiescent group report only once the request has woken it, so a refusal may be premature.
-    private bool AwaitsReports(TimeSpan askedAt) => context.Ticks.MayQuiesce && Clock.MonotonicClock - askedAt < WakeUpDelay
-        && Decided.Latest.Ids.Any(node => node != context.Self && !IsHeard(node));
+    // An idle replica reports only when it is asked, so a refusal may be premature.
+    private bool AwaitsReports(TimeSpan askedAt) => Clock.MonotonicClock - askedAt < ReplyTimeout
+        && Decided.Latest.Ids.Any(node => context.Host.IsMonitored(node) && !(_heard.TryGetValue(node, out var last) && last.At > askedAt));
 
     // A node that has just crashed still counts as reachable. The change waits until it reports again, or has been silent for too long.
     private bool HasRecentQuorum(Configuration next, TimeSpan askedAt)
@@ -148,8 +148,7 @@ internal class Reconfigurations(RoleContext context, DecisionLog log)
 
     // A live node must never count as silent between two reports, however rare the settings make them.
     private TimeSpan MaxSilence =>
-        TickSource.MaxInterval(context.Settings, context.Settings.ProgressInterval) + ReportDelay is var due && due > MinSilence
-            ? due : MinSilence;
+        context.Settings.ProgressInterval + ReportDelay is var due && due > MinSilence ? due : MinSilence;
 
     /// <summary>The slot of the proposed configuration was decided as something else, or the proposal was taken back.</summary>
     public void NotDecided() => _proposed = null;

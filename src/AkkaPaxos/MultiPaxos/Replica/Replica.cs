@@ -32,7 +32,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly ReplicaRouting _routing;
     private readonly ReplicaRecovery _recovery;
     private readonly ReplicaMonitor _monitor;
-    private readonly ReplicaActivity _activity;
+    private readonly ReplicaWork _work;
     private bool _isFlushQueued;
     private long _tick = 1; // one per resend interval
 
@@ -55,7 +55,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _routing = new ReplicaRouting(Context, context, link, _log, _leadership, _requests, _proposals, _clients, _reconfigurations);
         _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations, _upgrade);
         _monitor = new ReplicaMonitor(_log, _leadership, _requests, _proposals, _upgrade);
-        _activity = new ReplicaActivity(context, Self, _clock, _log, _leadership, _requests, _proposals, _upgrade);
+        _work = new ReplicaWork(this, Context, context, _log, _leadership, _routing, _recovery, Status);
     }
 
     /// <inheritdoc/>
@@ -76,13 +76,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             case Decision m: Decide(WithinBudget(m)); Perform(); break;
             case Learned m: OnAcceptedLocally(m.PValue); Perform(); break;
             case Flush: Propose(); break;
-            case Tick: OnTick(); break;
-            case GetReplicaStatus: Sender.Tell(Status(), Self); break;
-            case GetVariables: Sender.Tell(_monitor.Variables(), Self); break;
-            default:
-                if ((_routing.Handle(message) ?? _recovery.Handle(message)) is { } step) Take(step);
-                else Unhandled(message);
-                break;
+            default: OnOtherMessage(message); break;
         }
     }
 
@@ -185,7 +179,48 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         ProposeSoon();
     }
 
-    // ---- beyond the figure: no-ops, the steps that routing and recovery return, and the actor's life cycle ----
+    // ---- beyond the figure ----
+
+    private void OnOtherMessage(object message)
+    {
+        var reads = _routing.Reads;
+        switch (message)
+        {
+            // The replica that forwarded these commands replies to their clients itself.
+            case Forward m: _clients.Submit(m.Commands, client: null); ProposeSoon(); break;
+            case Relay m when _leadership.IsHere: _clients.Submit(m.Commands, client: null); ProposeSoon(); break;
+            case Relay m: _routing.PassOn(m); break;
+            case Reconfigure m: _routing.OnReconfigure(m); ProposeSoon(); break;
+            case LeaderChanged m: OnLeaderChanged(m); break;
+
+            case QueryRequest m: reads.OnRequest(m); ProposeSoon(); break;
+            case ReadIndexResult m: reads.OnReadIndexResult(m); ProposeSoon(); break;
+            case Withdraw m: reads.Withdraw([.. m.Ids]); ProposeSoon(); break;
+            case ContinueReads: reads.AnswerBacklog(); break;
+            case LongAnswer m: reads.OnLongAnswer(m); break;
+            case FetchAnswer m: reads.SendPart(m); break;
+            case Subscriptions.HasRoom: reads.Push(); break;
+            case ReadLog m: _routing.OnReadLog(m); break;
+
+            case Progress m: OnProgress(m); break;
+            case CatchUp m: _routing.OnCatchUp(m); break;
+            case Decisions m: OnFetched(m); break;
+            case Recalled m: OnReplayed(m); break;
+            case JournalChecked m: _recovery.OnJournalChecked(m); break;
+
+            case GetSnapshot: Sender.Tell(_log.CaptureWhole(), Self); break;
+            case CaptureState m: _recovery.OnCapture(m); break;
+            case SnapshotSaved m: _recovery.OnSnapshotSaved(m.SlotOut); break;
+            case RestoreFrom or SnapshotChunk: break; // a reply to a repeated request
+            case EraseHistory m: _recovery.OnEraseHistory(m.BelowSlot); break;
+            case StopExecuting: _recovery.StopExecuting(); break;
+
+            case Tick: OnTick(); break;
+            case GetReplicaStatus: Sender.Tell(Status(), Self); break;
+            case GetVariables: Sender.Tell(_monitor.Variables(), Self); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     /// <summary>Proposes no-ops until a decided configuration governs, so that it takes effect without clients (PMMC 4.4).</summary>
     protected virtual void FillWindow()
@@ -204,46 +239,55 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         _tick++;
         _routing.Tick();
-        _recovery.Tick();
-        _routing.RepeatAnnouncements();
+        _recovery.Tick(isQuiet: false);
+        _routing.AnswerLogReaders();
+        _routing.NotifyLeader(); // it may have restarted
         // A proposal that was lost with its replica leaves a gap. A leader that has another value for the slot ignores the no-op.
         foreach (var gap in _log.TrackGaps(_tick, ReplicaRouting.RetryTicks))
             if (_leadership.IsHere && !_proposals.Contains(gap)) _proposals.Propose(gap, Value.NoOp, []);
+        _work.Report();
         ProposeSoon();
     }
 
-    private void Take(ReplicaStep step)
+    private void OnLeaderChanged(LeaderChanged changed)
     {
-        switch (step.Action)
-        {
-            case ReplicaAction.ProposeSoon: ProposeSoon(); break;
-            case ReplicaAction.SwitchLeader:
-                if (_leadership.IsRelayed) _slotIn = SlotOut; // its proposals were withdrawn
-                Propose();
-                _routing.FollowRelay();
-                break;
-            case ReplicaAction.ExecuteFetched:
-                ExecutePage(step.Decisions);
-                _recovery.ContinueCatchUp();
-                _routing.ContinueFollowingRelay();
-                break;
-            case ReplicaAction.ExecuteReplayed:
-                ReplayPage(step.Decisions);
-                _recovery.ContinueReplay();
-                break;
-            case ReplicaAction.Resume:
-                _routing.SettleSkippedSlots();
-                ExecuteDecided();
-                AfterExecuting();
-                _recovery.ContinueCatchUp();
-                _recovery.ContinueReplay();
-                if (_recovery.MissedLeaderChange is { } changed) Take(_routing.OnLeaderChanged(changed));
-                Stash.UnstashAll();
-                break;
-        }
+        if (!_routing.TryRedirect(changed)) return;
+        if (_leadership.IsRelayed) _slotIn = SlotOut; // its proposals were withdrawn
+        Propose();
+        _routing.FollowRelay();
     }
 
-    private void ReplayPage(IReadOnlyList<Decision> decisions) => Replay.Run(() => ExecutePage(decisions));
+    private void OnProgress(Progress peer)
+    {
+        _work.Report(); // so that the fetcher compares and answers with the current position
+        _recovery.OnProgress(peer);
+    }
+
+    private void OnFetched(Decisions page)
+    {
+        ExecutePage(page.Entries);
+        _recovery.ContinueCatchUp();
+        _routing.ContinueFollowingRelay();
+    }
+
+    private void OnReplayed(Recalled page)
+    {
+        if (!_recovery.TryTakePage(page)) return;
+        Replay.Run(() => ExecutePage(page.Entries));
+        _recovery.ContinueReplay();
+    }
+
+    // The loaded state may skip slots.
+    private void OnLoaded()
+    {
+        _routing.SettleSkippedSlots();
+        ExecuteDecided();
+        AfterExecuting();
+        _recovery.ContinueCatchUp();
+        _recovery.ContinueReplay();
+        if (_recovery.MissedLeaderChange is { } changed) OnLeaderChanged(changed);
+        Stash.UnstashAll();
+    }
 
     // Executes after each decision, because the log ignores decisions that are too far ahead of slot_out.
     private void ExecutePage(IReadOnlyList<Decision> decisions)
@@ -265,7 +309,9 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _context.Memory.Node.Review(now);
         try
         {
-            Handle(message);
+            _log.State.ThrowIfFilesFailed();
+            if (!_work.BeforeMessage(message, now)) Handle(message);
+            _work.AfterMessage(now);
         }
         finally
         {
@@ -275,16 +321,10 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private void Handle(object message)
     {
-        _log.State.ThrowIfFilesFailed();
-        if (message is Tick)
-        {
-            _activity.ResetPace();
-            ScheduleTick();
-        }
         if (!_recovery.IsLoaded)
         {
             if (message is Flush or LongAnswer or ContinueReads) Stash.Stash(); // each comes once, and is never resent
-            else Take(_recovery.HandleWhileLoading(message, Stash));
+            else if (_recovery.TryFinishLoading(message, Stash)) OnLoaded();
         }
         else if (!_recovery.TryHold(message, Stash))
         {
@@ -295,34 +335,21 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (message is not Flush) SubmitOwnRecords();
             _recovery.ReleaseHeld(Stash);
         }
-        if (_context.Settings.MayIdle && _activity.Update(message, Sender, _routing.Tasks | _recovery.Tasks)) ScheduleTick();
     }
 
     /// <inheritdoc/>
     protected override void PreStart()
     {
-        _context.Ticks.Wake();
-        ScheduleTick();
+        _work.AfterMessage(_clock.MonotonicClock);
         _recovery.Start();
     }
 
     /// <inheritdoc/>
     protected override void PostStop()
     {
+        _context.Host.Publish(SlotOut, isIdle: false);
         _context.Memory.ReleaseReplica();
         _log.State.Close();
-    }
-
-    // Ticks also scrub the state machine's files, which must go on while the group is quiescent.
-    private void ScheduleTick()
-    {
-        var interval = _context.Settings.ResendInterval;
-        if (_activity.TickDelay is { } delay) Timers.TickAfter(delay);
-        else if (_recovery.IsJournalBehind) Timers.TickAfter(interval);
-        else if (_log.State.HasFiles && _context.Ticks.TryJoinIdle(Self))
-            Timers.TickAfter(new TimeSpan(Math.Clamp(_recovery.ScrubInterval.Ticks, TickSource.IdleSlowdown * interval.Ticks,
-                _context.Ticks.IdleInterval(interval).Ticks)));
-        else _context.Ticks.ScheduleNext(Timers, Self, interval);
     }
 
     /// <summary>Reports the replica's progress.</summary>

@@ -10,8 +10,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// (<see cref="Fetcher"/>).
 /// </summary>
 /// <remarks>
-/// Invariant: a state that is in doubt is neither shown to clients nor saved (R3, U1). This class never executes a slot; it returns the
-/// decisions in a <see cref="ReplicaStep"/>.
+/// Invariant: a state that is in doubt is neither shown to clients nor saved (R3, U1). This class never executes a slot.
 /// </remarks>
 internal sealed class ReplicaRecovery(
     IActorContext replica, RoleContext context, RoleLink link, DecisionLog log, Clients clients, Reconfigurations reconfigurations,
@@ -21,13 +20,13 @@ internal sealed class ReplicaRecovery(
 
     private readonly StateLoading _loading = new(replica, context, link, log);
     private readonly Recollection _replay = new(replica.Self, context, log);
-    private bool _isHolding;    // client calls are stashed until the state is beyond doubt
+    private Progress? _ahead;   // a peer's report of a slot that this replica had not reached
     private long _peerSnapshot; // the highest snapshot slot that a peer has reported
     private TimeSpan? _startupEndsAt;
     private TimeSpan _scrubbedAt = replica.System.Scheduler.MonotonicClock;
     private double _scrubPhase = (uint)context.Seed % 100 / 100.0; // of the first interval, so that groups take turns
 
-    /// <summary>Whether the replica has a state. Until then its messages go to <see cref="HandleWhileLoading"/>.</summary>
+    /// <summary>Whether the replica has a state. Until then its messages go to <see cref="TryFinishLoading"/>.</summary>
     public bool IsLoaded => _loading.IsOver;
 
     /// <summary>Whether more decisions may come from the local acceptor's journal.</summary>
@@ -36,9 +35,8 @@ internal sealed class ReplicaRecovery(
     /// <summary>Whether the replica is loading, replaying, or starting behind a peer's snapshot.</summary>
     public bool IsInProgress => !IsLoaded || IsReplaying || context.Health.IsBehindSnapshot;
 
-    /// <summary>What is in flight.</summary>
-    public ReplicaTasks Tasks => (IsInProgress ? ReplicaTasks.Recovery : 0) | (_replay.HasUnwritten ? ReplicaTasks.JournalWrite : 0)
-        | (_replay.IsJournalBehind ? ReplicaTasks.JournalCheck : 0);
+    /// <summary>Whether client calls are stashed until the state is beyond doubt.</summary>
+    public bool IsHolding { get; private set; }
 
     /// <summary>Whether the node is saving its final snapshot, so that no further slot may be executed.</summary>
     public bool IsStopping { get; private set; }
@@ -53,40 +51,15 @@ internal sealed class ReplicaRecovery(
 
     private IActorRef Fetcher => context.Peers.Fetcher(context.Self);
 
-    /// <summary>Handles a message to a replica that has its state; returns null if it is not about recovery.</summary>
-    public ReplicaStep? Handle(object message)
-    {
-        switch (message)
-        {
-            case Decisions m: return new ReplicaStep(ReplicaAction.ExecuteFetched, m.Entries);
-            case Recalled m:
-                if (_replay.Answered(m)) return new ReplicaStep(ReplicaAction.ExecuteReplayed, m.Entries);
-                EndLoading();
-                break;
-            case JournalChecked m: _replay.OnChecked(m); break;
-            case Progress m: OnProgress(m); break;
-            case GetSnapshot: Reply(log.CaptureWhole()); break;
-            case CaptureState when log.Doubt is not null: Reply(new NotCaptured()); break;
-            case CaptureState m:
-                if (m.RecordsExecuted) _replay.Flush(replica.System.DeadLetters); // no reply is needed
-                Reply(log.Capture(m.IsWhole));
-                break;
-            case SnapshotSaved m: OnSnapshotSaved(m.SlotOut); break;
-            case EraseHistory m: OnEraseHistory(m.BelowSlot); break;
-            case StopExecuting: IsStopping = context.Health.IsHalted = true; _replay.Flush(replica.Sender); break;
-            case RestoreFrom or SnapshotChunk: break; // a reply to a repeated request
-            default: return null;
-        }
-        return ReplicaStep.None;
-    }
-
     private void Reply(object message) => replica.Sender.Tell(message, replica.Self);
 
     /// <summary>Counts a resend interval, and verifies the next part of the state machine's files if that is due.</summary>
-    public void Tick()
+    /// <param name="isQuiet">Whether no further slot is about to carry what was executed to disk.</param>
+    public void Tick(bool isQuiet)
     {
+        if (_ahead?.SlotOut <= log.SlotOut) Compare(_ahead);
         log.Pace?.Tick(context.Settings.ResendInterval, log.Uncaptured);
-        _replay.Tick(log.SlotOut);
+        _replay.Tick(log.SlotOut, isQuiet);
         EndLoading();
         UpdateIsBehindSnapshot();
         log.TrimKept();
@@ -102,20 +75,28 @@ internal sealed class ReplicaRecovery(
     /// <summary>Starts loading the state.</summary>
     public void Start() => _loading.Start();
 
-    /// <summary>Handles or stashes a message to a replica that is loading its state.</summary>
-    public ReplicaStep HandleWhileLoading(object message, IStash stash)
+    /// <summary>Handles or stashes a message to a replica that is loading its state; returns whether that is complete now.</summary>
+    public bool TryFinishLoading(object message, IStash stash)
     {
         if (message is Progress peer) context.Health.ObservePeer(peer.SlotOut);
         if (message is Tick) _loading.Tick();
-        else if (_loading.Handle(message, stash))
-        {
-            context.Health.Reached(log.SlotOut);
-            return ReplicaStep.Resume;
-        }
-        return ReplicaStep.None;
+        else if (_loading.Handle(message, stash)) context.Health.Reached(log.SlotOut);
+        return IsLoaded;
     }
 
-    private void OnSnapshotSaved(long slotOut)
+    public void OnCapture(CaptureState request)
+    {
+        if (log.Doubt is null && request.RecordsExecuted) _replay.Flush(replica.System.DeadLetters); // no reply is needed
+        Reply(log.Doubt is null ? log.Capture(request.IsWhole) : new NotCaptured());
+    }
+
+    public void StopExecuting()
+    {
+        IsStopping = context.Health.IsHalted = true;
+        _replay.Flush(replica.Sender);
+    }
+
+    public void OnSnapshotSaved(long slotOut)
     {
         // A snapshot that is ahead comes from a peer, because no node keeps the missing decisions any more.
         if (slotOut > log.SlotOut)
@@ -131,7 +112,7 @@ internal sealed class ReplicaRecovery(
     }
 
     // Kept decisions would reach the disk again, in the archive of a clean stop or in a lagging peer's journal.
-    private void OnEraseHistory(long belowSlot)
+    public void OnEraseHistory(long belowSlot)
     {
         log.ForgetKeptBelow(belowSlot);
         try
@@ -150,6 +131,16 @@ internal sealed class ReplicaRecovery(
     /// <summary>Requests the next page of the local acceptor's journal, unless the replay is complete.</summary>
     public void ContinueReplay() => _replay.Ask(log.SlotOut);
 
+    /// <summary>Returns whether the acceptor's answer has decisions to execute.</summary>
+    public bool TryTakePage(Recalled page)
+    {
+        if (_replay.Answered(page)) return true;
+        EndLoading();
+        return false;
+    }
+
+    public void OnJournalChecked(JournalChecked journal) => _replay.OnChecked(journal);
+
     private void EndLoading()
     {
         if (!IsReplaying) (log.State.Application as ILoadsInBulk)?.EndLoading();
@@ -158,8 +149,8 @@ internal sealed class ReplicaRecovery(
     /// <summary>Records an executed slot and the ballot of its decision, for the replay after the next restart.</summary>
     public void RecordExecuted(long slot, Ballot ballot) => _replay.Executed(slot, ballot);
 
-    /// <inheritdoc cref="Recollection.IsJournalBehind"/>
-    public bool IsJournalBehind => _replay.IsJournalBehind;
+    /// <summary>Whether the acceptor's journal may still lack something that was executed (D1).</summary>
+    public bool IsJournalBehind => _replay.HasUnwritten || _replay.IsJournalBehind;
 
     /// <inheritdoc cref="Recollection.OfferDigest"/>
     public void OfferDigest() => _replay.OfferDigest();
@@ -172,8 +163,10 @@ internal sealed class ReplicaRecovery(
     /// <exception cref="InvariantViolationException">
     /// R3: this replica's state differs from a majority's, or from a peer's while no majority shows which is right.
     /// </exception>
-    private void OnProgress(Progress peer)
+    private void Compare(Progress peer)
     {
+        if (peer.SlotOut > log.SlotOut) _ahead = peer;
+        else if (ReferenceEquals(peer, _ahead)) _ahead = null;
         try
         {
             log.Compare(peer);
@@ -183,6 +176,11 @@ internal sealed class ReplicaRecovery(
             _replay.ForgetDigests(); // they are wrong, and would refuse a rollback to the release that the majority runs
             throw;
         }
+    }
+
+    public void OnProgress(Progress peer)
+    {
+        Compare(peer);
         reconfigurations.Heard(peer);
         context.Health.ObservePeer(peer.SlotOut);
         _peerSnapshot = Math.Max(_peerSnapshot, peer.SnapshotSlot);
@@ -206,7 +204,7 @@ internal sealed class ReplicaRecovery(
     public bool TryHold(object message, IStash stash)
     {
         if (message is not (Request or QueryRequest or GetSnapshot) || !MustHold) return false;
-        _isHolding = true;
+        IsHolding = true;
         _loading.Hold(message, stash);
         return true;
     }
@@ -214,8 +212,8 @@ internal sealed class ReplicaRecovery(
     /// <summary>Unstashes the held calls if they need not wait any longer.</summary>
     public void ReleaseHeld(IStash stash)
     {
-        if (!_isHolding || MustHold) return;
-        _isHolding = false;
+        if (!IsHolding || MustHold) return;
+        IsHolding = false;
         stash.UnstashAll();
     }
 }

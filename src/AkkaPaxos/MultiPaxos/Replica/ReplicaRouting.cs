@@ -8,7 +8,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// The part of a replica that routes commands, reads and reconfigurations to the leader, and executed slots to those that wait for them.
 /// PMMC has no such part, because its replicas broadcast every proposal over reliable links.
 /// </summary>
-/// <remarks>It never assigns or executes a slot. If either is due, it returns a <see cref="ReplicaStep"/>.</remarks>
+/// <remarks>It never assigns or executes a slot.</remarks>
 internal sealed class ReplicaRouting
 {
     /// <summary>A message of this age, in ticks, has had at least one whole resend interval for its reply.</summary>
@@ -25,7 +25,6 @@ internal sealed class ReplicaRouting
     private readonly Clients _clients;
     private readonly Reconfigurations _reconfigurations;
     private readonly ReplicaRelay _relay;
-    private readonly Reads _reads;
     private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // waiting for a slot to be executed
     private (Ballot Ballot, bool IsRelayed) _logged;
     private long _peerSlotOut; // at the last tick that counted towards the timeouts of forwarded commands
@@ -36,40 +35,36 @@ internal sealed class ReplicaRouting
         (_replica, _context, _link, _logger, _log, _leadership) = (replica, context, link, replica.GetLogger(), log, leadership);
         (_requests, _proposals, _clients, _reconfigurations) = (requests, proposals, clients, reconfigurations);
         _relay = new ReplicaRelay(replica, context, link, leadership, log);
-        _reads = new Reads(replica, context, link, leadership, _relay, log);
+        Reads = new Reads(replica, context, link, leadership, _relay, log);
     }
+
+    public Reads Reads { get; }
 
     /// <summary>Whether <see cref="ConfirmReads"/> has something to send.</summary>
-    public bool HasReadsToConfirm => _reads.CanAsk;
+    public bool HasReadsToConfirm => Reads.CanAsk;
 
-    /// <summary>The reads that are in flight.</summary>
-    public ReplicaTasks Tasks => _reads.Tasks;
+    /// <summary>Whether commands or linearizable reads wait for the leader.</summary>
+    public bool HasCalls => _requests.HasPending || _proposals.Count > 0 || Reads.HasLinearizable;
 
-    /// <summary>Handles a message to the replica; returns null if it is not about routing.</summary>
-    public ReplicaStep? Handle(object message)
-    {
-        switch (message)
-        {
-            case Forward m: return Submit(m.Commands);
-            case Relay m when _leadership.IsHere: return Submit(m.Commands);
-            case Relay m: _relay.PassOn(m); break;
-            case Reconfigure m: _reconfigurations.Ask(m, _replica.Sender, _leadership); return ReplicaStep.ProposeSoon;
-            case LeaderChanged m: return OnLeaderChanged(m);
-            case CatchUp m: OnCatchUp(m); break;
-            case ReadLog m when m.FromSlot < _log.State.FinalBelow: _replica.Sender.Tell(_log.Read(m.FromSlot), _replica.Self); break;
-            case ReadLog m: _logReaders.Add((_replica.Sender, m.FromSlot)); break;
-            default: return _reads.Handle(message) ? ReplicaStep.ProposeSoon : null;
-        }
-        return ReplicaStep.None;
-    }
+    /// <summary>Whether anything may have to be resent, or to time out.</summary>
+    public bool HasWork => HasCalls || Reads.HasWaiting || _reconfigurations.IsWaiting || !_leadership.IsLed || _leadership.IsRelayed;
+
+    public bool HasLogReaders => _logReaders.Count > 0;
 
     // ---- to the leader ----
 
-    // The replica that forwarded these commands replies to their clients itself.
-    private ReplicaStep Submit(IReadOnlyList<Command> commands)
+    /// <summary>Passes another replica's commands on towards the leader.</summary>
+    public void PassOn(Relay relay) => _relay.PassOn(relay);
+
+    public void OnReconfigure(Reconfigure change)
     {
-        _clients.Submit(commands, client: null);
-        return ReplicaStep.ProposeSoon;
+        _reconfigurations.Ask(change, _replica.Sender, _leadership);
+        if (_reconfigurations.IsWaiting) RequestReports();
+    }
+
+    private void RequestReports()
+    {
+        if (!_context.Host.IsPeriodic) _context.Peers.Fetcher(_context.Self).Tell(Review.Full, _replica.Self);
     }
 
     /// <summary>Forwards a follower's queued commands to the leader's replica, if a leader is known.</summary>
@@ -79,7 +74,7 @@ internal sealed class ReplicaRouting
     }
 
     /// <summary>Asks the leader which slot the waiting linearizable reads must see.</summary>
-    public void ConfirmReads() => _reads.AskLeader();
+    public void ConfirmReads() => Reads.AskLeader();
 
     /// <summary>Queues the content of a proposal again, because it did not get its slot.</summary>
     public void Requeue(Proposal proposal)
@@ -89,24 +84,26 @@ internal sealed class ReplicaRouting
     }
 
     /// <summary>Redirects pending commands, proposals and reads if the leader or the route to it has changed.</summary>
-    public ReplicaStep OnLeaderChanged(LeaderChanged changed)
+    /// <returns>Whether it has.</returns>
+    public bool TryRedirect(LeaderChanged changed)
     {
         var hasNewRoute = _leadership.Update(changed);
         _context.Health.LeaderEpoch = changed.IsActive ? changed.Ballot.Epoch : 0;
         if (!_leadership.IsHere) _reconfigurations.GiveUp();
-        if (!hasNewRoute) return ReplicaStep.None;
+        if (!hasNewRoute) return false;
         if (_logged != (changed.Ballot, _leadership.IsRelayed)) // the relay may change at every poll
             _logger.Info("node {0} leads with ballot {1}{2}", changed.Ballot.Leader, changed.Ballot, changed.Via == NodeId.None
                 ? "" : $", and is reached via node {changed.Via}");
         _logged = (changed.Ballot, _leadership.IsRelayed);
+        _context.Host.Request(Review.Local); // some roles act only on the leader's node
         _requests.AnotherLeads();
         // Proposals would not reach this leader, so their commands are relayed instead. If one of the withdrawn proposals is still chosen,
         // sessions keep its commands from being executed twice (R5).
         if (_leadership.IsRelayed)
             foreach (var proposal in _proposals.RemoveAll()) Requeue(proposal);
         _proposals.SendAgain();
-        _reads.AnotherLeads();
-        return ReplicaStep.SwitchLeader;
+        Reads.AnotherLeads();
+        return true;
     }
 
     /// <summary>Resends what has timed out.</summary>
@@ -122,8 +119,9 @@ internal sealed class ReplicaRouting
             _requests.Tick(_leadership, congestion);
             _relay.Detour(_requests.ForAllLeaders);
         }
-        _reads.Tick(RetryTicks);
+        Reads.Tick(RetryTicks);
         _relay.Tick(RetryTicks);
+        if (_reconfigurations.IsWaiting || _log.Doubt is not null) RequestReports();
     }
 
     // ---- back from the leader ----
@@ -135,9 +133,15 @@ internal sealed class ReplicaRouting
     public void ContinueFollowingRelay() => _relay.FollowOn();
 
     // The snapshotter answers if the decisions are no longer kept.
-    private void OnCatchUp(CatchUp request)
+    public void OnCatchUp(CatchUp request)
     {
         if (!_relay.TryHelp(request, _replica.Sender)) _context.Peers.Snapshotter(_context.Self).Tell(request, _replica.Sender);
+    }
+
+    public void OnReadLog(ReadLog request)
+    {
+        if (request.FromSlot < _log.State.FinalBelow) _replica.Sender.Tell(_log.Read(request.FromSlot), _replica.Self);
+        else _logReaders.Add((_replica.Sender, request.FromSlot));
     }
 
     /// <summary>Notifies everything that waits for slot_out to advance.</summary>
@@ -145,23 +149,16 @@ internal sealed class ReplicaRouting
     {
         _reconfigurations.Executed();
         NotifyLeader();
-        _reads.AnswerReady();
+        Reads.AnswerReady();
         _relay.HelpFollowers();
         AnswerLogReaders();
-    }
-
-    /// <summary>Ends the long polls of log readers, and repeats slot_out in case the local leader has restarted.</summary>
-    public void RepeatAnnouncements()
-    {
-        AnswerLogReaders();
-        NotifyLeader();
     }
 
     /// <summary>Sends the replies that were withheld while the replay was unverified (U1).</summary>
     public void SendWithheldReplies()
     {
         _clients.SendReplies(_log.SlotOut - 1);
-        _reads.AnswerReady();
+        Reads.AnswerReady();
     }
 
     /// <summary>Requeues proposals for slots that a loaded snapshot covers, and answers the commands that it has executed.</summary>
@@ -173,10 +170,10 @@ internal sealed class ReplicaRouting
         _clients.AnswerKnown();
     }
 
-    private void NotifyLeader() =>
+    public void NotifyLeader() =>
         _link.Tell(_context.Self, "leader", _context.Peers.Leader(_context.Self), new Executed(_log.SlotOut) { Epoch = _log.State.Epoch });
 
-    private void AnswerLogReaders()
+    public void AnswerLogReaders()
     {
         foreach (var (reader, from) in _logReaders) reader.Tell(_log.Read(from), _replica.Self);
         _logReaders.Clear();

@@ -2,7 +2,7 @@ namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>What one group uses of its node's <see cref="MemoryBudget"/>. Each value has one writer, and any thread may read it.</summary>
 /// <param name="node">The node's budget.</param>
-/// <param name="wake">Ends the group's idle mode.</param>
+/// <param name="wake">Has the group's roles check whether they have work.</param>
 internal sealed class GroupMemory(MemoryBudget node, Action wake)
 {
     /// <summary>What the acceptor and the replica together keep for a slot besides its value.</summary>

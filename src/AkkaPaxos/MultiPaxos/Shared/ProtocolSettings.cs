@@ -161,12 +161,6 @@ public sealed record ProtocolSettings
     /// <summary>Client sessions remembered.</summary>
     public int Sessions { get; init; }
 
-    /// <summary>
-    /// Whether the group slows down while it has no work (<see cref="TickSource"/>). A node's only group does not if it has custom
-    /// roles, which may rely on regular ticks.
-    /// </summary>
-    internal bool MayIdle { get; init; }
-
     /// <summary>Whether roles publish sent messages on the event stream.</summary>
     public bool Trace { get; init; }
 }

@@ -62,17 +62,8 @@ public sealed record RoleContext(
     /// <summary>Where the leader says until when its node is the master.</summary>
     internal MasterLease Master { get; init; } = new();
 
-    /// <summary>Sets the pace of the ticks of the group's roles on this node.</summary>
-    internal TickSource Ticks { get; init; } = new();
-
-    /// <summary>The nodes whose heartbeats arrive; null if this node has no monitor.</summary>
-    internal LivePeers? LivePeers { get; init; }
-
-    /// <summary>
-    /// Has the node check that another one still answers, and send <see cref="PeerLost"/> if not. Null if any work must wake the group:
-    /// the node has no monitor, or custom roles may rely on regular ticks.
-    /// </summary>
-    internal Action<NodeId>? CheckPeer { get; init; }
+    /// <inheritdoc cref="IRoleHost"/>
+    internal IRoleHost Host { get; init; } = IRoleHost.None;
 
     /// <summary>
     /// Whether the acceptor sends <see cref="Learned"/> before it journals the pvalue, so that the replica runs on the thread that received

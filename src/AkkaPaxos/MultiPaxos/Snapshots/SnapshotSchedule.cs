@@ -41,6 +41,10 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
 
     public void OnFetched(TimeSpan now) => _inUseUntil = now + InUse;
 
+    /// <summary>Whether <see cref="IsDue"/> may become true only because time passes.</summary>
+    public bool MayBePostponed(TimeSpan now) =>
+        now <= _inUseUntil || (now - _capturedAt <= BulkInterval && context.Health.StateBytes - stored.Latest.Size >= BulkBytes);
+
     public bool IsDue(ReplicaStatus replica, TimeSpan now) =>
         (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica) || context.Memory.NeedsOwnSnapshot;
 

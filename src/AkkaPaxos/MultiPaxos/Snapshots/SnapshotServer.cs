@@ -18,6 +18,8 @@ internal sealed class SnapshotServer(
     /// <summary>The local replica; null unless it is running.</summary>
     public IActorRef? LocalReplica { get; set; }
 
+    public bool HasWaiting => _waiting.Count > 0;
+
     public bool NeedsExport => _waiting.Count > 0 && _exporter is null;
 
     // What peers fetch. Its size is 0 if the state machine's files must be exported first, or are being exported.

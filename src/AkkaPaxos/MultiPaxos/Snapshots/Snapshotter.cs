@@ -21,6 +21,9 @@ namespace AkkaPaxos.MultiPaxos;
 /// </remarks>
 public class Snapshotter : UntypedPersistentActor, IWithTimers
 {
+    /// <summary>A log that grows by this much between two reports is checked at the full pace.</summary>
+    internal const long BulkBytes = 256 << 10;
+
     // The delay before a failed save is retried, because retrying does not empty a full disk.
     private static readonly TimeSpan SaveAgainAfter = TimeSpan.FromSeconds(10);
     // After this long without a chunk from the peer, a download gives way to the local replica's snapshots.
@@ -35,6 +38,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private readonly SnapshotSchedule _schedule;
     private readonly SnapshotServer _server;
     private readonly SnapshotCoverage _coverage;
+    private readonly RoleTimer _timer;
     private IActorRef? _writer;              // of a snapshot that is on its way to the disk
     private Job _job;                        // of that writer
     private TimeSpan _fetchedAt;             // when the last chunk of a download arrived
@@ -64,6 +68,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         _schedule = new SnapshotSchedule(context, _stored);
         _server = new SnapshotServer(Context, context, _stored, _schedule, () => Log);
         _coverage = new SnapshotCoverage(context);
+        _timer = new RoleTimer(this, context.Host, Context.System.Scheduler, _settings.ProgressInterval);
         (JournalPluginId, SnapshotPluginId) = PersistencePlugins.Of(Context.System);
     }
 
@@ -80,6 +85,13 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
     private IActorRef OwnFetcher => _context.Peers.Fetcher(_context.Self);
 
     private bool IsDownloading => _writer is not null && _job == Job.Download;
+
+    private bool IsSaving => _isTaking || _writer is not null || _saveAgainAt is not null || _requests.Count > 0 || _stored.MustSweep;
+
+    private bool HasTransfer => _context.Health.IsReceivingState || _stored.Source != NodeId.None || _stored.Partial is not null
+        || !_stored.Retention.IsEmpty || _server.HasWaiting;
+
+    private bool HasWork => IsSaving || HasTransfer || _schedule.MayBePostponed(Now) || _context.Memory.WantedSnapshot > 0;
 
     private string? WhyOldSnapshotsRemain => _writer is null && _stored is { Retention.IsEmpty: true, Partial: null, MustSweep: false }
         ? null : "a state transfer or a snapshot in progress keeps an earlier snapshot; repeat when it has ended";
@@ -111,6 +123,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         switch (message)
         {
             case Tick: OnTick(); break;
+            case Review: break;
+            case ReplicaAdvanced m: OnReplicaAdvanced(m.Status); break;
             case GetState: OnGetState(); break;
             case ReplicaStatus m: OnReplicaStatus(m); break;
             case CapturedState m: OnCaptured(m); break;
@@ -145,17 +159,17 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+        // Whatever else has happened may have made a snapshot due.
+        if (message is not (Tick or ReplicaStatus or ReplicaAdvanced or Progress)) _timer.Start();
+        else _timer.RunIf(HasWork);
     }
 
     private void Started()
     {
         _journal.Recovered();
         _schedule.Stagger();
-        TickLater();
+        _timer.Start();
     }
-
-    private void TickLater() =>
-        _context.Ticks.ScheduleNext(Timers, Self, _settings.ProgressInterval, _writer is not null || _saveAgainAt is not null);
 
     // ---- the local replica starts and stops ----
 
@@ -193,7 +207,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private void OnTick()
     {
-        TickLater();
+        _timer.OnTick();
         if (IsDownloading && Now - _fetchedAt > FetchTimeout) StopWriting();
         RemindFetcher();
         _context.Health.IsReceivingState = _stored.Source != NodeId.None;
@@ -212,11 +226,21 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         memory.WantedSnapshot = memory.MustShrinkLog && _truncatedBelow < _executed ? (_truncatedBelow + _executed + 1) / 2 : 0;
     }
 
+    private void OnReplicaAdvanced(ReplicaStatus replica)
+    {
+        ReviewMemory();
+        OnReplicaStatus(replica);
+        TruncateCovered();
+    }
+
     private void OnReplicaStatus(ReplicaStatus replica)
     {
         WatchReplica(Sender);
         (_executed, _stored.HasFiles) = (Math.Max(_executed, replica.SlotOut), replica.HasFiles);
-        _context.Health.StateBytes = _stored.Latest.Size + replica.Uncaptured;
+        var bytes = _stored.Latest.Size + replica.Uncaptured;
+        if (Math.Abs(bytes - _context.Health.StateBytes) >= BulkBytes) _timer.Start();
+        if (bytes / BulkBytes != _context.Health.StateBytes / BulkBytes) _context.Host.RequestCheck();
+        _context.Health.StateBytes = bytes;
         if (_context.Membership.Members.Count == 1) TruncateCovered(); // no peer's report will ever trigger it
         // This actor may have ended before it notified the replica. A reconfiguration waits until replicas report the snapshot (M3).
         if (replica.SnapshotSlot < _stored.Slot) Sender.Tell(new SnapshotSaved(_stored.Slot), Self);
@@ -399,7 +423,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (peer.WantedSnapshot > _stored.Slot && peer.WantedSnapshot <= _executed) // otherwise it asks again
         {
             _schedule.Require(peer.WantedSnapshot);
-            _context.Ticks.Wake();
+            _timer.Start();
         }
         _stored.Retention.OnProgress(peer, Math.Max(_stored.Slot, _executed - _settings.Window), Now);
         TruncateCovered();
@@ -407,6 +431,7 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private void TruncateCovered()
     {
+        if (Kept <= _truncatedBelow) return;
         var covered = _coverage.Covered(_stored.Slot, Kept, _executed);
         if (covered <= _truncatedBelow) return;
         _truncatedBelow = covered;

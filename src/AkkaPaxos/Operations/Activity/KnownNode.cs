@@ -17,7 +17,7 @@ internal sealed record KnownNode(NodeId Id, string Address, string Name, bool Is
         var (self, locations) = (node.Settings.NodeId, node.Placement?.State.Locations ?? Placement.NodeLocations.None);
         var placed = locations.Nodes.Values.Select(host => Create(host.Id, host.Address, "", locations.Answers.ContainsKey(host.Id)));
         var members = node.Settings.FixedGroups.SelectMany(group => group.Membership.Latest.Members).DistinctBy(member => member.Id)
-            .Select(member => Create(member.Id, member.Address, member.Attributes.Name, node.LivePeers.Contains(member.Id)));
+            .Select(member => Create(member.Id, member.Address, member.Attributes.Name, node.PeerTable.IsReachable(member.Id)));
         return [.. placed.UnionBy(members, known => known.Id).OrderBy(known => known.Name, StringComparer.Ordinal)];
 
         KnownNode Create(NodeId id, string address, string name, bool isReachable) =>

@@ -68,7 +68,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private bool IsCurrent => Now - _currentAt < StaleAfter;
 
-    // A quiescent replica learns every decision, and its group wakes if it loses a member. So polling would only repeat the last answer.
+    // An idle replica learns every decision, and is not idle once it has lost its leader. So polling would only repeat the last answer.
     private bool IsUnchanged =>
         _lastRead.QuiescentSlot is { } slot && slot == context.QuiescentSlot() && Now - _lastRead.At < MaxReadInterval;
 

@@ -28,11 +28,12 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
     private IReadOnlyList<Progress> _others = [];
     private TimeSpan _waitsUntil;
     private TimeSpan _transfersFrom;
-    private bool _hasWork;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private RoleTimer Timer => field ??= new(this, context.Host, Context.System.Scheduler, context.Settings.ProgressInterval);
 
     private IActorRef Replica => context.Peers.Replica(context.Self);
 
@@ -43,10 +44,10 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         switch (message)
         {
             case Tick:
-                context.Ticks.ScheduleNext(Timers, Self, context.Settings.ProgressInterval, _hasWork);
-                _hasWork = false;
+                Timer.OnTick();
                 Replica.Tell(GetReplicaStatus.Instance, Self);
                 break;
+            case Review: Timer.Start(); break;
             case ReplicaStatus replica:
                 _slotsOut.Enqueue(replica.SlotOut);
                 if (_slotsOut.Count > LagTicks) _slotsOut.Dequeue();
@@ -67,10 +68,11 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         if (view.Record is not { } record || local.Identity is not { } identity) return;
         var latest = history.Latest;
         var isReported = record.Stage == GroupStage.Established && record.Configuration >= latest.Version;
-        _hasWork = !isReported || record.Settled < latest.Version || record.Epoch < replica.Ballot.Epoch || record.IsMoving
+        var hasWork = !isReported || record.Settled < latest.Version || record.Epoch < replica.Ballot.Epoch || record.IsMoving
             || record.NextLeader != NodeId.None;
-        if (!_hasWork) return;
-        context.Ticks.Wake();
+        Timer.RunIf(hasWork);
+        if (!hasWork) return;
+        context.Host.Request(Review.Full); // a move depends on fresh reports, and on what the members' disks have recorded
         context.Peers.Fetcher(context.Self).Tell(GetOthersProgress.Instance, Self);
 
         var isSettled = local.Recorded >= latest.Version && IsSettled(history, replica);

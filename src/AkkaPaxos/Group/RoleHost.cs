@@ -1,0 +1,96 @@
+using Akka.Actor;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Connects a group's roles to their node, and is the adapter for roles and releases that need periodic messages.</summary>
+internal sealed class RoleHost(GroupRuntime group) : IRoleHost
+{
+    private static readonly string[] Reviewed = ["replica", "leader", "fetcher", "snapshotter", "admission", Mover.Name, Introduction.Name];
+
+    private readonly Lock _lock = new();
+    private readonly bool _hasStandardRoles = group.Settings.HasStandardRoles;
+    private volatile bool _hasPeerWithoutHeartbeats;
+    private volatile bool _isReplicaIdle;
+    private long _slotOut;
+    private long _changes;
+    private TaskCompletionSource? _changed;
+
+    public bool IsPeriodic => _hasPeerWithoutHeartbeats || IsAlwaysPeriodic;
+
+    /// <summary>The group's supervisor while it has no check pending; otherwise null. Only the supervisor writes it.</summary>
+    public IActorRef? IdleSupervisor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Whether the group has a leader, no problem and nothing in flight.</summary>
+    public bool IsIdle => _isReplicaIdle && IdleSupervisor is not null;
+
+    /// <summary>Grows whenever the group has had work or a review, so that a reading of an idle group can be reused.</summary>
+    public long Changes => Volatile.Read(ref _changes);
+
+    /// <summary>The replica's slot_out; 0 if it reports none.</summary>
+    public long SlotOut => Volatile.Read(ref _slotOut);
+
+    /// <summary>Completes once the replica has work, or has executed a slot. It lets loops outside of actors sleep.</summary>
+    public Task Changed
+    {
+        get
+        {
+            lock (_lock)
+                return _isReplicaIdle ? (_changed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+        }
+    }
+
+    private bool IsAlwaysPeriodic => !_hasStandardRoles || group.Node.Monitor is null;
+
+    public void SetPeerWithoutHeartbeats(bool isPresent) => _hasPeerWithoutHeartbeats = isPresent;
+
+    public bool IsMonitored(NodeId node) => !IsPeriodic && group.Node.PeerTable.IsReachable(node);
+
+    public void CheckPeer(NodeId node)
+    {
+        if (Supports(node, ProtocolVersion.PeerChecks)) group.Node.Monitor?.Tell(new PeerMonitor.Check(node), ActorRefs.NoSender);
+    }
+
+    public void ObservePeer(NodeId node)
+    {
+        if (!IsPeriodic) group.Node.Monitor?.Tell(new PeerMonitor.Observe(node), ActorRefs.NoSender);
+    }
+
+    public bool TryPost(NodeId peer, Progress report)
+    {
+        var getsHeartbeats = !IsPeriodic && group.Settings.Membership.Latest.Find(peer) is not null;
+        if (!getsHeartbeats || !Supports(peer, ProtocolVersion.NodeReports)) return false;
+        if (group.Peers.IsAdmitted(peer)) group.Node.Monitor?.Tell(new PeerMonitor.Post(peer, group.Settings.Group, report), null);
+        return true;
+    }
+
+    public void Publish(long slotOut, bool isIdle)
+    {
+        if (slotOut == SlotOut && isIdle == _isReplicaIdle) return;
+        lock (_lock)
+        {
+            Volatile.Write(ref _slotOut, slotOut);
+            _isReplicaIdle = isIdle;
+            Interlocked.Increment(ref _changes);
+            _changed?.SetResult();
+            _changed = null;
+        }
+    }
+
+    public void Request(Review review)
+    {
+        if (IsAlwaysPeriodic || !group.IsHeld) return;
+        foreach (var role in Reviewed) group[role].Tell(review, ActorRefs.NoSender);
+        RequestCheck();
+    }
+
+    public void RequestCheck()
+    {
+        Interlocked.Increment(ref _changes);
+        IdleSupervisor?.Tell(Review.Local, ActorRefs.NoSender);
+    }
+
+    private bool Supports(NodeId node, ProtocolVersion version) => group.Settings.Membership.Version.IsSupportedBy(node, version);
+}
