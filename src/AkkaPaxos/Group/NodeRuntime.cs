@@ -12,7 +12,7 @@ namespace AkkaPaxos.Node;
 internal abstract class NodeRuntime
 {
     private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Dictionary<string, GroupRuntime> _byName = [];
+    private volatile Dictionary<string, GroupRuntime> _byName = []; // also those that a regrouping has removed
 
     protected NodeRuntime(ExtendedActorSystem system, NodeSettings settings, Waiter waiter, ILoggingAdapter logger)
     {
@@ -72,7 +72,7 @@ internal abstract class NodeRuntime
     public IReadOnlyList<GroupRuntime> AllGroups
     {
         get;
-        protected set => (field, _byName) = (value, value.ToDictionary(group => group.Settings.Group));
+        protected set => (_byName, field) = (value.Union(_byName.Values).ToDictionary(group => group.Settings.Group), value);
     } = [];
 
     /// <summary>The groups that run on this node now.</summary>
@@ -119,6 +119,10 @@ internal abstract class NodeRuntime
         AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, peersOf(group), releaseOf(group)))];
         foreach (var group in AllGroups) group.OpenSession($"paxos-session-{group.Settings.Group}");
     }
+
+    /// <summary>Follows <see cref="NodeSettings.Groups"/> after a regrouping has changed them.</summary>
+    protected void ReopenGroups(Func<PaxosSettings, GroupRuntime> open) =>
+        AllGroups = [.. Settings.Groups.Select(group => _byName.GetValueOrDefault(group.Group) ?? open(group))];
 
     protected void StartGroups()
     {

@@ -16,7 +16,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private const int LogsPerFreeRoom = 4; // so one log gets four fifths of the capacity
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly List<GroupMemory> _groups = [];
+    private volatile List<GroupMemory> _groups = [];
     private readonly Lock _reviewing = new();
     private long _nextReviewTicks = long.MinValue;
     private long _shrinkLogsFrom = long.MaxValue;
@@ -117,10 +117,10 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     // Akka, the groups' actors and the buffers of the links and the journal take about the same in any heap.
     private static long LogShare(long bytes) => Math.Max(Math.Min(bytes / 16, 8 * MiB), (bytes - (128 * MiB)) / 8);
 
-    /// <summary>Adds a group. Call it for each one before any of them starts.</summary>
+    /// <summary>Adds a group. One thread at a time may call it.</summary>
     public GroupMemory AddGroup(Action wake)
     {
-        _groups.Add(new GroupMemory(this, wake));
+        _groups = [.. _groups, new GroupMemory(this, wake)];
         return _groups[^1];
     }
 
