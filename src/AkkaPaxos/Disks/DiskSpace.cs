@@ -9,7 +9,7 @@ internal sealed record DiskSpace(long Free, long Total)
         try
         {
             // With other plugins, the data may be on another disk.
-            if (node.IsInMemory || !File.Exists(Path.Combine(node.DataDirectory, "snapshots.db"))) return null;
+            if (node.IsInMemory || !File.Exists(Path.Combine(node.DataDirectory, StoreFiles.SnapshotsName))) return null;
             var drive = new DriveInfo(Path.GetFullPath(node.DataDirectory));
             return new(drive.AvailableFreeSpace, drive.TotalSize);
         }

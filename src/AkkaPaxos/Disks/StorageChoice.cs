@@ -31,7 +31,7 @@ internal sealed class StorageChoice(Config config, NodeSettings node)
     // The node's own stores would be the same plugin or the same files.
     private bool Overlaps => Journal == LogJournal.PluginId
         || StoreCheck.IsInDataDirectory(config, node, "journal", "journal.db")
-        || StoreCheck.IsInDataDirectory(config, node, "snapshot-store", "snapshots.db");
+        || StoreCheck.IsInDataDirectory(config, node, "snapshot-store", StoreFiles.SnapshotsName);
 
     // It expects to start empty, and may share its working directory with other tests.
     private bool IsTest => Durability.IsVolatile(config, "journal") && Durability.IsVolatile(config, "snapshot-store");

@@ -13,6 +13,9 @@ namespace AkkaPaxos.Node;
 /// <remarks>Akka.Persistence.Sql also leaves SQLite in a mode that syncs four times a write.</remarks>
 internal static class StoreFiles
 {
+    /// <summary>The file of the snapshot store.</summary>
+    public const string SnapshotsName = "snapshots.db";
+
     /// <summary>The path of the log in a node's folder.</summary>
     public static string LogIn(string folder) => Path.Combine(folder, "log");
 
@@ -28,7 +31,7 @@ internal static class StoreFiles
     public static string SnapshotsIn(string plugin, string folder) => $$"""
         {{plugin}} {
           class = "{{SqliteSnapshotStore.Name}}"
-          connection-string = {{HoconText.Quote(Sqlite(folder, "snapshots.db"))}}
+          connection-string = {{HoconText.Quote(Sqlite(folder, SnapshotsName))}}
           # One breaker serves all actors, and while it is open it refuses every call: it does not open, and only limits one.
           circuit-breaker { max-failures = 1000000, reset-timeout = 1s, call-timeout = 30s }
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Persistence;
 using AkkaPaxos.Journal;
@@ -11,6 +12,8 @@ internal sealed class StoreErasure(PaxosNode node, Findings findings, Cancellati
     private const long ReserveBytes = 16 << 20;
     private const string Acceptor = "acceptor";
 
+    private readonly ConcurrentDictionary<string, long> _lastFound = []; // by persistence id
+
     private string Folder => Path.GetFullPath(node.Settings.DataDirectory);
 
     private string JournalPlugin => PluginOf(PersistencePlugins.Of(node.System).Journal, "journal");
@@ -23,8 +26,15 @@ internal sealed class StoreErasure(PaxosNode node, Findings findings, Cancellati
     {
         if (await FindLogAsync().ConfigureAwait(false) is not { } log) return false;
         var (id, hasSlot) = (RoleContext.PersistenceId(group.Settings.Group, node.Settings.NodeId, Acceptor), false);
-        await log.Replay(id, 1, long.MaxValue, long.MaxValue, entry => hasSlot = hasSlot || IsBelow(entry)).ConfigureAwait(false);
+        // While the entry that the previous poll has found is there, no other one need be read.
+        if (_lastFound.TryGetValue(id, out var found)) await log.Replay(id, found, found, 1, Check).ConfigureAwait(false);
+        if (!hasSlot) await log.Replay(id, 1, long.MaxValue, long.MaxValue, Check).ConfigureAwait(false);
         return hasSlot;
+
+        void Check(Journal.LogEntry entry)
+        {
+            if (IsBelow(entry)) (hasSlot, _lastFound[id]) = (true, entry.SequenceNr);
+        }
 
         bool IsBelow(Journal.LogEntry entry) => ReplayedEntry.Of(entry, node.System).Payload switch
         {
@@ -91,7 +101,8 @@ internal sealed class StoreErasure(PaxosNode node, Findings findings, Cancellati
     {
         var config = node.System.Settings.Config;
         if (config.GetString($"{SnapshotPlugin}.class") != SqliteSnapshotStore.Name) ReportPlugin("snapshot store");
-        else if (new FileInfo(Path.Combine(Folder, "snapshots.db")) is { Exists: true } file && WhyNoRoomToRewrite(file.Length) is { } why)
+        else if (new FileInfo(Path.Combine(Folder, StoreFiles.SnapshotsName)) is { Exists: true } file
+            && WhyNoRoomToRewrite(file.Length) is { } why)
             findings.Add(why);
         else
             await PersistencePlugins.SnapshotStoreOf(node.System).Ask<Akka.Done>(new VacuumFiles(), Timeout.InfiniteTimeSpan,
