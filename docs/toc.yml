@@ -63,6 +63,7 @@
     - { name: Disaster recovery, href: operations/recovery.md }
     - { name: Upgrading AkkaPaxos, href: operations/upgrading.md }
     - { name: Placement, href: operations/placement.md }
+    - { name: Regrouping, href: operations/regrouping.md }
     - { name: Network, href: operations/network.md }
     - { name: Storage, href: operations/storage.md }
 - name: Reference

@@ -87,6 +87,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Change("/placement/init", context => Placement.Initialize(context));
         Change("/placement/moves", context => Placement.SetMoves(context));
         Change("/placement/replicas", context => Placement.SetReplicas(context));
+        Change("/placement/regroup", context => Placement.Regroup(context));
         Change("/placement/drop", context => Placement.Drop(context));
         Change("/placement/recover", context => Placement.Recover(context));
         Change("/placement/discard", context => Placement.Discard(context));

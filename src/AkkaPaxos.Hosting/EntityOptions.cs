@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Hosting;
 
-/// <summary>How entities are spread over a cluster. Every instance must use the same values. Only the replicas can change later.</summary>
+/// <summary>How entities are spread over a cluster. Every instance must use the same values. The name cannot change later.</summary>
 public sealed class EntityOptions
 {
     /// <summary>
@@ -9,7 +9,10 @@ public sealed class EntityOptions
     /// </summary>
     public string? Name { get; set; }
 
-    /// <summary>The number of groups, from 1 to 1024; by default 64. Choose four or more times the most nodes that you expect.</summary>
+    /// <summary>
+    /// The initial number of groups, from 1 to 1024; by default 64. Choose about one for each node. To change the number later, leave this
+    /// as it is, and call <see cref="PaxosPlacement.RegroupAsync"/>.
+    /// </summary>
     public int Groups { get; set; } = 64;
 
     /// <summary>The number of nodes that hold each group. The default is 3, which tolerates one failure.</summary>

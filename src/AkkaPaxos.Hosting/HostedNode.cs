@@ -119,7 +119,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             // Mistakes are found before anything is opened.
             var groups = PaxosSettings.OfGroups(config, factory);
             if (OwnsActorSystem) RequireReceiversAndHandlers(CreateStateMachines(groups));
-            var node = new NodeSettings(groups);
+            var node = new NodeSettings(groups).WithSavedLayouts();
             ClusterOfOne.RefuseIfDataIsElsewhere(node);
             var system = CreateActorSystem(node);
             if (!system.Settings.Setup.Get<NodeHostSetup>().HasValue)

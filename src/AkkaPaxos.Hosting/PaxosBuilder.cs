@@ -54,7 +54,7 @@ public sealed class PaxosBuilder
     /// A <see cref="ReplicatedEntity"/>, <see cref="EntityStateMachine{T}"/> or <see cref="DurableEntityStateMachine{T}"/>.
     /// </typeparam>
     /// <param name="name">A name of letters, digits, <c>-</c> and <c>_</c>. The groups are named <c>name-1</c> and so on.</param>
-    /// <param name="groups">The number of groups, from 1 to 1024. The first use fixes it permanently.</param>
+    /// <param name="groups">The number of groups, from 1 to 1024. After the first use, only a restore can change it.</param>
     /// <exception cref="ArgumentException">The name is invalid or taken, the number is out of range, or the class is no entity.</exception>
     public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine =>
         AddEntities(typeof(TEntity), name, groups, replicas: null);

@@ -104,6 +104,27 @@ public sealed class PlacedServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_operator_plans_cancels_and_regroups_a_type()
+    {
+        await Start([1, 2, 3], "AkkaPaxos:CallTimeout=5s");
+        await Settled(1, 1, 2, 3);
+        var cart = _apps[2].Services.GetRequiredService<IReplicatedEntities<Cart>>()["a"];
+        Assert.Equal(1, await cart.SubmitAsync(new Touch()));
+
+        Assert.Matches("^carts can go from 4 to 2 groups.*\n.*free disk space.*\nwrites would pause for roughly 1 s; nothing was changed",
+            await Succeeds(1, "placement regroup carts 2 --dry-run"));
+        Assert.Contains("carts takes 1 to 1024 groups", await Fails(1, "placement regroup carts 0"));
+        Assert.Equal("carts has 4 groups\n", await Succeeds(1, "placement regroup carts --cancel"));
+        Assert.Contains("it continues", await Fails(1, "placement regroup carts 2 --timeout 1ms"));
+        var finished = await Cli(3, "placement regroup carts");
+
+        Assert.Equal("carts has 2 groups\n", finished.Output);
+        Assert.Equal(2, await cart.SubmitAsync(new Touch()));
+        Assert.Matches(@"\| carts-6 +\| healthy", await Succeeds(1, "status --all-groups"));
+        Assert.DoesNotContain("carts-1", await Succeeds(1, "status --all-groups"));
+    }
+
+    [Fact]
     public async Task Without_a_majority_an_entity_is_shown_only_on_request_and_marked_as_stale()
     {
         await Start([1, 2, 3], "AkkaPaxos:CallTimeout=5s");

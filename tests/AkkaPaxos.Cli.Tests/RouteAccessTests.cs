@@ -90,6 +90,7 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("POST /placement/init", Operator, Operator),
         new("POST /placement/moves?action=pause", Operator, Operator),
         new("POST /placement/replicas?name=a&count=3", Operator, Operator),
+        new("POST /placement/regroup?name=a&action=start&count=3", Operator, Operator),
         new("POST /placement/drop?name=a", Operator, Operator),
         new("POST /placement/recover?action=plan", Operator, Operator),
         new("POST /placement/discard?node=9", Operator, Operator),

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using AkkaPaxos.Cli;
 using Xunit.Abstractions;
 
@@ -48,6 +49,57 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
         Assert.All(mailed.Where(mail => paidBeforeBackup.Contains(mail.Order)),
             mail => Assert.Contains(new Order(mail.Order, "Paid", mail.Id), orders));
         Assert.Equal("Declined Expired Paid SoldOut", string.Join(' ', orders.Select(order => order.Stage).Distinct().Order()));
+    }
+
+    [Fact]
+    public async Task Money_is_constant_while_the_wallets_go_from_4_to_16_to_2_groups_and_nodes_are_killed()
+    {
+        using var cluster = new MarketCluster(5, OwnAddress, Folder, await SampleNode.BuildAsync("Market"));
+        await cluster.StartAsync(cluster.Nodes);
+        await cluster.PostAsync($"/products/tea/{Stock}/at/{Price}");
+        foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/wallets/{id}/deposit/{Funds}?key={Guid.NewGuid()}");
+        await using (var load = new MarketLoad(cluster))
+        {
+            await RegroupAsync(cluster, load, 16, killedIn: [RegroupingState.Preparing, RegroupingState.Finishing]);
+            await RegroupAsync(cluster, load, 2, killedIn: [RegroupingState.Copying, RegroupingState.Finishing]);
+            await load.WaitForProgressAsync();
+        }
+
+        await AuditAsync(cluster, []);
+    }
+
+    // It kills the leader of the first group that gets calls, which is in charge of the regrouping, once that has reached each state.
+    private async Task RegroupAsync(MarketCluster cluster, MarketLoad load, int groups, RegroupingState[] killedIn)
+    {
+        const string Path = "/paxos/placement/regroup?name=Wallet&action=";
+        await load.WaitForProgressAsync();
+        Dictionary<int, SampleNode> nodes = [];
+        foreach (var node in cluster.Nodes) nodes[(await cluster.GetAsync<PlacementStatus>("/paxos/placement", node)).Node] = node;
+        var leader = await FindLeaderAsync();
+        await cluster.PostAsync($"{Path}start&count={groups}");
+        foreach (var state in killedIn)
+        {
+            var status = await ShowAsync();
+            while (status.State != RegroupingState.None && status.State < state) status = await ShowAsync();
+            if (status.State == RegroupingState.Finishing) leader = await FindLeaderAsync();
+            await leader.StopAsync("KILL", Patience);
+            output.WriteLine($"killed node {leader} at: {status.Message}");
+            await load.WaitForProgressAsync();
+            await cluster.StartAsync(leader);
+        }
+
+        await cluster.WaitAsync(async () => await ShowAsync() is { State: not RegroupingState.None } status ? status.Message : null);
+        Assert.Equal(groups, (await ShowAsync()).Groups);
+
+        async Task<RegroupingStatus> ShowAsync() =>
+            JsonSerializer.Deserialize<RegroupingStatus>(await cluster.PostAsync($"{Path}show"), JsonSerializerOptions.Web)!;
+
+        async Task<SampleNode> FindLeaderAsync()
+        {
+            var all = (await cluster.GetAsync<PlacementStatus>("/paxos/placement")).Groups.Where(group => group.Name.StartsWith("Wallet-"))
+                .OrderBy(group => group.Name.Length).ThenBy(group => group.Name);
+            return nodes.GetValueOrDefault(all.TakeLast((await ShowAsync()).Groups).First().Leader) ?? cluster.Nodes[0];
+        }
     }
 
     private static async Task KillAsync(MarketCluster cluster, MarketLoad load, SampleNode node)

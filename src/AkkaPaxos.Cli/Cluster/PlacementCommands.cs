@@ -19,7 +19,7 @@ internal static class PlacementCommands
         var node = new Argument<string>("node") { Description = "The node's ID, or its Akka address as host:port.", HelpName = "NODE" };
         var cancel = new Option<bool>("--cancel") { Description = "Also cancel the moves in progress." };
         string NameIn(ParseResult parsed) => Uri.EscapeDataString(parsed.GetRequiredValue(name));
-        return new Command("placement", "Pauses moves, changes replicas, drops types, recovers groups.")
+        return new Command("placement", "Pauses moves; resizes, regroups, drops or recovers types.")
         {
             Posting(terminal, parsed => $"moves?action={(parsed.GetValue(cancel) ? "cancel" : "pause")}",
                 new("pause", "Starts no more moves, including repairs and drains.") { cancel }),
@@ -34,6 +34,7 @@ internal static class PlacementCommands
                 That includes its pending timers, messages and effects. First let those drain,
                 and then deploy a release without that type on every node.
                 """) { name }),
+            RegroupCommand.Create(terminal),
             RecoverGroupsCommand.Create(terminal),
             Posting(terminal, parsed => $"discard?node={Uri.EscapeDataString(parsed.GetRequiredValue(node))}", new("discard", """
                 Permanently deletes the fenced replicas of a node.

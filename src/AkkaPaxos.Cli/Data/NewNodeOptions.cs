@@ -17,6 +17,9 @@ internal sealed class NewNodeOptions
     private readonly Option<string[]> _rolledBack = CliOption.Of<string[]>("--roll-back", "NAME",
         "Take this group from --backup even if the source has it. May be repeated.");
 
+    private readonly Option<string[]> _regroup = CliOption.Of<string[]>("--regroup", "NAME=N",
+        "Spread the entities of this type over N groups. May be repeated.");
+
     private readonly Option<long> _revision = CliOption.Of<long>("--bump-revision", "N",
         "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
         + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
@@ -43,7 +46,7 @@ internal sealed class NewNodeOptions
     {
         var target = new NodeOptions(terminal);
         target.AddTo(command, isForNewNode: true);
-        foreach (var option in (Option[])[_groups, _backup, _rolledBack, _revision, _markCompacted, _epoch]) command.Add(option);
+        foreach (var option in (Option[])[_groups, _backup, _rolledBack, _regroup, _revision, _markCompacted, _epoch]) command.Add(option);
         command.Validators.Add(parsed =>
         {
             // Validators run before default values are applied, and the parser reports what is not a number.
@@ -75,7 +78,10 @@ internal sealed class NewNodeOptions
                 return (config, isAlone);
             }, etcd?.Settings ?? []);
             JitBuild.RequireForStores(config);
-            var result = await SnapshotCommand.Call(() => fill(parsed, config, options, cancel));
+            var result = await SnapshotCommand.Call(() => fill(parsed, config, options with
+            {
+                Regroup = parsed.GetValue(_regroup)?.Aggregate((IReadOnlyDictionary<string, int>?)null, RegroupOption.Add),
+            }, cancel));
             foreach (var line in BackupText.Describe(result)) terminal.Text.WriteLine(line);
             if (etcd is not null) etcd.Report(result, terminal);
             else if (isAlone && !result.IsInPlace)

@@ -39,7 +39,7 @@ internal sealed class PluginJournal : IJournalContents
     public static void Read(Config config, Action<PluginJournal> report)
     {
         JitBuild.RequireForStores(config);
-        var node = new NodeSettings(PaxosSettings.OfGroups(config));
+        var node = new NodeSettings(PaxosSettings.OfGroups(config)).WithSavedLayouts();
         var readOnly = ConfigurationFactory.ParseString($"""
             {Durability.PluginOf(config, "journal")}.auto-initialize = off
             {Durability.PluginOf(config, "snapshot-store")}.auto-initialize = off

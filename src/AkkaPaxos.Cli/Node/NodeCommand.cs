@@ -93,7 +93,7 @@ internal static class NodeCommand
             // Every setting is checked before anything starts: the data directory must not record a group that cannot run.
             config = NodeConfig.Of(user);
             store = new PaxosSettings(config);
-            node = new NodeSettings(PaxosSettings.OfGroups(config));
+            node = new NodeSettings(PaxosSettings.OfGroups(config)).WithSavedLayouts();
             gatewaySettings = new GatewaySettings(config)
             {
                 MoreClientAddresses = [.. etcd?.MoreClientUrls.Select(url => (url.BindHost, url.Port)) ?? []],

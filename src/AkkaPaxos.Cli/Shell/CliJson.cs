@@ -12,6 +12,8 @@ namespace AkkaPaxos.Cli;
 [JsonSerializable(typeof(DrainRecorded))]
 [JsonSerializable(typeof(PlacementChanged))]
 [JsonSerializable(typeof(GroupRecoveryPlan))]
+[JsonSerializable(typeof(RegroupingPlan))]
+[JsonSerializable(typeof(RegroupingStatus))]
 [JsonSerializable(typeof(ErasureResult))]
 [JsonSerializable(typeof(OutboxReport))]
 [JsonSerializable(typeof(EffectsReport))]

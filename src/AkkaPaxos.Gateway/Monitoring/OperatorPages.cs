@@ -43,6 +43,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/placement/init"] = (HttpMethods.Post, _placement.Initialize),
         ["/placement/moves"] = (HttpMethods.Post, _placement.SetMoves),
         ["/placement/replicas"] = (HttpMethods.Post, _placement.SetReplicas),
+        ["/placement/regroup"] = (HttpMethods.Post, _placement.Regroup),
         ["/placement/drop"] = (HttpMethods.Post, _placement.Drop),
         ["/placement/recover"] = (HttpMethods.Post, _placement.Recover),
         ["/placement/discard"] = (HttpMethods.Post, _placement.Discard),

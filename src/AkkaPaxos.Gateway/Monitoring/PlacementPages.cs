@@ -48,6 +48,38 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
         return $"the number of replicas of {name} is now {count}; `akkapaxos status` shows the moves";
     });
 
+    /// <summary>
+    /// <c>POST /placement/regroup?name=NAME&amp;action=plan</c> or <c>start</c> with <c>count=N</c>, or <c>show</c> or <c>cancel</c>. It
+    /// does not wait for the regrouping.
+    /// </summary>
+    public async Task Regroup(HttpContext context)
+    {
+        var (name, action, cancel) = (Parameter(context, "name"), Parameter(context, "action"), context.RequestAborted);
+        if (action is not ("plan" or "start" or "show" or "cancel"))
+            throw Refusal.Invalid("akkapaxos: action must be plan, start, show or cancel");
+        var count = 0;
+        if (action is "plan" or "start" && !int.TryParse(Parameter(context, "count"), out count))
+            throw Refusal.Invalid("akkapaxos: count must be a whole number");
+        await node.RequireRoot(new JsonCallContext(context), cancel);
+        if (action == "plan")
+        {
+            await answers.Answer(context, await Placement.PlanRegroupingAsync(name, count, cancel), GatewayJson.Default.RegroupingPlan);
+            return;
+        }
+
+        try
+        {
+            if (action == "start") await Placement.StartRegroupingAsync(name, count, cancel);
+            if (action == "cancel") await Placement.StartCancelingRegroupingAsync(name, cancel);
+        }
+        catch (OutcomeUnknownException e)
+        {
+            throw Refusal.Of(StatusCode.DeadlineExceeded, $"akkapaxos: {e.Message}");
+        }
+
+        await answers.Answer(context, await Placement.GetRegroupingAsync(name, cancel), GatewayJson.Default.RegroupingStatus);
+    }
+
     /// <summary><c>POST /placement/drop?name=NAME</c>.</summary>
     public Task Drop(HttpContext context) => Operate(context, async cancel =>
     {

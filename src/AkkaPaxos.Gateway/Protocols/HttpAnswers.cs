@@ -164,6 +164,8 @@ internal sealed record OutboxChanged(int Count, string? Problem, bool AreParked 
 [JsonSerializable(typeof(DrainRecorded))]
 [JsonSerializable(typeof(PlacementChanged))]
 [JsonSerializable(typeof(GroupRecoveryPlan))]
+[JsonSerializable(typeof(RegroupingPlan))]
+[JsonSerializable(typeof(RegroupingStatus))]
 [JsonSerializable(typeof(ErasureResult))]
 [JsonSerializable(typeof(OutboxReport))]
 [JsonSerializable(typeof(EffectsReport))]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Hosting;
 
@@ -41,6 +42,7 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
                 case "--backup" when options.Backup is not null: throw Wrong("--backup takes only one file");
                 case "--backup": options = options with { Backup = value }; break;
                 case "--roll-back": options = options with { RolledBackGroups = [.. options.RolledBackGroups ?? [], value] }; break;
+                case "--regroup": options = options with { Regroup = RegroupOption.Add(options.Regroup, value) }; break;
                 case "--bump-epoch": options = options with { EpochIncrement = Number(key, value) }; break;
                 case "--bump-revision": options = options with { RevisionIncrement = Number(key, value) }; break;
                 // The configuration would accept and ignore a misspelled option, or one of the akkapaxos program.

@@ -32,6 +32,7 @@ public static class PaxosCommands
           --backup FILE       A backup of the same cluster, for the groups that the source lacks,
                               or of which the disks have only an older state.
           --roll-back NAME    Takes this group from --backup even if the source has it. May be repeated.
+          --regroup NAME=N    Spreads the entities of this type over N groups. May be repeated.
           --bump-epoch N      Skips the epochs of N elections (default 1000000). Use a larger N if a
                               cluster has already been started from the same state.
           --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).

@@ -15,6 +15,7 @@ internal static class FailureWatch
         var (host, log) = (services.GetRequiredService<IHostApplicationLifetime>(), services.GetRequiredService<ILogger<Paxos>>());
         var (running, hasFailed) = (groups.ToDictionary(group => group.Ended), false);
         foreach (var group in groups) _ = LogReplicaFailureAsync(group, log);
+        node.GroupOpened += group => _ = WatchAddedAsync(group, host, log);
         await foreach (var failed in Task.WhenEach(running.Keys.ToList()).ConfigureAwait(false))
         {
             if (host.ApplicationStopping.IsCancellationRequested) return;
@@ -34,6 +35,19 @@ internal static class FailureWatch
             host.StopApplication();
             return;
         }
+    }
+
+    // A regrouping has added the group. If the whole node stops, the others report that.
+    private static async Task WatchAddedAsync(GroupRuntime group, IHostApplicationLifetime host, ILogger log)
+    {
+        _ = LogReplicaFailureAsync(group, log);
+        var why = await group.Ended.ConfigureAwait(false);
+        if (host.ApplicationStopping.IsCancellationRequested || group.Node.Stopped.IsCompleted) return;
+        log.Log(why.StartAgain ? LogLevel.Critical : LogLevel.Error, "node {Node} can no longer participate in group {Group}: {Reason}",
+            group.Settings.NodeId, group.Settings.Group, why.Message);
+        if (!why.StartAgain) return;
+        Environment.ExitCode = 1;
+        host.StopApplication();
     }
 
     // A restart would not cure a stopped replica, and the node's acceptor still votes.

@@ -7,15 +7,31 @@ using Microsoft.Extensions.Logging;
 namespace AkkaPaxos.Hosting;
 
 /// <summary>Runs an <see cref="IMasterService"/> while this node is the master. One loop starts all runs, so none overlap.</summary>
-internal sealed class MasterRunner(Type service, PaxosMaster master, IServiceProvider services)
+/// <param name="service">The service.</param>
+/// <param name="findMaster">Returns the master, and for entities a task that completes when a regrouping has replaced its group.</param>
+/// <param name="services">The host's services.</param>
+internal sealed class MasterRunner(Type service, Func<(PaxosMaster Master, Task? Replaced)> findMaster, IServiceProvider services)
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StopWarningDelay = TimeSpan.FromSeconds(5);
     private readonly ILogger _log = services.GetRequiredService<ILogger<IMasterService>>();
+    private (PaxosMaster Master, Task? Replaced) _current = findMaster();
 
     /// <summary>Completes after <paramref name="stopping"/> is cancelled and the last run has ended.</summary>
     public async Task RunAsync(CancellationToken stopping)
+    {
+        for (; !stopping.IsCancellationRequested; _current = findMaster())
+        {
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            var following = FollowAsync(_current.Master, ended.Token);
+            await Task.WhenAny(following, _current.Replaced ?? following).ConfigureAwait(false);
+            await ended.CancelAsync().ConfigureAwait(false);
+            await following.ConfigureAwait(false);
+        }
+    }
+
+    private async Task FollowAsync(PaxosMaster master, CancellationToken stopping)
     {
         // Only the latest term matters: the earlier ones are over.
         var terms = Channel.CreateBounded<(long Epoch, CancellationToken Lost)>(

@@ -44,7 +44,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
             _ = system.WhenTerminated.ContinueWith(_ => StopHost(host, shutdown), TaskScheduler.Default);
         }
         _masters = [.. _services.GetRequiredService<PaxosBuilder>().MasterServices.Select(master =>
-            new MasterRunner(master.Service, GroupOf(system, master.Group).Master, _services))];
+            new MasterRunner(master.Service, () => MasterOf(system, master.Group), _services))];
         _ = FailureWatch.StopHostWithNodeAsync(node, _services);
         if (Sandbox.IsWanted(system.Settings.Config))
             _log.LogWarning("AkkaPaxos:Sandbox is set, so the node ignores its cluster and its data directory, and stores nothing");
@@ -100,6 +100,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         host.StopApplication();
     }
 
-    private static Paxos GroupOf(ActorSystem system, string? name) => name is null ? Paxos.Get(system)
-        : NodeExtension.Of(system).Entities.GetValueOrDefault(name)?.Groups[0] ?? Paxos.Get(system, name);
+    private static (PaxosMaster, Task?) MasterOf(ActorSystem system, string? name) => name is null ? (Paxos.Get(system).Master, null)
+        : NodeExtension.Of(system).Entities.GetValueOrDefault(name)?.Layout is { } layout ? (layout.Groups[0].Master, layout.Replaced)
+        : (Paxos.Get(system, name).Master, null);
 }

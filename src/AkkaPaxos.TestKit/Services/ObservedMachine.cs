@@ -7,7 +7,7 @@ namespace AkkaPaxos.TestKit;
 
 /// <summary>A typed state machine that reports each command and upgrade that it executes, including the rejected ones.</summary>
 internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
-    : IHasContract, IRejectsOperations, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots
+    : IHasContract, IRejectsOperations, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots, IRegroupable
 {
     private long _slot;
     private int _index;
@@ -81,6 +81,21 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public IAsyncDisposable KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
         ((IWithUpkeep)machine).KeepUp(paxos, config, failed);
+
+    public bool HasEntities => Regroupable.HasEntities;
+
+    public long MinEpoch => Regroupable.MinEpoch;
+
+    public object? ServingTerm => Regroupable.ServingTerm;
+
+    private IRegroupable Regroupable => machine;
+
+    public string? Reopen(AppliedAt at) => Regroupable.Reopen(at);
+
+    public byte[] BeginImport(OfflineRegrouping regrouping) => Regroupable.BeginImport(regrouping);
+
+    public IEnumerable<(int Group, byte[] Operation)> Export(OfflineRegrouping regrouping, int source, int version) =>
+        Regroupable.Export(regrouping, source, version);
 
     private void Report(RecordedEntry entry)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Event;
@@ -22,11 +23,14 @@ internal sealed record NodeHost(StateMachineSetup StateMachines, Placement.Clust
 /// <summary>The background work of a group that calls other groups of its node.</summary>
 internal interface IConnectsGroups
 {
-    /// <summary>Called once, when all groups exist and before the node starts. An exception prevents that start.</summary>
+    /// <summary>Called once, when all groups exist and before this one starts. An exception prevents the node's start.</summary>
     void Connect(NodeExtension node);
 
     /// <summary>Its part of an erasure; null before <see cref="Connect"/>.</summary>
     IStateSweeper? Sweeper { get; }
+
+    /// <summary>Reads its state in a regrouping; null if its class has no entities.</summary>
+    IRegroupingInspector? Regrouping { get; }
 }
 
 /// <summary>Starts the <see cref="PaxosNode"/> of an actor system, and holds its public API and its meters.</summary>
@@ -37,7 +41,8 @@ internal sealed class NodeExtension : IExtension
         public override NodeExtension CreateExtension(ExtendedActorSystem system) => new(system);
     }
 
-    private readonly Dictionary<GroupRuntime, Paxos> _apis;
+    private readonly ConcurrentDictionary<GroupRuntime, Paxos> _apis = []; // also of the groups that a regrouping has removed
+    private readonly List<Paxos> _unconnected = [];
 
     private NodeExtension(ExtendedActorSystem system)
     {
@@ -45,15 +50,16 @@ internal sealed class NodeExtension : IExtension
         var config = PlacedIdentity.WithIdentity(system.Settings.Config, system.Provider.DefaultAddress);
         var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
         var factory = system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts?.StateMachines!);
-        var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory));
+        var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory)).WithSavedLayouts();
         Dictionary<PaxosSettings, IStateMachine> machines = [];
         Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
             Logging.GetLogger(system, typeof(Paxos)), hosts?.DefaultName, hosts?.Stopping ?? default);
-        AllGroups = [.. Node.AllGroups.Select(group => new Paxos(group, this, machines[group.Settings] as IWithUpkeep))];
-        _apis = AllGroups.ToDictionary(group => group.Runtime);
-        Entities = AllGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
+        foreach (var group in Node.AllGroups) Open(group, machines[group.Settings]);
+        Entities = CurrentGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
-        foreach (var group in AllGroups) (group.Upkeep as IConnectsGroups)?.Connect(this);
+        Connect();
+        Node.GroupOpened += group => Open(group, group.Settings.NewStateMachine());
+        Node.GroupsChanged += OnGroupsChanged;
         system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
         if (NodeTls.Of(system) is { } tls)
             system.RegisterOnTermination(new CertificateMeter(MeterOwner.Of(Node), "peer", () => tls.Files.Current.Expiries).Dispose);
@@ -61,6 +67,26 @@ internal sealed class NodeExtension : IExtension
         var pollErasure = new NodeErasure(Node, group => (_apis[group].Upkeep as IConnectsGroups)?.Sweeper).Poll;
         system.ActorOf(Props.Create(typeof(ActivityReporter), Node, pollErasure), ActivityReporter.Name);
         if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
+    }
+
+    private void Open(GroupRuntime group, IStateMachine machine) =>
+        _unconnected.Add(_apis[group] = new Paxos(group, this, machine as IWithUpkeep));
+
+    private void Connect()
+    {
+        foreach (var group in _unconnected) (group.Upkeep as IConnectsGroups)?.Connect(this);
+        _unconnected.Clear();
+    }
+
+    private void OnGroupsChanged(IReadOnlyList<GroupRuntime> removed)
+    {
+        var current = CurrentGroups.ToLookup(group => group.Settings.PartOf);
+        foreach (var (name, entities) in Entities) entities.Follow([.. current[name]]);
+        Connect();
+        // No replica will ever answer their calls. A recovered placement group may list a removed group again.
+        foreach (var group in Node.AllGroups.Where(group => group.Session.Failure?.Invoke() is RegroupingException))
+            group.Session.Failure = null;
+        foreach (var group in removed) group.Session.Failure = () => new RegroupingException(group.Settings.Group);
     }
 
     /// <summary>The first call starts the node.</summary>
@@ -72,7 +98,10 @@ internal sealed class NodeExtension : IExtension
     public PaxosPlacement? Placement { get; }
 
     /// <inheritdoc cref="NodeRuntime.AllGroups"/>
-    public IReadOnlyList<Paxos> AllGroups { get; } = [];
+    public IReadOnlyList<Paxos> AllGroups => [.. Node.AllGroups.Select(group => _apis[group])];
+
+    /// <summary>Those without the other layout of a regrouping.</summary>
+    public IReadOnlyList<Paxos> CurrentGroups => [.. AllGroups.Where(group => Node.Settings.IsCurrent(group.Settings))];
 
     /// <inheritdoc cref="NodeRuntime.Groups"/>
     public IReadOnlyList<Paxos> Groups => [.. AllGroups.Where(group => group.Runtime.IsHeld)];

@@ -13,7 +13,7 @@ namespace AkkaPaxos.Node;
 /// <param name="EndsSlot">Whether it is the last operation of its slot, so that a reader can resume from the next slot.</param>
 public sealed record LoggedOperation(AppliedAt At, ReadOnlyMemory<byte> Operation, bool EndsSlot);
 
-/// <summary>A log reader needs a slot that this node has truncated after a snapshot, or that a recovery has replaced.</summary>
+/// <summary>A log reader needs a slot that a snapshot has truncated here, or that a recovery or regrouping has replaced.</summary>
 public sealed class LogTruncatedException : PaxosException
 {
     /// <summary>Creates the exception for a truncated slot.</summary>
@@ -26,6 +26,10 @@ public sealed class LogTruncatedException : PaxosException
     }
 
     internal LogTruncatedException(long slot, long firstKept, string message) : base(message) => (Slot, FirstKept) = (slot, firstKept);
+
+    internal static LogTruncatedException Regrouped(string entities, long slot, long firstKept) => new(slot, firstKept,
+        $"{entities} was regrouped, so the log with slot {slot} has ended; restart from the current state, with one reader for each of "
+        + "the groups that GroupCount reports now");
 
     /// <summary>The slot that the reader needs.</summary>
     public long Slot { get; }
@@ -58,7 +62,7 @@ public sealed class PaxosLog
     /// <summary>Streams the executed operations from a slot, then each new one, until the node stops.</summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
     /// <param name="cancellation">Cancels the read.</param>
-    /// <exception cref="LogTruncatedException">The next slot has been truncated, or the group was recovered meanwhile.</exception>
+    /// <exception cref="LogTruncatedException">The next slot has been truncated, or the group was recovered or regrouped.</exception>
     /// <exception cref="NodeFailedException">The group's replica has stopped.</exception>
     /// <exception cref="IOException">The slots from before the last clean stop cannot be read from disk.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The slot is not positive.</exception>
@@ -105,6 +109,7 @@ public sealed class PaxosLog
 
     private void RequireSameHistory(long fromSlot, long history)
     {
+        if (!_group.Node.Settings.IsCurrent(_group.Settings)) throw LogTruncatedException.Regrouped(_group.Settings.PartOf!, fromSlot, 1);
         if (!History.IsSame(history, PlacedEpoch))
             throw new LogTruncatedException(fromSlot, 1, $"group {_group.Settings.Group} was recovered or rolled back, so slots before "
                 + $"{fromSlot} may have been undone; discard what you built from its log, and restart from the current state");

@@ -34,7 +34,12 @@ public sealed class PaxosMaster
     public bool IsMaster => Epoch > 0;
 
     /// <summary>The epoch in which this node is currently the master, or 0 if it is not. Later masters have higher epochs.</summary>
-    public long Epoch => _lease.By(_system.Scheduler).Epoch;
+    public long Epoch => Term.Epoch;
+
+    // A regrouping ends the term of the old first group when it seals that, which is before the new one can have a master.
+    private (long Epoch, TimeSpan Left) Term =>
+        _paxos.Runtime.RunningState?.Application is StateMachine.IRegroupable { ServingTerm: null }
+            ? default : _lease.By(_system.Scheduler);
 
     /// <summary>The node to forward master work to: the leader as seen by this node, which may be out of date.</summary>
     /// <returns><see cref="NodeId.None"/> if no leader is known.</returns>
@@ -96,7 +101,7 @@ public sealed class PaxosMaster
             var told = 0L;
             await foreach (var _ in _looks.Reader.ReadAllAsync().ConfigureAwait(false))
             {
-                var (epoch, left) = _master._lease.By(_master._system.Scheduler);
+                var (epoch, left) = _master.Term;
                 if (epoch > 0) runsOut.Change((long)Math.Ceiling(left.TotalMilliseconds), Timeout.Infinite);
                 if (epoch == told) continue;
                 Call(lost, told);

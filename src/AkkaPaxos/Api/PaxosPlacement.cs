@@ -150,6 +150,73 @@ public sealed class PaxosPlacement
     public Task DropEntitiesAsync(string name, CancellationToken cancellationToken = default) =>
         OperateAsync(new() { Drop = name }, cancellationToken);
 
+    /// <summary>Shows what <see cref="RegroupAsync"/> would need, and how long writes would pause. It changes nothing.</summary>
+    /// <param name="name">The name of the entity type.</param>
+    /// <param name="groups">The new number of groups, from 1 to 1024.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="PlacementRefusedException">The type cannot be regrouped now. The message has the reason.</exception>
+    public async Task<RegroupingPlan> PlanRegroupingAsync(string name, int groups, CancellationToken cancellationToken = default)
+    {
+        var (map, set, inspector) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
+        var state = _placement.State;
+        var begin = new Placement.Proto.Change { Regroup = new() { Set = name, Begin = groups } };
+        if ((state.Refusal ?? RegroupingPlanner.WhyOutdated(state, map) ?? MapChanges.WhyRefused(map, begin)) is { } why) throw Refuse(why);
+        if (RegroupChanges.NextRange(map, set, groups).NamesIn(name).Intersect(Node.Settings.FixedGroups.Select(group => group.Group))
+            .FirstOrDefault() is { } taken)
+            throw Refuse($"a new group of {name} would be named {taken}, like one in akkapaxos.groups; rename that one");
+        var planner = (await SurveyAsync(cancellationToken).ConfigureAwait(false)).ToRegroupingPlanner(Node.Settings.NodeId);
+        if (planner.WhyUnhealthy(set) is { } unhealthy) throw Refuse(unhealthy);
+        try
+        {
+            var views = await inspector.InspectAsync(set.GroupNames).WaitAsync(cancellationToken).ConfigureAwait(false);
+            return planner.Plan(map, set, groups, views, Node[ClusterMap.PlacementGroup].Now);
+        }
+        catch (PaxosException e) when (e is not PlacementRefusedException)
+        {
+            throw Refuse(e.Message);
+        }
+    }
+
+    /// <summary>
+    /// Changes the number of groups of a running entity type, overriding the settings. Its writes wait while its entities are copied,
+    /// and other types keep serving. It continues if this call or its node ends; repeat the call to wait for it again.
+    /// </summary>
+    /// <param name="name">The name of the entity type.</param>
+    /// <param name="groups">The new number of groups, from 1 to 1024.</param>
+    /// <param name="progress">Receives each step.</param>
+    /// <param name="cancellationToken">Stops waiting. To stop the regrouping, call <see cref="CancelRegroupingAsync"/>.</param>
+    /// <returns>Completes when the type has that many groups, and the nodes are erasing the old ones.</returns>
+    /// <exception cref="PlacementRefusedException">It was refused or canceled, and the type keeps its groups.</exception>
+    /// <exception cref="OutcomeUnknownException">The placement group stopped answering, and the regrouping may still begin.</exception>
+    public async Task RegroupAsync(string name, int groups, IProgress<RegroupingStatus>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        await StartRegroupingAsync(name, groups, cancellationToken).ConfigureAwait(false);
+        var last = await WaitForRegroupingAsync(name, progress, cancellationToken).ConfigureAwait(false);
+        if (last.Groups != groups) throw Refuse(last.Message);
+    }
+
+    /// <summary>Cancels the regrouping of an entity type, if there is one, and waits until its old groups take writes again.</summary>
+    /// <param name="name">The name of the entity type.</param>
+    /// <param name="cancellationToken">Stops waiting. The regrouping may still be canceled.</param>
+    /// <exception cref="PlacementRefusedException">It has switched to the new groups already, and continues.</exception>
+    /// <exception cref="OutcomeUnknownException">The placement group stopped answering, and may still cancel it.</exception>
+    public async Task CancelRegroupingAsync(string name, CancellationToken cancellationToken = default)
+    {
+        await StartCancelingRegroupingAsync(name, cancellationToken).ConfigureAwait(false);
+        await WaitForRegroupingAsync(name, null, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Shows an entity type's number of groups, and how far its regrouping is.</summary>
+    /// <param name="name">The name of the entity type.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="PlacementRefusedException">This node lacks the type, or the placement group does not answer.</exception>
+    public async Task<RegroupingStatus> GetRegroupingAsync(string name, CancellationToken cancellationToken = default)
+    {
+        var (map, set, inspector) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
+        return await RegroupingWatch.ReadAsync(map, set, inspector).WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>Shows what <see cref="RecoverGroupsAsync"/> would take each group from, and what may be lost. It changes nothing.</summary>
     /// <param name="options">Null for all groups that have no majority, from their surviving replicas.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
@@ -190,6 +257,58 @@ public sealed class PaxosPlacement
     {
         var (map, id) = await FindAsync(node, Refuse, cancellationToken).ConfigureAwait(false);
         await ChangeAsync(map, [new() { Discard = id.Value }], Refuse, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The first step of <see cref="RegroupAsync"/>. It does nothing if the type has or is getting that many groups.</summary>
+    internal async Task StartRegroupingAsync(string name, int groups, CancellationToken cancellationToken)
+    {
+        var (map, set, _) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
+        if ((set.Regrouping is { Stage: RegroupingStage.Copying } copying ? copying.Other.Count : set.Count) == groups) return;
+        await PlanRegroupingAsync(name, groups, cancellationToken).ConfigureAwait(false);
+        await ChangeAsync(map, [new() { Regroup = new() { Set = name, Id = Node.Draw(), Begin = groups } }], Refuse, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>The first step of <see cref="CancelRegroupingAsync"/>.</summary>
+    internal async Task StartCancelingRegroupingAsync(string name, CancellationToken cancellationToken)
+    {
+        var (map, set, _) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
+        if (set.Regrouping is not { Id: var id }) return;
+        var cancel = new Placement.Proto.Regroup { Set = name, Id = id, Cancel = "an operator asked for that" };
+        await ChangeAsync(map, [new() { Regroup = cancel }], Refuse, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Task<RegroupingStatus> WaitForRegroupingAsync(string name, IProgress<RegroupingStatus>? progress,
+        CancellationToken cancellationToken) => RegroupingWatch.WaitAsync(async cancel =>
+    {
+        try
+        {
+            return await GetRegroupingAsync(name, cancel).ConfigureAwait(false);
+        }
+        catch (PlacementRefusedException)
+        {
+            return null; // the placement group does not answer
+        }
+    }, status => progress?.Report(status), cancellationToken);
+
+    private async Task<(ClusterMap Map, GroupSet Set, IRegroupingInspector Inspector)> FindRegroupableAsync(string name,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        var map = await ReadForChangeAsync(Refuse, cancellationToken).ConfigureAwait(false);
+        var own = NodeExtension.Of(_system).Entities.GetValueOrDefault(name)?.Groups[0];
+        if (own is { Settings.Placed: null })
+            throw Refuse($"{name} has a member list instead of replicas, so only a restore can regroup it; use `restore --regroup`");
+        if (map.Sets.GetValueOrDefault(name) is not { Count: > 0 } set) throw Refuse(OperatorChanges.Unknown(map, name));
+        if (own is null) throw Refuse($"node {Node.Settings.NodeId} does not have the entity type {name}; use a node that has it");
+        if ((own.Upkeep as IConnectsGroups)?.Regrouping is not { } inspector)
+            throw Refuse($"{name} cannot be regrouped, because its class is not a ReplicatedEntity");
+        // This node opens new groups only once its agent has them.
+        var isKnown = await Deadline.TryAsync(async cancel =>
+        {
+            while (!(_placement.State.Map?.Version >= map.Version)) await Task.Delay(PollInterval / 4, cancel).ConfigureAwait(false);
+        }, ChangeTimeout, cancellationToken).ConfigureAwait(false);
+        return isKnown ? (map, set, inspector) : throw Refuse($"node {Node.Settings.NodeId} lacks the latest placement; use another node");
     }
 
     /// <summary>The first step of <see cref="DrainAsync"/>, which does not wait for any move.</summary>

@@ -21,13 +21,14 @@ internal sealed class NodePlacement : IPlacementHost
     private readonly IActorRef _agent;
     private readonly DiskSample _freeBytes = new();
     private volatile AgentState _state = Starting;
+    private ClusterMap? _saved;
 
     public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor, ClusterName? defaultName)
     {
         (_system, _node, _supervisor, Settings) = (system, node, supervisor, PlacementSettings.Read(system.Settings.Config));
         var (group, cluster) = (node[ClusterMap.PlacementGroup], Cluster.Get(system));
         _file = group.Settings.IsInMemory ? null : new MapFile(group.Settings.DataDirectory);
-        PlacedGroup[] groups = [.. node.Settings.Groups.Select(settings => settings.Placed).OfType<PlacedGroup>()];
+        var groups = PlacedGroups;
         string[] members = [.. node.Settings.Members.Select(member => member.Address)];
         var self = new NodeRecord(group.Settings.NodeId, group.Settings.Address, Settings.Zone,
             [.. groups.Select(g => g.Set.Name).Distinct()])
@@ -43,7 +44,7 @@ internal sealed class NodePlacement : IPlacementHost
         var seeds = seedsAreMembers ? members : AkkaMembership.SeedsIn(config);
         var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address) && !node.Settings.HasExplicitDirectory;
         var context = new AgentContext(self, IsHost, Settings, groups, members.Length > 1 || origin is null ? members : origin.Members,
-            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => _state = state)
+            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => node.OnPlacementPublished(_state = state))
         {
             Seeds = seeds,
             MayLackAkkaCluster = seedsAreMembers && !mayJoin,
@@ -62,6 +63,8 @@ internal sealed class NodePlacement : IPlacementHost
         if (AkkaMembership.IsManaged(config)) system.ActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
         else if (seedsAreMembers && mayJoin) cluster.JoinSeedNodes(members.Select(Address.Parse));
     }
+
+    private PlacedGroup[] PlacedGroups => [.. _node.Settings.Groups.Select(settings => settings.Placed).OfType<PlacedGroup>()];
 
     public PlacementSettings Settings { get; }
 
@@ -93,12 +96,25 @@ internal sealed class NodePlacement : IPlacementHost
             throw new SettingException("akka.actor.provider", "groups with replicas need Akka.Cluster; set akka.actor.provider = cluster");
     }
 
-    public ClusterMap? Load() => TryLoad(file => file.Load(), "will get the placement from other nodes");
+    public ClusterMap? Load() => _saved = TryLoad(file => file.Load(), "will get the placement from other nodes");
 
     public Proto.Successors LoadSuccessors() =>
         TryLoad(file => file.LoadSuccessors(), "is fenced again only once it meets the recovered cluster") ?? new();
 
-    public void Save(ClusterMap map) => _file?.Save(map);
+    public void Save(ClusterMap map)
+    {
+        _file?.Save(map, _saved);
+        _saved = map;
+    }
+
+    public IReadOnlyList<PlacedGroup>? FollowLayouts(ClusterMap map, IActorRef replyTo)
+    {
+        var before = _node.Settings.Groups;
+        if (!_node.FollowLayouts(map)) return null;
+        if (_node.Settings.Groups.Except(before).Select(group => group.Group).ToList() is [_, ..] added)
+            _system.ActorOf(Props.Create(typeof(StoredGroupsScan), added, _node.Settings.NodeId, replyTo));
+        return PlacedGroups;
+    }
 
     public void Save(Proto.Successors successors) => _file?.Save(successors);
 

@@ -68,6 +68,34 @@ internal sealed class PaxosNode : NodeRuntime
 
     public override string? WhyDiskIsUnmanaged => Storage.WhyRecoveryIsManual;
 
+    /// <summary>Raised when a regrouping has changed the groups, or those that get calls, with the groups that it has removed.</summary>
+    public event Action<IReadOnlyList<GroupRuntime>>? GroupsChanged;
+
+    /// <summary>Raised before that for each group that is new to this process.</summary>
+    public event Action<GroupRuntime>? GroupOpened;
+
+    /// <summary>Raised in the turn of the placement agent, whenever that has published its state.</summary>
+    public event Action<Placement.AgentState>? PlacementPublished;
+
+    public void OnPlacementPublished(Placement.AgentState state) => PlacementPublished?.Invoke(state);
+
+    /// <inheritdoc cref="NodeSettings.FollowLayouts" path="/returns"/>
+    public bool FollowLayouts(Placement.ClusterMap map)
+    {
+        if (!Settings.FollowLayouts(map.Sets, map.Lineage)) return false;
+        var before = AllGroups;
+        ReopenGroups(settings =>
+        {
+            var release = before.First(group => group.Settings.PartOf == settings.PartOf).Release;
+            var group = new GroupRuntime(this, settings, new PeerDirectory(System, settings, Direct), release);
+            group.OpenSession($"paxos-session-{settings.Group}");
+            GroupOpened?.Invoke(group);
+            return group;
+        });
+        GroupsChanged?.Invoke([.. before.Except(AllGroups)]);
+        return true;
+    }
+
     /// <param name="defaultName">The cluster's name unless one is set; null outside a host.</param>
     public void Start(Placement.ClusterName? defaultName)
     {

@@ -1,5 +1,6 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Links;
+using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
@@ -8,21 +9,32 @@ namespace AkkaPaxos.Node;
 internal sealed class NodeSettings
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, int> _groupsBySet;
+    private readonly IReadOnlyList<PaxosSettings> _configured;
+    private readonly Dictionary<string, PaxosSettings> _templates; // by placed set; a running group changes its members
+    private readonly Dictionary<string, PaxosSettings> _everListed;
+    private volatile Listing _listing;
     private IReadOnlyList<Member>? _members; // cached, because even an idle node needs them several times a second
 
     /// <param name="groups">The settings of each group; at least one.</param>
     public NodeSettings(IReadOnlyList<PaxosSettings> groups)
     {
         var any = groups[0];
-        (Groups, NodeId, Address, JoinCluster) = (groups, any.NodeId, any.Address, any.JoinCluster);
+        _configured = groups;
+        (NodeId, Address, JoinCluster) = (any.NodeId, any.Address, any.JoinCluster);
         (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
         (HasExplicitDirectory, Storage) = (any.HasExplicitDirectory, any.Storage);
-        _groupsBySet = groups.Select(group => group.PartOf).OfType<string>().CountBy(set => set).ToDictionary();
+        _templates = groups.Where(group => group.Placed is { Set.Count: > 0 }).DistinctBy(group => group.Placed!.Set.Name)
+            .ToDictionary(group => group.Placed!.Set.Name, group => group.CopyAs(group.Placed!));
+        _listing = new(groups, _templates.ToDictionary(set => set.Key, set => set.Value.Placed!.Set));
+        _everListed = groups.ToDictionary(group => group.Group);
         foreach (var group in groups) group.Membership.Changed += InvalidateMembers;
     }
 
-    public IReadOnlyList<PaxosSettings> Groups { get; }
+    /// <summary>The groups. While a placed set is being regrouped, it has those of both layouts.</summary>
+    public IReadOnlyList<PaxosSettings> Groups => _listing.Groups;
+
+    /// <summary>Those that get calls.</summary>
+    public IReadOnlyList<PaxosSettings> CurrentGroups => _listing.Current;
     public NodeId NodeId { get; }
     public string Address { get; }
     public bool JoinCluster { get; }
@@ -59,11 +71,50 @@ internal sealed class NodeSettings
     /// <summary>Whether every group would rejoin with an empty disk. They share the disk, so it is replaced for all or none.</summary>
     public bool Recovers => Groups.All(group => group.Recovers);
 
-    /// <summary>The number of groups that are configured for a set of entities.</summary>
-    public int CountGroupsOf(string set) => _groupsBySet.GetValueOrDefault(set);
+    /// <summary>The number of groups that the node has for a set of entities.</summary>
+    public int CountGroupsOf(string set) => Groups.Count(group => group.PartOf == set);
+
+    /// <summary>Whether a group gets the calls to its entities, unlike those of the other layout of a regrouping.</summary>
+    public bool IsCurrent(PaxosSettings group) => _listing.IsCurrent(group);
+
+    /// <summary>Replaces the groups of the placed sets that are or were regrouped. One thread at a time may call it.</summary>
+    /// <param name="sets">The sets of a map.</param>
+    /// <param name="lineage">Has the restored layouts of the sets that the map lacks.</param>
+    /// <returns>Whether the groups, or those that get calls, have changed.</returns>
+    public bool FollowLayouts(IReadOnlyDictionary<string, GroupSet> sets, Placement.Proto.Lineage? lineage)
+    {
+        var layouts = _templates.ToDictionary(set => set.Key, set => LayoutOf(set.Value.Placed!.Set));
+        if (layouts.All(set => _listing.Layouts[set.Key].AllGroupNames.SequenceEqual(set.Value.AllGroupNames))) return false;
+        var groups = _configured.DistinctBy(group => group.Placed?.Set.Name ?? group.Group).SelectMany(first =>
+            first.Placed is { Set: { Count: > 0 } own } ? layouts[own.Name].AllGroupNames.Select(name => Find(name, own)) : [first]);
+        _listing = new([.. groups], layouts);
+        InvalidateMembers();
+        return true;
+
+        // If the settings differ from a set that was never regrouped, the cluster refuses the node.
+        GroupSet LayoutOf(GroupSet own) => sets.GetValueOrDefault(own.Name) is not { } agreed ? lineage.AsRestored(own)
+            : agreed.Offset > 0 || agreed.Count == own.Count ? agreed : own;
+
+        PaxosSettings Find(string name, GroupSet own)
+        {
+            if (_everListed.TryGetValue(name, out var known)) return known;
+            var layout = layouts[own.Name];
+            var added = _templates[own.Name].CopyAs(new(name, own with { Offset = layout.Offset, Count = layout.Count }));
+            added.Membership.Changed += InvalidateMembers;
+            return _everListed[name] = added;
+        }
+    }
 
     private void InvalidateMembers()
     {
         lock (_lock) _members = null;
+    }
+
+    private sealed record Listing(IReadOnlyList<PaxosSettings> Groups, Dictionary<string, GroupSet> Layouts)
+    {
+        public IReadOnlyList<PaxosSettings> Current => field ??= [.. Groups.Where(IsCurrent)];
+
+        public bool IsCurrent(PaxosSettings group) =>
+            group.Placed is not { Set.Count: > 0 } placed || Layouts[placed.Set.Name].IsCurrent(placed.Name);
     }
 }

@@ -16,7 +16,6 @@ public sealed class PaxosSettings
 {
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
     private const long AroundAMessage = 64 << 10;
-    private const int MaxCount = 1024; // of the groups that one name in akkapaxos.groups stands for
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher"];
 
@@ -158,6 +157,14 @@ public sealed class PaxosSettings
         return copy;
     }
 
+    /// <summary>The settings of a placed group of the same entities, which a regrouping has added.</summary>
+    internal PaxosSettings CopyAs(PlacedGroup group)
+    {
+        var copy = (PaxosSettings)MemberwiseClone();
+        (copy.Group, copy.Placed, copy.Membership) = (group.Name, group, new Membership(_configuredMembers));
+        return copy;
+    }
+
     private PlacedGroup ReadPlacement(Section section, string name, int part)
     {
         if (part == 0 && name != ClusterMap.PlacementGroup)
@@ -231,7 +238,7 @@ public sealed class PaxosSettings
         group is null ? section.Text("group") : part == 0 ? group : $"{group}-{part}";
 
     private static IEnumerable<int> PartsOf(Section group) =>
-        group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: MaxCount)) : [0];
+        group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: GroupSet.MaxCount)) : [0];
 
     /// <summary>reference.conf: every key of <c>akkapaxos</c> with its default, and the serializer's bindings.</summary>
     public static Config DefaultConfig() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);

@@ -19,6 +19,7 @@ public class ReplicatedState
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
+    private readonly IRegroupable? _regroupable;
     private readonly bool _keepsPart;
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
@@ -38,6 +39,7 @@ public class ReplicatedState
     {
         (_application, _files) = (application, application is IDurableStateMachine durable ? new StorageGuard(durable) : null);
         _rejects = application as IRejectsOperations;
+        _regroupable = application as IRegroupable;
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         GroupVersion = new GroupVersion(application);
         Change(founding);
@@ -155,6 +157,8 @@ public class ReplicatedState
                 if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
             }
         }
+        // A leader whose ballot is below the log's epoch steps down, and the next one takes a higher ballot.
+        if (_regroupable?.MinEpoch > Epoch) _at = _at with { Epoch = _regroupable.MinEpoch };
         LastSlot = new ExecutedSlot(_at with { Slot = SlotOut }, value, passedOver);
         SlotOut++;
     }
@@ -387,6 +391,18 @@ public class ReplicatedState
             throw new SnapshotFailedException($"{_application.GetType()}.Snapshot threw {e.GetType().Name}: {e.Message}", e);
         }
     }
+
+    /// <summary>The only part of a snapshot of an empty application, which continues after a position under the latest revision.</summary>
+    internal static byte[] EmptySnapshotAfter(AppliedAt at) => new Proto.State
+    {
+        Version = LatestVersion,
+        Revision = GroupVersion.LatestRevision,
+        SlotOut = at.Slot + 1,
+        Epoch = at.Epoch,
+        TimeMs = at.Time.ToUnixTimeMilliseconds(),
+        MachineVersion = at.Version,
+        AttemptedVersion = at.Version,
+    }.ToByteArray();
 
     private Proto.State First()
     {

@@ -8,6 +8,9 @@ public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Deleted = "ann@example.org", Kept = "bob@example.org";
 
+    // The map is replaced at any time, so its temporary file may vanish during a search.
+    private const string Search = $"grep -rlaF --exclude={DataFolder.MapName}.new \"$@\"; [ $? -lt 2 ]";
+
     private static readonly CommandOptions Patient = new() { Timeout = PlacedCluster.Timeout };
 
     private readonly PlacedCluster _cluster = new()
@@ -87,8 +90,31 @@ public sealed class ErasureTests : IAsyncLifetime
 
     // Another process reads them, because closing a file in this one would release SQLite's locks on it.
     private string[] FilesWith(string text, params int[] nodes) =>
-        Programs.RunUtility(["sh", "-c", "grep -rlaF \"$@\"; [ $? -lt 2 ]", "sh", text, .. nodes.Select(_cluster.DataDirectory)])
+        Programs.RunUtility(["sh", "-c", Search, "sh", text, .. nodes.Select(_cluster.DataDirectory)])
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    [FactOnLinux]
+    [Trait("Circle", "outer")]
+    public async Task Data_that_a_regrouping_has_copied_is_erased_too()
+    {
+        await _cluster.Holds(() => _cluster.Running.All(node => _cluster.Held(node).Length == 4));
+        await Task.WhenAll(Fill<Customer>(), Fill<CustomerOnDisk>());
+        string[] names = [nameof(Customer), nameof(CustomerOnDisk)];
+        await Task.WhenAll(names.Select(async (name, index) =>
+        {
+            await Eventually.Holds(async () =>
+                await Record.ExceptionAsync(() => _cluster.Placement(1).PlanRegroupingAsync(name, 3)) is null);
+            await _cluster.Placement(1).RegroupAsync(name, index == 0 ? 3 : 1).WaitAsync(2 * PlacedCluster.Timeout);
+        }));
+        await _cluster.Holds(() => _cluster.Map(1)!.Groups.Values.All(group => group.Departures.IsEmpty));
+        await Entity<Customer>(1, "ann").SubmitAsync(new Close(), Patient);
+        await Entity<CustomerOnDisk>(3, "ann").SubmitAsync(new Close(), Patient);
+
+        Assert.Empty((await PaxosErasure.EraseDeletedAsync(SystemOf(1))).Problems);
+
+        Assert.Empty(FilesWith(Deleted, 1, 2, 3));
+        Assert.Equal(Kept, await Entity<CustomerOnDisk>(2, "bob").SubmitAsync(new ReadAddress(), Patient));
+    }
 
     [FactOnLinux]
     public async Task Deleted_data_leaves_every_file_and_later_backups_and_other_data_stays()

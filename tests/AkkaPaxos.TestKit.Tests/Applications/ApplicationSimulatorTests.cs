@@ -156,7 +156,9 @@ public sealed class ApplicationSimulatorTests
 
         public Contract ContractOf(string receiver) => host.ContractOf(receiver);
 
-        public Task<int> CountGroupsAsync(string receiver) => host.CountGroupsAsync(receiver);
+        public Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver) => host.LayoutOfAsync(receiver);
+
+        public IOutboxHost? FindHeir(string entity) => null;
 
         public (long Own, long Receiver) EpochsInMap(ChannelId receiver) => host.EpochsInMap(receiver);
 

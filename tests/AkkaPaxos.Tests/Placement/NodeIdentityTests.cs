@@ -47,10 +47,11 @@ public sealed class NodeIdentityTests : IDisposable
         var (test, file) = (TestMap.Settled(1, 3), new MapFile(_parent));
         test.Join();
         var map = test.Map;
-        file.Save(map);
-        file.Save(map with { Nodes = map.Nodes.RemoveRange([new(3), new(4)]) });
+        var smaller = map with { Nodes = map.Nodes.RemoveRange([new(3), new(4)]) };
+        file.Save(map, null);
+        file.Save(smaller, map);
         Assert.Equal("akka://n3", Assert.Single(file.LoadLostNodes()).Address);
-        file.Save(map);
+        file.Save(map, smaller);
         Assert.Empty(file.LoadLostNodes());
     }
 
@@ -60,7 +61,7 @@ public sealed class NodeIdentityTests : IDisposable
     {
         var path = Path.Combine(_parent, $"node-{node}");
         using (var folder = DataFolder.Take(path, null)) folder.Assign(new NodeId(node), ["accounts-1"]);
-        new MapFile(path).Save(TestMap.Settled(1, 3).Map);
+        new MapFile(path).Save(TestMap.Settled(1, 3).Map, null);
         return path;
     }
 }

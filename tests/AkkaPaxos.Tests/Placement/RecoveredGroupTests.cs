@@ -15,6 +15,17 @@ public sealed class RecoveredGroupTests
 
     public RecoveredGroupTests() => _map.Upgrade(ClusterMap.NamingRules);
 
+    [Fact]
+    public void A_recovery_cancels_a_regrouping_that_has_not_switched()
+    {
+        _map.Upgrade(ClusterMap.RegroupingRules);
+        Assert.Null(_map.Apply(new() { Regroup = new() { Set = "accounts", Id = 7, Begin = 9 } }));
+
+        Assert.Null(_map.Apply(Recover()));
+
+        Assert.Equal(RegroupingStage.Canceling, _map.Map.Sets["accounts"].Regrouping?.Stage);
+    }
+
     // On node 1, while node 3 is absent.
     private Change Recover() => new()
     {

@@ -38,7 +38,10 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
 
     public Contract ContractOf(string receiver) => groups.First(group => group.Contract.Name == receiver).Contract;
 
-    public Task<int> CountGroupsAsync(string receiver) => Task.FromResult(groups.First(group => group.Contract.Name == receiver).Count);
+    public Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver) =>
+        Task.FromResult((groups.First(group => group.Contract.Name == receiver).Count, 0UL));
+
+    public IOutboxHost? FindHeir(string entity) => null;
 
     public (long Own, long Receiver) EpochsInMap(ChannelId receiver) => (EpochInMap(own), EpochInMap(GroupOf(receiver)));
 

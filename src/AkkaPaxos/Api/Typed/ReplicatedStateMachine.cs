@@ -15,7 +15,7 @@ namespace AkkaPaxos;
 /// </remarks>
 public abstract class ReplicatedStateMachine
     : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
-        IExchangesMessages, IReportsMemory, IDescribesOperations
+        IExchangesMessages, IReportsMemory, IDescribesOperations, IRegroupable
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -135,6 +135,19 @@ public abstract class ReplicatedStateMachine
     long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes;
 
     int IHostsEntities.GroupCount => Store.Groups;
+
+    bool IRegroupable.HasEntities => Contract.IsEntity;
+
+    long IRegroupable.MinEpoch => Store.Layout.MinEpoch;
+
+    object? IRegroupable.ServingTerm => Store.Layout is { Stage: Typed.Proto.LayoutState.Types.Stage.Active } layout ? layout : null;
+
+    string? IRegroupable.Reopen(AppliedAt at) => Executor.Reopen(at);
+
+    byte[] IRegroupable.BeginImport(OfflineRegrouping regrouping) => Executor.Layout.BeginImport(regrouping);
+
+    IEnumerable<(int Group, byte[] Operation)> IRegroupable.Export(OfflineRegrouping regrouping, int source, int version) =>
+        Executor.Layout.Export(regrouping, source, version);
 
     IEnumerable<string> IExchangesMessages.Receivers => Contract.Outbox.Messages.Select(message => message.ReceiverName);
 

@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Security.Cryptography;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Placement;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.StateMachine.Proto;
 using AkkaPaxos.Storage;
@@ -45,6 +46,8 @@ internal sealed class BackupFile : IStateSource, IDisposable
 
     /// <summary>The sets of groups that exchanged messages in the saved cluster.</summary>
     public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; private set; } = [];
+
+    public IReadOnlyList<BackupHeader.Layout> Layouts { get; private set; } = [];
 
     public IReadOnlyList<string> Warnings =>
         [.. (Info.Consistency == BackupConsistency.PossiblyStale ? Info.Warnings.Prepend(BackupText.PossiblyStale) : Info.Warnings)
@@ -121,8 +124,9 @@ internal sealed class BackupFile : IStateSource, IDisposable
                 DiskSync.SyncFile(stream);
             }
             BackupInfo info;
-            using (var written = Open(building, cancellationToken)) info = written.Info;
-            if (WhyKept(HeaderOf(path), info) is var (why, advice))
+            IReadOnlyList<BackupHeader.Layout> layouts;
+            using (var written = Open(building, cancellationToken)) (info, layouts) = (written.Info, written.Layouts);
+            if (WhyKept(HeaderOf(path), info, layouts) is var (why, advice))
             {
                 File.Replace(building, path, $"{path}.previous");
                 DiskSync.SyncParent(path);
@@ -142,10 +146,13 @@ internal sealed class BackupFile : IStateSource, IDisposable
         }
     }
 
-    private static (string Why, string Advice)? WhyKept(BackupHeader? earlier, BackupInfo saved)
+    private static (string Why, string Advice)? WhyKept(BackupHeader? earlier, BackupInfo saved, IReadOnlyList<BackupHeader.Layout> layouts)
     {
         if (earlier is null) return null;
         var groups = earlier.Groups?.Select(group => group.Name) ?? [earlier.Group!];
+        // The entities of an earlier layout are in the groups of the later one.
+        groups = groups.SelectMany(name => layouts.FirstOrDefault(layout => GroupRange.NumberOf(name, layout.Set) <= layout.Offset)
+            is { } later ? new GroupRange(later.Offset, later.Count).NamesIn(later.Set) : [name]);
         return groups.Except(saved.Groups.Select(group => group.Name)).ToList() is [_, ..] lacking
             ? ($"no longer has group {BackupText.List(lacking)}", "save all groups through a node that runs them")
             : saved.Cluster?.IsOrDescendsFrom(earlier.Cluster) == false
@@ -249,6 +256,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
         };
         HadOwnStorage = header?.OwnStorage == true;
         ConnectedGroups = header?.Connected ?? [];
+        Layouts = header?.Layouts ?? [];
     }
 
     /// <returns>Null for a bare state stream.</returns>

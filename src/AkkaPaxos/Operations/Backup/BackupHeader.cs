@@ -35,6 +35,9 @@ internal sealed partial record BackupHeader(int Format)
     /// <summary>The sets of groups that exchange messages, saved or not; null if there are none.</summary>
     public IReadOnlyList<IReadOnlyList<string>>? Connected { get; init; }
 
+    /// <summary>The groups of each placed set that has been regrouped, saved or not; null if there is no such set.</summary>
+    public IReadOnlyList<Layout>? Layouts { get; init; }
+
     /// <summary>Why the groups are not a consistent cut; null if they are.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 
@@ -48,6 +51,9 @@ internal sealed partial record BackupHeader(int Format)
     /// <param name="Name">Its name.</param>
     /// <param name="StateMachine">The name of its state machine.</param>
     public sealed record Entry(string Name, string? StateMachine = null);
+
+    /// <summary>The groups of a set, as in <see cref="Placement.GroupRange"/>.</summary>
+    public sealed record Layout(string Set, int Offset, int Count);
 
     public byte[] ToLine() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json.Default.BackupHeader), (byte)'\n'];
 

@@ -17,6 +17,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
     private readonly XxHash128 _hash = new();
     private readonly List<string> _warnings = [];
+    private List<BackupHeader.Layout> _layouts = [];
 
     /// <summary>Whether to leave out the groups that fail their barrier, unless all of them do.</summary>
     public bool AllowsPartial { get; init; }
@@ -28,7 +29,11 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         if (node.Placement?.State.Refusal is { } refusal)
             throw new BackupException($"node {node.Settings.NodeId} saves no backup: {refusal}");
         var unknown = OnlyInPlacement(node).ToList();
-        var selected = Select([.. Configured(node), .. unknown], names);
+        List<(string? Set, IGroupReader Reader)> all = [.. Configured(node), .. unknown];
+        _layouts = [.. all.Where(group => group.Set is not null)
+            .GroupBy(group => group.Set!, group => GroupRange.NumberOf(group.Reader.Group.Name, group.Set!)!.Value)
+            .Select(set => new BackupHeader.Layout(set.Key, set.Min() - 1, set.Count())).Where(layout => layout.Offset > 0)];
+        var selected = Select(all, names);
         var connected = node.Outboxes?.ConnectedGroups ?? [];
         var chosen = selected.Select(group => group.Group.Name).ToHashSet();
         if (connected.FirstOrDefault(set => chosen.Overlaps(set) && !chosen.IsSupersetOf(set)) is { } split)
@@ -94,6 +99,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
             Groups = [.. groups.Select(group => group.Group)],
             Missing = missing.Count > 0 ? missing : null,
             Connected = connected.Count > 0 ? connected : null,
+            Layouts = _layouts.Count > 0 ? _layouts : null,
             Warnings = _warnings.Count > 0 ? _warnings : null,
         };
         await WriteAsync(header.ToLine()).ConfigureAwait(false);
@@ -127,13 +133,12 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
 
     // A restored cluster places its groups afresh, so the placement group is left out.
     private IEnumerable<(string? Set, IGroupReader Reader)> Configured(PaxosNode node) =>
-        from runtime in node.AllGroups
-        let settings = runtime.Settings
+        from settings in node.Settings.CurrentGroups
         where settings.Placed?.Name != ClusterMap.PlacementGroup
         select (settings.PartOf, settings.Placed is { } placed
             ? (IGroupReader)new PlacedGroupReader(node, new(settings.Group, settings.StateMachineName), () => placed.View,
                 settings.CallTimeout, consistency, cancellationToken)
-            : new LocalGroupReader(runtime, consistency, cancellationToken));
+            : new LocalGroupReader(node[settings.Group], consistency, cancellationToken));
 
     // Other nodes may run entities that this one does not know.
     private IEnumerable<(string? Set, IGroupReader Reader)> OnlyInPlacement(PaxosNode node)

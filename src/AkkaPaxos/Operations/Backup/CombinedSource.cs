@@ -20,6 +20,8 @@ internal sealed class CombinedSource(IStateSource latest, BackupFile backup, IRe
 
     public ClusterInfo? Cluster => latest.Cluster;
 
+    public IReadOnlyList<BackupHeader.Layout> Layouts => latest.Layouts;
+
     public IReadOnlyList<string> Warnings => taken.Count == 0
         ? [.. latest.Warnings, $"{backup.Location} is not used, because none of its groups is missing or named by --roll-back"
             + (Survivor is null ? "" : ", or newer than the disks")]

@@ -66,6 +66,17 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         return Math.Max(state.Epoch, saved.Acceptor.Ballot.Epoch);
     });
 
+    /// <summary>Passes the state that <see cref="Run"/> would start from to a function, and leaves the stores alone.</summary>
+    /// <inheritdoc cref="Run" path="/exception"/>
+    public T Read<T>(Func<ReplicatedState, T> read) => Guarded(() =>
+    {
+        NewState(saved.Founding);
+        var state = Load();
+        Replay.Run(() => ExecuteAccepted(state));
+        Reopen(state);
+        return read(state);
+    });
+
     private T Guarded<T>(Func<T> work)
     {
         try
@@ -92,6 +103,13 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         var state = Load();
         var from = state.SlotOut;
         Replay.Run(() => ExecuteAccepted(state));
+        foreach (var import in saved.Imports)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            state.Application.Apply(import, state.QueriedAt);
+        }
+
+        if (Recorded is null) Reopen(state);
         // Members that join later would replay a log that begins in the first slot from an empty state, instead of fetching this one.
         if (Recorded is not null && state.SlotOut == 1) state.Execute(Value.NoOp, (_, _) => { });
         var cluster = NewClusterAt(state.SlotOut, state.Checksums().Digest.State, state.Epoch);
@@ -103,6 +121,12 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         WriteSnapshot(state.SlotOut, state.HasFiles ? null : state.Snapshot()());
         var lastWrite = state.Time > DateTimeOffset.UnixEpoch ? state.Time : (DateTimeOffset?)null;
         return (new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision) { LastWrite = lastWrite }, cluster);
+    }
+
+    private void Reopen(ReplicatedState state)
+    {
+        if ((state.Application as IRegroupable)?.Reopen(state.QueriedAt) is { } why)
+            throw Failure($"it was being regrouped, and {why}; add the disks of other nodes, or use a backup");
     }
 
     /// <summary>Loads the later of the state machine's own files and the snapshot, as a replica does.</summary>

@@ -21,6 +21,9 @@ internal interface IStateSource
     /// <summary>The cluster that it comes from; null if it does not record one.</summary>
     ClusterInfo? Cluster { get; }
 
+    /// <summary>The groups of each set that had been regrouped.</summary>
+    IReadOnlyList<BackupHeader.Layout> Layouts { get; }
+
     /// <summary>Why the source may lack acknowledged writes, one line each.</summary>
     IReadOnlyList<string> Warnings { get; }
 
@@ -58,6 +61,9 @@ internal sealed record SourceGroup(long SnapshotSlot, IEnumerable<ReadOnlyMemory
 
     /// <summary>The state machine's own files, which must not be changed; null if there are none.</summary>
     public string? StateFolder { get; init; }
+
+    /// <summary>For a group that a restore regroups, the operations that fill it after its snapshot.</summary>
+    public IEnumerable<byte[]> Imports { get; init; } = [];
 
     /// <summary>What the acceptor had promised and accepted; nothing for a backup.</summary>
     public DurableAcceptorState Acceptor { get; init; } = new(NodeId.None);

@@ -32,6 +32,7 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
                     return group.WhyEntitiesAreMissing(status) is { } missing ? throw Failure(missing) : replica;
             }
         }).ConfigureAwait(false);
+        _ = RequireServing();
     }
 
     public async Task FreezeAsync()
@@ -52,11 +53,19 @@ internal sealed class LocalGroupReader(GroupRuntime group, BackupConsistency con
     /// <summary>Captures the state, after <see cref="PassBarrierAsync"/>. Each chunk is overwritten by the next one.</summary>
     public async Task<StateSnapshot> CaptureAsync()
     {
+        var term = RequireServing();
         var state = await WithDeadlineAsync(deadline => group.Snapshot(reusesBuffer: true, deadline)).ConfigureAwait(false);
+        if (RequireServing() != term) throw Regrouped();
         // A replica that has restarted since the barrier may be at an earlier slot.
         return group.Replica.Equals(_passed) ? state with { Chunks = Guarded(state.Chunks) }
             : throw Failure("its replica restarted during the backup; try again");
     }
+
+    // The old groups of a regrouping may lack later writes, and the new ones earlier writes.
+    private object? RequireServing() =>
+        group.RunningState?.Application is IRegroupable entities ? entities.ServingTerm ?? throw Regrouped() : null;
+
+    private BackupException Regrouped() => Failure("it is being regrouped; try again afterwards");
 
     private IEnumerable<ReadOnlyMemory<byte>> Guarded(IEnumerable<ReadOnlyMemory<byte>> state)
     {

@@ -28,6 +28,12 @@ public sealed record RestoreOptions
     public IReadOnlyCollection<string>? RolledBackGroups { get; init; }
 
     /// <summary>
+    /// The entity types to regroup, each with its new number of groups; null for none. A type with a member list must be configured with
+    /// that number. It needs the types' classes, which must derive from <c>ReplicatedEntity</c>.
+    /// </summary>
+    public IReadOnlyDictionary<string, int>? Regroup { get; init; }
+
+    /// <summary>
     /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
     /// if a cluster has already been started from the same state.
     /// </summary>

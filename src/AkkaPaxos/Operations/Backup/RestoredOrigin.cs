@@ -12,6 +12,9 @@ internal static class RestoredOrigin
 {
     private const int MaxAncestors = 32;
 
+    public static IEnumerable<Proto.Layout> LayoutsOf(IStateSource source) =>
+        source.Layouts.Select(layout => new Proto.Layout { Set = layout.Set, Offset = layout.Offset, Count = layout.Count });
+
     /// <param name="main">The backup or the surviving disks.</param>
     /// <param name="positions">Each restored group, as its source has it.</param>
     /// <param name="members">The addresses of the new cluster's nodes.</param>

@@ -16,7 +16,8 @@ internal sealed class Restorer
     private readonly RestoreOptions _options;
     private readonly CancellationToken _cancellationToken;
     private readonly List<string> _warnings = [];
-    private readonly List<PaxosSettings> _groups; // all but the placement group, which a new cluster bootstraps
+    private readonly List<RegroupedSource> _regrouped = [];
+    private List<PaxosSettings> _groups; // all but the placement group, which a new cluster bootstraps
 
     /// <exception cref="ConfigurationException">A setting is missing or invalid.</exception>
     public Restorer(Config config, RestoreOptions options, CancellationToken cancellationToken)
@@ -25,6 +26,8 @@ internal sealed class Restorer
         if (options.RevisionIncrement is < 0 or > long.MaxValue / 2)
             throw BackupException.Usage("--bump-revision must be a non-negative number below 2^62");
         if (options is { Backup: null, RolledBackGroups.Count: > 0 }) throw BackupException.Usage("--roll-back needs --backup FILE");
+        if (options is { Backup: not null, Regroup.Count: > 0 })
+            throw BackupException.Usage("--regroup cannot be combined with --backup; regroup the new cluster, or a backup of it");
         (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
         InitialPlacement.RequireNodeId(_config);
         Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
@@ -48,7 +51,8 @@ internal sealed class Restorer
 
     public RestoreResult Run(IStateSource source)
     {
-        if (_options.Backup is null) return Fill(source, source, []);
+        if (_options.Backup is null) return RegroupAndFill(source);
+        UseLayouts(source);
         using var backup = BackupFile.Open(_options.Backup, _cancellationToken);
         if (source.Cluster?.WhyForeign(backup.Cluster, backup.Location) is { } foreign) throw BackupException.Usage($"--backup: {foreign}");
         var named = Named(_options.RolledBackGroups ?? []).ConvertAll(group => group.Group);
@@ -61,13 +65,45 @@ internal sealed class Restorer
         return Fill(new CombinedSource(source, backup, compared, taken), source, taken);
     }
 
+    private RestoreResult RegroupAndFill(IStateSource main)
+    {
+        var source = main;
+        try
+        {
+            foreach (var (set, count) in _options.Regroup?.OrderBy(set => set.Key, StringComparer.Ordinal).ToList() ?? [])
+            {
+                if (_groups.FindAll(group => group.PartOf == set) is not [_, ..] groups)
+                    throw BackupException.Usage($"--regroup: the configuration has no entity type \"{set}\"");
+                _regrouped.Add(new(source, groups, count));
+                source = _regrouped[^1];
+            }
+
+            UseLayouts(source);
+            return Fill(source, main, []);
+        }
+        finally
+        {
+            _regrouped.ForEach(regrouped => regrouped.Dispose());
+        }
+    }
+
+    // A placed set keeps the groups that a regrouping has given it, whatever number is configured.
+    private void UseLayouts(IStateSource source)
+    {
+        Node.FollowLayouts(ClusterMap.Empty.Sets, new() { Layouts = { RestoredOrigin.LayoutsOf(source) } });
+        _groups = [.. Node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
+        if (source.Layouts.FirstOrDefault(saved => Wanted().Exists(group => group.PartOf == saved.Set && group.Placed is null)) is { } set)
+            throw BackupException.Usage($"{set.Set} was regrouped in the old cluster, and has a member list in the new one; add "
+                + $"--regroup {set.Set}={_groups.Count(group => group.PartOf == set.Set)}");
+    }
+
     // The number of groups decides which one an entity belongs to, so a group of the same name would hold other entities.
     private void RequireSameCount(BackupFile backup, string set)
     {
-        var count = _groups.Count(group => group.PartOf == set);
-        List<string> listed = [.. backup.Groups.Concat(backup.GroupsElsewhere).Where(name => PartNumber(name, set) is not null)];
-        if (listed.Count != count || listed.Exists(name => PartNumber(name, set) > count))
-            throw BackupException.Usage($"{backup.Location} has {Plural(listed)}, but {set} has {count} groups, so its entities may "
+        var names = _groups.Where(group => group.PartOf == set).Select(group => group.Group).ToHashSet();
+        List<string> listed = [.. backup.Groups.Concat(backup.GroupsElsewhere).Where(name => GroupRange.NumberOf(name, set) is not null)];
+        if (!names.SetEquals(listed))
+            throw BackupException.Usage($"{backup.Location} has {Plural(listed)}, but {set} has {names.Count} groups, so its entities may "
                 + $"belong to other groups: give --backup a backup of all of {set} from this cluster");
     }
 
@@ -80,6 +116,7 @@ internal sealed class Restorer
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
         var origin = !Node.HasPlacement ? null : RestoredOrigin.Of(main, plan.Select(step => (step.Name, source.PositionOf(step.Name))),
             Node.Groups.Except(_groups).Single().Membership.Members.Select(member => member.Address), _options);
+        origin?.Lineage.Layouts.Add(RestoredOrigin.LayoutsOf(source).Where(layout => plan.Exists(step => step.Group.PartOf == layout.Set)));
         var placed = plan.Select(step => step.Group).Where(group => group.Placed is not null)
             .ToDictionary(group => group, group => InitialPlacement.MembersOf(group, source.Survivor));
         var members = plan.SelectMany(step => step.Group.Membership.Latest.Ids).Distinct().Order().ToList();
@@ -89,11 +126,15 @@ internal sealed class Restorer
         try
         {
             target.Prepare();
+            foreach (var regrouped in _regrouped)
+                regrouped.Prepare(share.Select(step => step.Name), target, _options, _warnings, _cancellationToken);
             var restored = share.ConvertAll(step => Restore(source, step.Name, step.Group, placed.GetValueOrDefault(step.Group), target));
             _warnings.InsertRange(0, source.Warnings); // reading a group can add to them
             if (!_options.DropsMembers)
                 _warnings.AddRange(MemberWarnings(source, restored.FindAll(group => group.Settings.Placed is null), target.IsInPlace));
-            _warnings.AddRange(CutWarnings(main as BackupFile, [.. plan.Select(step => step.Name)], earlier));
+            _warnings.AddRange(CutWarnings(main as BackupFile,
+                [.. plan.Select(step => step.Name), .. _regrouped.SelectMany(regrouped => regrouped.Sources)], earlier));
+            _regrouped.ForEach(regrouped => regrouped.Dispose());
             var notes = target.Commit([.. plan.Select(step => step.Group).Union(Node.Groups.Except(_groups)).Select(group => group.Group)],
                 origin);
             return new RestoreResult(target.Folder, Node.NodeId, [.. restored.Select(group => group.Result)],
@@ -203,9 +244,10 @@ internal sealed class Restorer
 
         var skipped = source.Groups.Except(plan.Select(step => step.Name)).ToList();
         foreach (var entities in plan.Select(step => step.Group.PartOf).OfType<string>().Distinct())
-            if (skipped.Where(name => _groups.All(group => group.Group != name)).Max(name => PartNumber(name, entities)) is { } count)
+            if (skipped.Where(name => _groups.All(group => group.Group != name)).Max(name => GroupRange.NumberOf(name, entities))
+                is { } count)
                 throw BackupException.Usage($"{source.Location} has group {entities}-{count}, whose entities would be lost: set "
-                    + $"akkapaxos.groups.{entities}.count to {count}");
+                    + $"akkapaxos.groups.{entities}.count to {count}, or use --regroup");
         if (skipped.Count > 0)
             _warnings.Add($"left out because not configured or not selected: {Plural(skipped)}; keep {source.Location} for that data");
         if (_groups.Except(plan.Select(step => step.Group)).Select(group => group.Group).ToList() is [_, ..] empty)
@@ -216,7 +258,7 @@ internal sealed class Restorer
     // Placement adopts or creates all groups of a set alike, and a node's disk lacks those that other nodes held.
     private void RequireWholeSet(IStateSource source, string set, List<PaxosSettings> wanted)
     {
-        if (source.GroupsElsewhere.Where(name => PartNumber(name, set) is not null).ToList() is [_, ..] elsewhere)
+        if (source.GroupsElsewhere.Where(name => GroupRange.NumberOf(name, set) is not null).ToList() is [_, ..] elsewhere)
             throw new BackupException($"{source.Location} has no current replica of {Plural(elsewhere)}, because {set} is spread over "
                 + "several nodes; keep the directory, and repeat --from for every surviving disk, add --backup FILE, or recover only "
                 + "other groups with --group");
@@ -224,7 +266,7 @@ internal sealed class Restorer
         if (groups[0].Placed is null) return;
         if (groups.Except(wanted).Any())
             throw BackupException.Usage($"--group selects only some groups of {set}, which are restored together: use --group {set}");
-        List<int> saved = [.. source.Groups.Select(name => PartNumber(name, set)).OfType<int>()];
+        List<int> saved = [.. source.Groups.Select(name => GroupRange.NumberOf(name, set)).OfType<int>()];
         if (saved.Count == 0 || groups.Select(group => group.Group).Except(source.Groups).ToList() is not [_, ..] lacking) return;
         throw BackupException.Usage($"{source.Location} lacks {Plural(lacking)}, and the groups of {set} are restored together: use a "
             + "backup of all of them" + (saved.Max() == saved.Count
@@ -239,10 +281,6 @@ internal sealed class Restorer
             throw BackupException.Usage($"the configuration has no group \"{unknown}\": it has {Names(_groups)}");
         return [.. _groups.Where(group => names.Any(name => group.Group == name || group.PartOf == name))];
     }
-
-    private static int? PartNumber(string group, string entities) =>
-        group.StartsWith($"{entities}-", StringComparison.Ordinal) && int.TryParse(group.AsSpan(entities.Length + 1), out var number)
-            ? number : null;
 
     private static string Names(IEnumerable<PaxosSettings> groups) => BackupText.List([.. groups.Select(group => group.Group)]);
 

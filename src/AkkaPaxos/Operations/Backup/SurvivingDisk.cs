@@ -62,11 +62,11 @@ internal sealed class SurvivingDisk : IDisposable
             disk.CopyStores();
             // Earlier releases listed only their first group.
             var listed = disk.ReadOwner();
-            var candidates = listed.Union(node.Groups.Select(group => group.Group)).ToList();
+            var map = ReadPlacement(disk._copy!, folder, disk._warnings);
+            var candidates = listed.Union(node.Groups.Select(group => group.Group)).Union(map?.Groups.Keys ?? []).ToList();
             disk.RequireOutside(node.DataDirectory);
             disk.OpenJournal(candidates, node);
-            if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup))
-                disk.KeepCurrentReplicas(listed, ReadPlacement(disk._copy!, folder, disk._warnings));
+            if (listed.Union(disk.Groups).Contains(ClusterMap.PlacementGroup)) disk.KeepCurrentReplicas(listed, map);
             return disk;
         }
         catch (Exception e)
@@ -180,7 +180,7 @@ internal sealed class SurvivingDisk : IDisposable
         // A conversion was interrupted after it had moved the old journal away.
         foreach (var journal in (string[])[log, sql])
             if (!Path.Exists(log) && !Path.Exists(sql) && Path.Exists($"{journal}.ready")) Directory.Move($"{journal}.ready", journal);
-        foreach (var database in (string[])[SqlJournal, "snapshots.db"])
+        foreach (var database in (string[])[SqlJournal, StoreFiles.SnapshotsName])
             if (SqliteWal.FindBroken(Path.Combine(_copy!, $"{database}-wal")) is { } offset)
                 _warnings.Add($"{Path.Combine(Location, database)}-wal is corrupt at offset {offset}, so its later commits are missing");
 

@@ -18,8 +18,8 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         _disks.Sort((one, other) => one.Owner.CompareTo(other.Owner));
         Map = _disks.Select(disk => disk.Map).MaxBy(map => map?.Version);
         Groups = [.. _disks.SelectMany(disk => disk.Groups.Where(group => !HasMovedAway(group, disk) || IsKept(group, disk)))
-            .Distinct()];
-        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups)];
+            .Distinct().Where(IsCurrent)];
+        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups).Where(IsCurrent)];
         Location = string.Join(" + ", _disks.Select(disk => disk.Location));
         Survivor = _disks[0].Owner;
     }
@@ -60,9 +60,16 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
 
     public ClusterInfo? Cluster => Map is null ? null : ClusterInfo.Of(Map);
 
+    public IReadOnlyList<BackupHeader.Layout> Layouts =>
+        [.. from set in Map?.Sets.Values ?? [] where set.Offset > 0 select new BackupHeader.Layout(set.Name, set.Offset, set.Count)];
+
     public IEnumerable<NodeId> Owners => _disks.Select(disk => disk.Owner).Distinct();
 
     public IReadOnlyList<string> Warnings => [.. _disks.SelectMany(disk => disk.Warnings), .. _choices.Distinct()];
+
+    // A disk may still have, or have had, the groups of a set's other layouts.
+    private bool IsCurrent(string group) => Map?.Sets.Values.Any(set => GroupRange.NumberOf(group, set.Name) is not null
+        && !set.IsCurrent(group) && (set.Offset > 0 || Map.Groups.GetValueOrDefault(group)?.Set == set.Name)) != true;
 
     // A node that was down does not know that its groups have been rebuilt elsewhere.
     private bool HasMovedAway(string group, SurvivingDisk disk) =>

@@ -68,6 +68,7 @@ internal sealed class SurvivingStores
     private SurvivingDisks OpenDisks(CancellationToken cancellationToken)
     {
         var map = ReadPlacement();
+        if (map is not null) _node.FollowLayouts(map.Sets, map.Lineage);
         var owners = FindOwners(map);
         if (owners.Count == 0)
             throw new BackupException($"neither {string.Join(", ", _folders)} nor {_stores.Name} has a journal of node {_node.NodeId}; "

@@ -23,7 +23,9 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         if (state.Refusal is { } refusal) return (refusal, null);
         if (placement.IsHost && state.Map is { } map && WhyPredecessorIsNeeded(map, state.Locations, node.Settings.NodeId) is { } lost)
             return (lost, null);
-        var needed = node.AllGroups.Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
+        // The groups that a regrouping is creating must not take all nodes out of service.
+        var needed = node.AllGroups.Where(group => node.Settings.IsCurrent(group.Settings))
+            .Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
         // During adoption, placement begins only after the last node has restarted.
         if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
         var examined = Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken)));

@@ -50,6 +50,8 @@ internal sealed class PlacementSurvey
         };
     }
 
+    public RegroupingPlanner ToRegroupingPlanner(NodeId self) => new(_state, ToStatus(self), _answers);
+
     /// <summary>Whether a group serves on no node and will not do so by itself, while some other group of entities serves.</summary>
     public bool IsOnlyGroupDown(string name) => _map.Groups.GetValueOrDefault(name) is { } group && !Serves(group)
         && 2 * group.Voters.Count(node => _reachable.Contains(node) && _live.GetValueOrDefault((node, name))?.IsBroken != true)
@@ -74,6 +76,8 @@ internal sealed class PlacementSurvey
     private IEnumerable<string> Warnings(NodeId self, List<PlacedNodeStatus> nodes)
     {
         if (_map.IsPaused) yield return PlacementReadiness.Paused;
+        foreach (var set in _map.UsedSets.Where(set => set.Regrouping is not null))
+            yield return $"{set.Name} is being regrouped; `akkapaxos placement regroup {set.Name}` shows the progress";
         foreach (var set in _map.AbandonedSets)
             yield return $"no node has the entity type {set.Name}, so its data is kept but not repaired or backed up, and its messages are "
                 + "not sent; deploy a release that has it under that name, or delete it with its pending timers, messages and effects "
@@ -143,7 +147,7 @@ internal sealed class PlacementSurvey
             yield return $"no majority of the replicas is working in {broken}; start their nodes with their data; "
                 + Capacity.RecoveryAdvice;
         if (Names(PlacedGroupState.NoLeader, _ => true) is { } unled) yield return $"no replica is serving in {unled}";
-        if (Names(PlacedGroupState.Starting, group => _map.Sets[group.Set].Origin != SetOrigin.Adopted) is { } starting)
+        if (Names(PlacedGroupState.Starting, IsAwaited) is { } starting)
             yield return $"{starting} cannot serve until created";
         if (Names(PlacedGroupState.UnderReplicated, _ => true) is { } weak)
             yield return $"too few replicas are working in {weak}; do not stop another node";
@@ -162,6 +166,8 @@ internal sealed class PlacementSurvey
         foreach (var node in failures.OrderBy(node => node.Key))
             yield return $"node {node.Key} cannot serve group {node.First().Name}"
                 + $"{(node.Count() > 1 ? $" and {node.Count() - 1} more" : "")}: {node.First().Problem}";
+
+        bool IsAwaited(GroupRecord group) => _map.Sets[group.Set] is { Origin: not SetOrigin.Adopted } set && set.IsCurrent(group.Name);
 
         string? Names(PlacedGroupState state, Func<GroupRecord, bool> isIncluded)
         {

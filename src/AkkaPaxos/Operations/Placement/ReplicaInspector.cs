@@ -23,6 +23,12 @@ internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMess
 
     /// <summary>See <see cref="Placement.AgentState.Alerts"/>.</summary>
     public IReadOnlyList<string> Alerts { get; init; } = [];
+
+    /// <summary>The free space for its data; null if it is unknown.</summary>
+    public long? FreeBytes { get; init; }
+
+    /// <summary>The memory for state that it can still take in moves; 0 from releases up to 0efa1ac4.</summary>
+    public long FreeMemory { get; init; }
 }
 
 /// <summary>One group, as its node sees it.</summary>
@@ -39,6 +45,12 @@ internal sealed record LiveReplica(string Group, bool IsRunning, bool Votes, Nod
 
     /// <summary>Whether waiting for the other members will not make it serve: it has failed, is blocked, or has lost its disk.</summary>
     public bool IsBroken { get; init; }
+
+    /// <summary>About the size of its state; 0 from releases up to 0efa1ac4.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>Whether that state is on disk.</summary>
+    public bool HasFiles { get; init; }
 }
 
 /// <summary>Reports the live state of a node's placed groups to any node. It wakes no group.</summary>
@@ -74,6 +86,8 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
             Node = node.Settings.NodeId,
             Cluster = node.Placement?.State.Map?.Cluster ?? 0,
             Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
+            FreeBytes = node.Placement?.FreeBytes,
+            FreeMemory = (long)(node.Memory.State.Limit * Placement.NodeFitness.MaxFillForRepair) - node.Memory.State.Used,
         };
     }
 
@@ -87,6 +101,8 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         return new(status.Group, isRunning, own?.Votes == true, status.Leader, status.SlotOut, status.Problem)
         {
             Version = status.Version,
+            Bytes = node[status.Group].StateBytes,
+            HasFiles = node[status.Group].Memory.HasFiles,
             IsBroken = status.IsBlocked || node[status.Group].Settings.Placed!.Condition?.Fault.Length > 0
                 || (!isRunning && status.Disk != DiskId.None && status.Disk != own?.Disk),
         };
@@ -99,10 +115,29 @@ internal sealed class InspectionCodecs : ICodecs
     public static IEnumerable<Codec> All { get; } =
     [
         Codec.Of<GetLiveReplicas, Proto.GetLiveReplicas>("GetLiveReplicas/1", _ => new(), _ => new()),
-        Codec.Of<LiveReplicas, Proto.LiveReplicas>("LiveReplicas/1",
-            m => new() { Replicas = { m.All.Select(ToProto) }, Node = m.Node.Value, Cluster = m.Cluster, Alerts = { m.Alerts } },
-            p => new(p.Replicas.Select(ToReplica).ToArray()) { Node = new(p.Node), Cluster = p.Cluster, Alerts = p.Alerts.ToArray() }),
+        Codec.Of<LiveReplicas, Proto.LiveReplicas>("LiveReplicas/1", ToProto, p => new(p.Replicas.Select(ToReplica).ToArray())
+        {
+            Node = new(p.Node),
+            Cluster = p.Cluster,
+            Alerts = p.Alerts.ToArray(),
+            FreeBytes = p.HasFreeBytes ? p.FreeBytes : null,
+            FreeMemory = p.FreeMemory,
+        }),
     ];
+
+    private static Proto.LiveReplicas ToProto(LiveReplicas m)
+    {
+        var encoded = new Proto.LiveReplicas
+        {
+            Replicas = { m.All.Select(ToProto) },
+            Node = m.Node.Value,
+            Cluster = m.Cluster,
+            Alerts = { m.Alerts },
+            FreeMemory = m.FreeMemory,
+        };
+        if (m.FreeBytes is { } free) encoded.FreeBytes = free;
+        return encoded;
+    }
 
     private static Proto.LiveReplica ToProto(LiveReplica m) => new()
     {
@@ -114,6 +149,8 @@ internal sealed class InspectionCodecs : ICodecs
         Problem = m.Problem ?? "",
         Version = m.Version,
         IsBroken = m.IsBroken,
+        Bytes = m.Bytes,
+        HasFiles = m.HasFiles,
     };
 
     private static LiveReplica ToReplica(Proto.LiveReplica p) =>
@@ -121,5 +158,7 @@ internal sealed class InspectionCodecs : ICodecs
         {
             Version = p.Version,
             IsBroken = p.IsBroken,
+            Bytes = p.Bytes,
+            HasFiles = p.HasFiles,
         };
 }

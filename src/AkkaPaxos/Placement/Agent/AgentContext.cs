@@ -8,7 +8,7 @@ namespace AkkaPaxos.Placement;
 /// <param name="Self">The node, with the names of its sets.</param>
 /// <param name="IsHost">Whether it holds groups. Otherwise it only routes.</param>
 /// <param name="Settings">The settings.</param>
-/// <param name="Groups">All placed groups that it has configured, including the placement group.</param>
+/// <param name="Groups">All placed groups that it starts with, including the placement group.</param>
 /// <param name="Members">The addresses in <c>akkapaxos.members</c>, or of a restore. Bootstrap waits for their data.</param>
 /// <param name="Session">Its session with the placement group.</param>
 /// <param name="Host">The node.</param>

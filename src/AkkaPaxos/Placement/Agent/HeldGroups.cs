@@ -11,6 +11,7 @@ namespace AkkaPaxos.Placement;
 /// </remarks>
 internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IPlacementHost host)
 {
+    private IReadOnlyList<PlacedGroup> _groups = groups;
     private readonly SortedSet<string> _stored = new(StringComparer.Ordinal);
     private readonly HashSet<string> _running = [];
     private readonly Dictionary<string, Departure> _erasing = [];
@@ -18,6 +19,7 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     private readonly Dictionary<string, long> _epochs = []; // see StoredGroups
     private readonly SortedDictionary<string, long> _replacing = new(StringComparer.Ordinal); // the epoch of the recovery
     private readonly HashSet<string> _suspended = [];
+    private readonly HashSet<string> _unscanned = []; // a node that has lost its map may have data of a group that is new to it
     private readonly SortedSet<string> _kept = new(StringComparer.Ordinal);
 
     /// <summary>The groups that may have data here; null until the disk has been read.</summary>
@@ -41,6 +43,14 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
         Stored = _stored;
     }
 
+    /// <summary>The disk has been read for groups that <see cref="OnGroupsChanged"/> has added.</summary>
+    public void OnAddedScanned(StoredGroups scan)
+    {
+        _unscanned.ExceptWith(scan.Scanned);
+        foreach (var (name, epoch) in scan.Epochs.IntersectBy(_groups.Select(group => group.Name), found => found.Key))
+            OnReplaced(name, epoch);
+    }
+
     public void OnReplaced(string name, long epoch)
     {
         _stored.Add(name);
@@ -50,9 +60,17 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
     /// <summary>Takes effect at the next <see cref="Follow"/>.</summary>
     public void SetSuspended(string name, bool isSuspended) => _ = isSuspended ? _suspended.Add(name) : _suspended.Remove(name);
 
+    /// <summary>A regrouping has added or removed groups. The data of a removed one stays until its departure is saved.</summary>
+    public void OnGroupsChanged(IReadOnlyList<PlacedGroup> current)
+    {
+        foreach (var removed in _groups.Except(current)) Stop(removed);
+        _unscanned.UnionWith(current.Except(_groups).Select(group => group.Name));
+        _groups = current;
+    }
+
     public void StopAll()
     {
-        foreach (var group in groups) Stop(group);
+        foreach (var group in _groups) Stop(group);
     }
 
     public void OnErased(string name)
@@ -64,8 +82,9 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
 
     /// <summary>Whether a group has data here from before placement, or from a restore, and is not in the map yet.</summary>
     public bool IsUnmanaged(PlacedGroup group, ClusterMap? map) => _stored.Contains(group.Name)
-        && map?.Groups.GetValueOrDefault(group.Name) is null or { Stage: GroupStage.Unplaced }
-        && map?.Sets.GetValueOrDefault(group.Set.Name)?.Origin != SetOrigin.Created;
+        && (map?.Groups.GetValueOrDefault(group.Name) is { } record
+            ? record.Stage == GroupStage.Unplaced && map.OriginOf(record) != SetOrigin.Created
+            : map?.Sets.ContainsKey(group.Set.Name) != true);
 
     /// <param name="saved">The map on this node's disk; null if there is none.</param>
     /// <param name="isConfirmed">Whether it is at least as new as a linearizable read that this process has made.</param>
@@ -75,10 +94,11 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
         _kept.Clear();
         foreach (var (name, epoch) in _replacing.ToList())
             if (saved?.Groups.GetValueOrDefault(name)?.Recovery?.Epoch != epoch) _replacing.Remove(name);
-        foreach (var group in groups)
+        foreach (var group in _groups)
         {
             var record = saved?.Groups.GetValueOrDefault(group.Name);
-            if (_suspended.Contains(group.Name) || (record?.Recovery is not null && Stored is null)) Stop(group);
+            if (_suspended.Contains(group.Name) || _unscanned.Contains(group.Name) || (record?.Recovery is not null && Stored is null))
+                Stop(group);
             else if (record?.Recovery is { } recovery && !_erasing.ContainsKey(group.Name) && IsBehind(record, recovery))
             {
                 Stop(group);
@@ -88,14 +108,15 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
             }
             else if (!TryErase(group.Name, record, isConfirmed, agent)) StartOrStop(group, saved);
         }
-        // This release lacks these groups, so they never run here.
-        foreach (var record in saved?.Groups.Values.Where(record => !self.Sets.Contains(record.Set)) ?? [])
+        // This release lacks these groups, or a regrouping has removed them, so they never run here.
+        foreach (var record in saved?.Groups.Values.Where(record => record.Departures.ContainsKey(self.Id))
+            .ExceptBy(_groups.Select(group => group.Name), record => record.Name) ?? [])
             TryErase(record.Name, record, isConfirmed, agent);
     }
 
     /// <summary>The condition of the replicas that run.</summary>
     public IEnumerable<Proto.ReplicaCondition> Conditions =>
-        groups.Where(group => _running.Contains(group.Name)).Select(group => group.Condition).OfType<Proto.ReplicaCondition>();
+        _groups.Where(group => _running.Contains(group.Name)).Select(group => group.Condition).OfType<Proto.ReplicaCondition>();
 
     /// <summary>Whether the group needs nothing from this node any more.</summary>
     protected virtual bool IsDispensable(GroupRecord record, Departure departure) => record.Settled >= departure.RemovedIn;

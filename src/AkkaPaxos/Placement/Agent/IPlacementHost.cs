@@ -19,6 +19,12 @@ internal interface IPlacementHost
     /// <inheritdoc cref="Save(ClusterMap)" path="/exception"/>
     void Save(Proto.Successors successors);
 
+    /// <summary>Makes the node's placed groups those of a map, which regroupings change.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="replyTo">Receives <see cref="StoredGroups"/> for the added ones.</param>
+    /// <returns>All of them; null if they have not changed.</returns>
+    IReadOnlyList<PlacedGroup>? FollowLayouts(ClusterMap map, IActorRef replyTo) => null;
+
     /// <summary>Starts a group's roles on this node.</summary>
     /// <param name="group">The group.</param>
     /// <param name="members">Whom it contacts until its disk or its peers know better; null for the configured members.</param>

@@ -34,7 +34,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly NodeRecord _self = context.Self;
-    private readonly GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).Distinct()];
+    private readonly GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).DistinctBy(set => set.Name)];
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
     private readonly NodeContacts _contacts = new(context.Self.Address, context.Seeds);
     private readonly BootstrapGuard _guard = new(context, joining, Now);
@@ -43,6 +43,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private readonly ProblemLog _problemLog = new(Context.GetLogger(), ReportAfter);
     private readonly ulong _incarnation = context.Draw();
     private ClusterBootstrap? _bootstrap;
+    private IReadOnlyList<PlacedGroup> _groups = context.Groups;
     private PlacementMaster? _master;
     private ClusterMembers _members = ClusterMembers.None;
     private NodeLocations _locations = NodeLocations.None;
@@ -113,10 +114,15 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     protected override void PreStart()
     {
-        var self = Self;
-        foreach (var group in context.Groups) group.Report = report => self.Tell(new Reported(report), ActorRefs.NoSender);
+        TakeReports();
         if (context.Host.Load() is { } saved) Learn(_saved = saved);
         Self.Tell(Tick.Instance);
+    }
+
+    private void TakeReports()
+    {
+        var self = Self;
+        foreach (var group in _groups) group.Report = report => self.Tell(new Reported(report), ActorRefs.NoSender);
     }
 
     protected override void OnReceive(object message)
@@ -135,7 +141,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 break;
             case AllowBootstrap: _guard.AllowBootstrap(Now); break;
             case StoredGroups stored:
-                context.Held.OnStored(stored.Epochs);
+                if (stored.Scanned.Contains(ClusterMap.PlacementGroup)) context.Held.OnStored(stored.Epochs);
+                else context.Held.OnAddedScanned(stored);
                 Follow();
                 break;
             case GroupErased erased:
@@ -380,6 +387,12 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
             return;
         }
         _map = map;
+        if (context.Host.FollowLayouts(map, Self) is { } groups)
+        {
+            context.Held.OnGroupsChanged(_groups = groups);
+            TakeReports();
+        }
+
         if (_saved is null || !HasMoved(_self)) _movedAt = null;
         else if (_movedAt is null)
         {
@@ -403,12 +416,13 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         Save();
         _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
         _followed = Reassess();
-        (_isChanging, _plannedAt) = (_map?.UsedSets.SelectMany(_map.GroupsOf).Any(IsChanging) == true, null);
+        _isChanging = _map?.UsedSets.Any(set => set.Regrouping is not null || _map.GroupsOf(set).Any(IsChanging)) == true;
+        _plannedAt = null;
         var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.WhyReplaced);
         _refusal = screening.Refusal ?? _map?.WhyRenamed(_self.Id, _sets);
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
         var mayAdopt = _confirmedVersion is not null || context.Members.Count > 1;
-        foreach (var group in context.Groups)
+        foreach (var group in _groups)
         {
             var isUnmanaged = (mayAdopt || group.Name == ClusterMap.PlacementGroup) && context.Held.IsUnmanaged(group, _map);
             group.Update(new(_map?.Groups.GetValueOrDefault(group.Name), _locations.Nodes, _locations.Unreachable, isUnmanaged)

@@ -61,7 +61,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
                 yield return $"no majority of the replicas is reachable in {Names(stalled)}; start the nodes "
                     + $"{string.Join(", ", stalled.SelectMany(g => g.Voters).Distinct().Where(n => health(n) != NodeHealth.Reachable))} "
                     + $"with their data; {RecoveryAdvice}";
-            if (set.Origin == SetOrigin.Adopted && groups.FindAll(group => group.Stage == GroupStage.Unplaced) is [_, ..] missing)
+            if (groups.FindAll(group => group.Stage == GroupStage.Unplaced && map.OriginOf(group) == SetOrigin.Adopted) is [_, ..] missing)
                 yield return $"no leader has reported for {Names(missing)} since placement was enabled; start the nodes that have the data";
         }
     }

@@ -18,6 +18,9 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The <see cref="Rules"/> that record names, lineages and recovered groups.</summary>
     public const int NamingRules = 3;
 
+    /// <summary>The <see cref="Rules"/> that change the number of a set's groups.</summary>
+    public const int RegroupingRules = 4;
+
     /// <summary>What a recovery of the placement group adds to the version, so that its map is newer than any of the lost nodes'.</summary>
     public const long RecoveryGap = 1_000_000_000;
 
@@ -25,7 +28,7 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
         ImmutableSortedDictionary.Create<string, GroupSet>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal));
 
-    /// <summary>The version of the placement group's rules. Release 6e401e89 has 1, and 9942fe50 has 2.</summary>
+    /// <summary>The version of the placement group's rules. Release 6e401e89 has 1, 9942fe50 has 2, and 0efa1ac4 has 3.</summary>
     public int Rules { get; init; } = 1;
 
     /// <summary>Whether the placement group follows the rules that release 6e401e89 lacks.</summary>
@@ -74,15 +77,23 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
 
     public ClusterMap With(GroupRecord group) => this with { Groups = Groups.SetItem(group.Name, group with { ChangedAt = Version }) };
 
-    public IEnumerable<GroupRecord> GroupsOf(GroupSet set) => set.GroupNames.Select(name => Groups[name]);
+    /// <summary>The groups of a set, during a regrouping those of both layouts.</summary>
+    public IEnumerable<GroupRecord> GroupsOf(GroupSet set) => set.AllGroupNames.Select(name => Groups[name]);
+
+    /// <summary>Where a group comes from. One that gets no calls is never adopted, so stray data of it is erased.</summary>
+    public SetOrigin OriginOf(GroupRecord group) =>
+        Sets[group.Set] is var set && set.IsCurrent(group.Name) ? set.Origin : SetOrigin.Created;
 
     /// <summary>Adds the changes that the placement group has returned for a version up to this one.</summary>
-    /// <remarks>A recovered placement group may never have heard of a set.</remarks>
+    /// <remarks>A recovered placement group may never have heard of a set or a regrouping. It returns all its groups.</remarks>
     public ClusterMap Merge(ClusterMap changes) => changes with
     {
-        Groups = Groups.RemoveRange(Sets.Values.Where(set => !changes.Sets.ContainsKey(set.Name)).SelectMany(set => set.GroupNames))
+        Groups = Groups.RemoveRange(Groups.Values.Where(group => IsUnknownTo(changes, group)).Select(group => group.Name))
             .SetItems(changes.Groups),
     };
+
+    private bool IsUnknownTo(ClusterMap changes, GroupRecord group) => !changes.Sets.ContainsKey(group.Set)
+        || (changes.Version / RecoveryGap > Version / RecoveryGap && !changes.Groups.ContainsKey(group.Name));
 }
 
 /// <summary>A node that hosts groups.</summary>
@@ -125,17 +136,40 @@ internal enum SetOrigin
 internal sealed record GroupSet(string Name, int Count, int Replicas, string StateMachine, SetOrigin Origin = SetOrigin.Undecided)
 {
     public const int MaxReplicas = 9;
+    public const int MaxCount = 1024;
 
     /// <summary>Whether an operator has changed <see cref="Replicas"/>, which then overrides the nodes' settings.</summary>
     public bool IsResized { get; init; }
 
-    public IEnumerable<string> GroupNames => Count == 0 ? [Name] : Enumerable.Range(1, Count).Select(part => $"{Name}-{part}");
+    /// <inheritdoc cref="GroupRange.Offset"/>
+    public int Offset { get; init; }
+
+    /// <summary>Null unless the set is being regrouped.</summary>
+    public Regrouping? Regrouping { get; init; }
+
+    /// <summary>Why its latest regrouping was canceled; empty if it was not.</summary>
+    public string WhyCanceled { get; init; } = "";
+
+    /// <summary>The groups that get calls.</summary>
+    public GroupRange Range => new(Offset, Count);
+
+    /// <inheritdoc cref="Range"/>
+    public IEnumerable<string> GroupNames => Count == 0 ? [Name] : Range.NamesIn(Name);
+
+    /// <summary>Those, and the groups of a regrouping's other layout.</summary>
+    public IEnumerable<string> AllGroupNames => Regrouping is null ? GroupNames : GroupNames.Concat(Regrouping.Other.NamesIn(Name));
+
+    /// <summary>Whether one of the set's groups gets calls.</summary>
+    public bool IsCurrent(string group) =>
+        Count == 0 || (GroupRange.NumberOf(group, Name) is { } number && number > Offset && number <= Offset + Count);
 
     /// <summary>How a node's settings differ from these; null if they agree.</summary>
     public string? DifferenceOf(GroupSet own)
     {
         var path = $"akkapaxos.{(Name == ClusterMap.PlacementGroup ? "placement" : $"groups.{Name}")}";
-        return Compare("count", own.Count, Count) ?? (IsResized ? null : Compare("replicas", own.Replicas, Replicas))
+        // After a regrouping, the setting is only the initial number.
+        return (Offset > 0 || own.Offset > 0 ? null : Compare("count", own.Count, Count))
+            ?? (IsResized ? null : Compare("replicas", own.Replicas, Replicas))
             ?? Compare("state-machine", own.StateMachine, StateMachine, $", for a typed class with [WireName(\"{StateMachine}\")]");
 
         string? Compare<T>(string key, T here, T agreed, string how = "") => Equals(here, agreed) ? null

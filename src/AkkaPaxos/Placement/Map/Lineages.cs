@@ -13,6 +13,11 @@ internal static class Lineages
     /// <summary>Whether the cluster's data comes from another one.</summary>
     public static bool DescendsFrom(this Proto.Lineage? lineage, ulong cluster) => lineage?.Ancestors.Contains(cluster) == true;
 
+    /// <summary>A set with the groups that the cluster's restore has given it.</summary>
+    public static GroupSet AsRestored(this Proto.Lineage? lineage, GroupSet set) =>
+        lineage?.Layouts.FirstOrDefault(layout => layout.Set == set.Name) is { } restored
+            ? set with { Offset = restored.Offset, Count = restored.Count } : set;
+
     public static string Describe(this Proto.Lineage? lineage)
     {
         var parent = lineage?.Ancestors is [var latest, ..] ? $" of cluster {ClusterId.Format(latest)}" : "";

@@ -46,6 +46,7 @@ internal static class MapChanges
             Kind.Drop => OperatorChanges.Drop(map, map.Sets[change.Drop]),
             Kind.Recover => OperatorChanges.Recover(map, change.Recover),
             Kind.Discard => OperatorChanges.Discard(map, new NodeId(change.Discard)),
+            Kind.Regroup => RegroupChanges.Apply(map, change.Regroup),
             _ => null,
         };
         return (after ?? before, null);
@@ -63,6 +64,7 @@ internal static class MapChanges
         Kind.Recover => OperatorChanges.WhyNotRecovered(map, change.Recover),
         Kind.Resize => OperatorChanges.WhyNotResized(map, change.Resize),
         Kind.Drop => OperatorChanges.WhyNotDropped(map, change.Drop),
+        Kind.Regroup => map.Rules < ClusterMap.RegroupingRules ? UnknownChange : RegroupChanges.WhyRefused(map, change.Regroup),
         _ => null,
     };
 
@@ -102,7 +104,7 @@ internal static class MapChanges
 
     // Data of a group that awaits adoption may be its only copy.
     private static bool IsStray(ClusterMap map, GroupRecord group, NodeId node) =>
-        !group.Involves(node) && (group.Stage != GroupStage.Unplaced || map.Sets[group.Set].Origin == SetOrigin.Created);
+        !group.Involves(node) && (group.Stage != GroupStage.Unplaced || map.OriginOf(group) == SetOrigin.Created);
 
     private static ClusterMap Register(ClusterMap map, Proto.Register register)
     {
@@ -112,7 +114,8 @@ internal static class MapChanges
             IsDraining = map.Nodes.GetValueOrDefault(node.Id)?.IsDraining == true,
             ClusterName = map.Rules >= ClusterMap.NamingRules ? node.ClusterName : null,
         });
-        foreach (var set in register.Sets.Where(set => !map.Sets.ContainsKey(set.Name)).Select(MapEncoding.ToSet).ToList())
+        var added = register.Sets.Where(set => !map.Sets.ContainsKey(set.Name)).Select(set => map.Lineage.AsRestored(set.ToSet())).ToList();
+        foreach (var set in added)
             map = set.GroupNames.Aggregate(map.With(set), (next, name) => next.With(new GroupRecord(name, set.Name)));
         foreach (var group in Stored(map, register).ToList())
         {
@@ -139,7 +142,7 @@ internal static class MapChanges
         var (voters, learners) = (report.Voters.Select(node => node.Id).ToNodes(), report.Learners.Select(node => node.Id).ToNodes());
         var isOfThisGroup = group.Stage switch
         {
-            GroupStage.Unplaced => map.Sets[group.Set].Origin == SetOrigin.Adopted,
+            GroupStage.Unplaced => map.OriginOf(group) == SetOrigin.Adopted,
             GroupStage.Creating => report.Attempt == group.Attempt && voters.Union(learners).SetEquals(group.Voters),
             _ => report.Identity == group.Identity,
         };
@@ -179,10 +182,12 @@ internal static class MapChanges
         map.Groups.GetValueOrDefault(plan.Group) is { } group && group.ChangedAt == plan.ChangedAt && plan.Nodes.ToNodes() is var nodes
         && nodes.All(node => map.Nodes.ContainsKey(node) && !group.Departures.ContainsKey(node)) ? apply(map, group, nodes) : null;
 
-    private static ClusterMap? Create(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes) =>
-        group.Stage != GroupStage.Unplaced || nodes.IsEmpty || map.Sets[group.Set].Origin == SetOrigin.Adopted ? null
-        : map.With(map.Sets[group.Set] with { Origin = SetOrigin.Created })
-            .With(group with { Stage = GroupStage.Creating, Attempt = map.Version, Voters = nodes, Target = nodes });
+    private static ClusterMap? Create(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes)
+    {
+        if (group.Stage != GroupStage.Unplaced || nodes.IsEmpty || map.OriginOf(group) == SetOrigin.Adopted) return null;
+        if (map.Sets[group.Set] is { Origin: SetOrigin.Undecided } set) map = map.With(set with { Origin = SetOrigin.Created });
+        return map.With(group with { Stage = GroupStage.Creating, Attempt = map.Version, Voters = nodes, Target = nodes });
+    }
 
     private static ClusterMap? Abandon(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes) =>
         group.Stage != GroupStage.Creating || group.Name == ClusterMap.PlacementGroup ? null

@@ -81,10 +81,19 @@ internal static class MapEncoding
         StateMachine = set.StateMachine,
         Origin = (int)set.Origin,
         IsResized = set.IsResized,
+        Offset = set.Offset,
+        Regrouping = set.Regrouping is not var (id, stage, other) ? null
+            : new() { Id = id, Stage = (int)stage, OtherOffset = other.Offset, OtherCount = other.Count },
+        WhyCanceled = set.WhyCanceled,
     };
 
-    public static GroupSet ToSet(this Proto.Set set) =>
-        new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin) { IsResized = set.IsResized };
+    public static GroupSet ToSet(this Proto.Set set) => new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin)
+    {
+        IsResized = set.IsResized,
+        Offset = set.Offset,
+        Regrouping = set.Regrouping is { } now ? new(now.Id, (RegroupingStage)now.Stage, new(now.OtherOffset, now.OtherCount)) : null,
+        WhyCanceled = set.WhyCanceled,
+    };
 
     public static IEnumerable<int> ToProto(this IEnumerable<NodeId> nodes) => nodes.Select(node => node.Value);
 

@@ -26,10 +26,13 @@ internal static class OperatorChanges
             + "drain those that are lost"
         : null;
 
-    // The records stay, so that a node that returns with old data erases it instead of having it adopted.
     public static ClusterMap Drop(ClusterMap map, GroupSet set) =>
-        map.GroupsOf(set).Aggregate(map.With(set with { Origin = SetOrigin.Created }), (next, group) => next.With(
-            MapChanges.WithDepartures(new GroupRecord(group.Name, set.Name), group.Members.Union(group.Departures.Keys), map.Version)));
+        Erase(map.With(set with { Origin = SetOrigin.Created, Regrouping = null }), set.AllGroupNames);
+
+    // The records stay, so that a node that returns with old data erases it instead of having it adopted.
+    public static ClusterMap Erase(ClusterMap map, IEnumerable<string> groups) =>
+        groups.Select(name => map.Groups[name]).Aggregate(map, (next, group) => next.With(
+            MapChanges.WithDepartures(new GroupRecord(group.Name, group.Set), group.Members.Union(group.Departures.Keys), map.Version)));
 
     public static string? WhyNotRecovered(ClusterMap map, Proto.Recover recover) =>
         map.Groups.GetValueOrDefault(recover.Group) is not { Stage: GroupStage.Established } group || group.Identity != recover.Replaced
@@ -53,7 +56,9 @@ internal static class OperatorChanges
             Recovery = recovery with { Absent = recovery.Absent.Union(before.Recovery?.Absent ?? []).Remove(recovery.Node) },
         };
         var former = before.Members.Union(before.Target).Union(before.Departures.Keys).Remove(recovery.Node);
-        return map.With(MapChanges.WithDepartures(after, former, map.Version));
+        // The recovered state may differ from the one that a regrouping has copied.
+        return RegroupChanges.Cancel(map.With(MapChanges.WithDepartures(after, former, map.Version)), map.Sets[before.Set],
+            $"group {before.Name} was recovered");
     }
 
     public static ClusterMap Discard(ClusterMap map, NodeId node) => map.Groups.Values
@@ -66,6 +71,6 @@ internal static class OperatorChanges
         map.Groups.Values.Aggregate(map with { Version = map.Version + ClusterMap.RecoveryGap }, (next, group) => next.With(group)),
         recover);
 
-    private static string Unknown(ClusterMap map, string set) =>
+    public static string Unknown(ClusterMap map, string set) =>
         $"no entity type is named \"{set}\"; the names are {string.Join(", ", map.Sets.Keys)}";
 }

@@ -28,9 +28,10 @@ internal sealed record ConnectionLost(string Address) : INodeMessage;
 /// <summary>Node to its agent, repeatedly while <c>akkapaxos init</c> runs: a new cluster may be bootstrapped.</summary>
 internal sealed record AllowBootstrap : INodeMessage;
 
-/// <summary>Node to its agent, once after the start: the placed groups that have data on its disk.</summary>
+/// <summary>Node to its agent, after the start and after it has opened more groups: those that have data on its disk.</summary>
 /// <param name="Epochs">For each, the epoch of the restore or recovery that its disk belongs to; 0 if there was none.</param>
-internal sealed record StoredGroups(IReadOnlyDictionary<string, long> Epochs) : INodeMessage;
+/// <param name="Scanned">The groups that it has looked for.</param>
+internal sealed record StoredGroups(IReadOnlyDictionary<string, long> Epochs, IReadOnlyList<string> Scanned) : INodeMessage;
 
 /// <summary>Node to its agent: keep a group's roles stopped, so that its disk can be read, or let them run again.</summary>
 internal sealed record SuspendGroup(string Name, bool IsSuspended) : INodeMessage;

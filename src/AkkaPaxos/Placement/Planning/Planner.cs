@@ -50,7 +50,7 @@ internal sealed class Planner
             planner.CountMove(group, group.Target);
         var loads = map.UsedSets.ToDictionary(set => set, planner.PlanRepairs);
         if (!map.IsPaused)
-            foreach (var set in map.UsedSets) planner.PlanBalance(set, loads[set]);
+            foreach (var set in map.UsedSets.Where(set => set.Regrouping is null)) planner.PlanBalance(set, loads[set]);
         planner.ForgetLostNodes();
         return planner._changes;
     }
@@ -70,11 +70,14 @@ internal sealed class Planner
     private Dictionary<NodeId, int> PlanRepairs(GroupSet set)
     {
         var groups = BeginSet(set, _capacity.HostsOf(set).ToDictionary(node => node.Id, _ => 0), NodeFitness.MaxFillForRepair);
-        foreach (var node in groups.SelectMany(group => group.Target)) AddLoad(node, 1);
+        // During a regrouping, only the layout that is meant to stay counts.
+        var staying = groups.Where(group => set.IsCurrent(group.Name) != (set.Regrouping?.Stage == RegroupingStage.Copying));
+        foreach (var node in staying.SelectMany(group => group.Target)) AddLoad(node, 1);
 
         // A node that has not registered yet may have data to adopt.
-        if (set.Origin != SetOrigin.Adopted && _map.Nodes.Values.All(node => node.IsRegistered || _health(node.Id) == NodeHealth.Lost))
-            foreach (var group in groups.Where(group => group.Stage == GroupStage.Unplaced)) Create(group, set.Replicas);
+        if (_map.Nodes.Values.All(node => node.IsRegistered || _health(node.Id) == NodeHealth.Lost))
+            foreach (var group in staying.Where(group => group.Stage == GroupStage.Unplaced && _map.OriginOf(group) != SetOrigin.Adopted))
+                Create(group, set.Replicas);
         var movable = groups.FindAll(IsMovable);
         foreach (var group in movable.Where(IsStuck)) Cancel(group);
         // Groups that are closest to losing their majority come first.

@@ -34,9 +34,11 @@ internal sealed class MapFile(string dataDirectory)
 
     public void DeleteLostNode(NodeId node) => File.Delete(PathOfLost(node));
 
-    public void Save(ClusterMap map)
+    /// <param name="map">The new map.</param>
+    /// <param name="before">The one that it replaces; null if there is none, or its file is damaged.</param>
+    public void Save(ClusterMap map, ClusterMap? before)
     {
-        if (TryLoad() is { } before && !before.Nodes.Keys.SequenceEqual(map.Nodes.Keys)) TrackLostNodes(before, map);
+        if (before is not null && !before.Nodes.Keys.SequenceEqual(map.Nodes.Keys)) TrackLostNodes(before, map);
         Write(_path, map.ToProto());
     }
 
@@ -49,19 +51,6 @@ internal sealed class MapFile(string dataDirectory)
     }
 
     private string PathOfLost(NodeId node) => $"{_path}.{node}.lost";
-
-    // A damaged file must not prevent its replacement.
-    private ClusterMap? TryLoad()
-    {
-        try
-        {
-            return Load();
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-    }
 
     public void Save(Proto.Origin origin) => Write($"{_path}.origin", origin);
 

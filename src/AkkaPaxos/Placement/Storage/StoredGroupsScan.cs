@@ -46,7 +46,7 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
         if (_unread.Count > 0) Timers.TickAfter(RetryInterval);
         else
         {
-            agent.Tell(new StoredGroups(_stored), Self);
+            agent.Tell(new StoredGroups(_stored, groups), Self);
             Context.Stop(Self);
         }
     }

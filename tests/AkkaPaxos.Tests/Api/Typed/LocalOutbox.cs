@@ -59,8 +59,12 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public Contract ContractOf(string receiver) => GroupsOf(receiver)[0].Driver.Machine.Contract;
 
-    public Task<int> CountGroupsAsync(string receiver) =>
-        Task.FromResult(GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity));
+    public Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver) => Task.FromResult(
+        (GroupsOf(receiver).Count(group => group.Driver.Machine is ReplicatedEntity),
+            GroupsOf(receiver)[0].Driver.Machine.Store.Layout.Id));
+
+    public IOutboxHost? FindHeir(string entity) => GroupsOf(Contract.Name) is [_, ..] heirs && !heirs.Contains(this)
+        ? heirs[PaxosEntities.GroupIndexOf(entity, heirs.Count)] : null;
 
     public (long Own, long Receiver) EpochsInMap(Calls.ChannelId receiver) =>
         StaleMap ?? (Driver.At.Epoch, GroupsOf(receiver.Receiver)[receiver.Group].Driver.At.Epoch);

@@ -36,7 +36,7 @@ public sealed class ReplyTests
     [Fact]
     public async Task An_erasure_forgets_a_result_only_after_its_sender_has_settled_it()
     {
-        var sweeper = new AkkaPaxos.Typed.StateSweeper(_shop.B, index: 0, name => name == _shop.A.Group ? _shop.A : null);
+        var sweeper = new AkkaPaxos.Typed.StateSweeper(_shop.B, index: () => 0, name => name == _shop.A.Group ? [_shop.A] : []);
         var findings = new Node.Findings();
         Send("work");
         _shop.A.BeforeSubmit = call => ObjectDisposedException.ThrowIf(call.ReplyTo is not null, this);

@@ -169,7 +169,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         Assert.Equal($"{BackupPath} lacks group accounts-4, and the groups of accounts are restored together: use a backup of all of them, "
             + "or set akkapaxos.groups.accounts.count to 3 if the old cluster had that many",
             await Restore(Placed("new", 3, Accounts(4))[0]));
-        Assert.EndsWith("set akkapaxos.groups.accounts.count to 3", await Restore(Placed("new", 3, Accounts(2))[0]));
+        Assert.EndsWith("set akkapaxos.groups.accounts.count to 3, or use --regroup", await Restore(Placed("new", 3, Accounts(2))[0]));
         Assert.EndsWith("groups accounts-1, accounts-3, and the groups of accounts are restored together: use a backup of all of them",
             await Refusal(PaxosBackup.RestoreAsync($"{BackupPath}.part2", config)));
         Assert.EndsWith("use --group accounts", await Restore(config, new() { Groups = ["accounts-1"] }));

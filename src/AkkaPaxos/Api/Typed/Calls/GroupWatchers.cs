@@ -58,7 +58,7 @@ internal sealed class GroupWatchers(Paxos group)
             var isCheck = checkedAt is not { } at || Stopwatch.GetElapsedTime(at) >= CheckInterval;
             if (isCheck) checkedAt = Stopwatch.GetTimestamp();
             var changes = await ReadAsync(position, isCheck).ConfigureAwait(false);
-            Wake(changes);
+            Wake(group.Runtime.Node.Settings.IsCurrent(group.Settings) ? changes : null); // after a regrouping, they all move
             // Only a check makes another replica start recording.
             if (changes is not { MayBeAny: false }) checkedAt = null;
             if (changes is not null) position.FromSlot = changes.NextSlot;

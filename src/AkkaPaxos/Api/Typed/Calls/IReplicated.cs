@@ -57,7 +57,7 @@ public interface IReplicated<TStateMachine> where TStateMachine : ReplicatedStat
     /// </summary>
     /// <param name="fromSlot">The first slot, from 1.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
-    /// <exception cref="Node.LogTruncatedException">The node no longer keeps the next slot.</exception>
+    /// <exception cref="Node.LogTruncatedException">The node no longer keeps the next slot, or it precedes a regrouping.</exception>
     IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken = default);
 }
 
@@ -69,7 +69,7 @@ public interface IReplicatedEntities<TEntity> where TEntity : ReplicatedEntity
     /// <param name="id">Any non-empty string.</param>
     IReplicated<TEntity> this[string id] { get; }
 
-    /// <summary>The configured number of groups, each with its own log.</summary>
+    /// <summary>The number of groups, each with its own log. A regrouping changes it.</summary>
     int GroupCount { get; }
 
     /// <summary>

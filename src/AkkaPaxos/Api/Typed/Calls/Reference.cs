@@ -69,19 +69,38 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout ??= first.Settings.CallTimeout);
         ClientCall? submitted = null;
+        var isRegrouping = false;
         var durations = first.Node.CallDurations is { Enabled: true } enabled ? enabled : null;
         var (started, outcome) = (durations is null ? 0 : Stopwatch.GetTimestamp(), "error");
         try
         {
-            var group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
-            var epoch = options?.Epoch is { } given ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
-            if (epoch is { } required) ArgumentOutOfRangeException.ThrowIfNegativeOrZero(required, nameof(epoch));
-            var reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
-            while (reply.EncodeAt > 0) // it ends, because versions only grow
+            Paxos group;
+            Proto.Reply reply;
+            while (true)
             {
-                (call.Content, call.EncodedAt) = (codec.Command(command!, options, reply.EncodeAt).Content, reply.EncodeAt);
-                reply = Proto.Reply.Parser.ParseFrom((await Send().ConfigureAwait(false)).Span);
+                group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
+                try
+                {
+                    var epoch = options?.Epoch is { } given
+                        ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
+                    reply = Proto.Reply.Parser.ParseFrom((await Send(group, epoch).ConfigureAwait(false)).Span);
+                }
+                catch (RegroupingException)
+                {
+                    reply = Replies.Regrouping();
+                }
+
+                if (reply is { EncodeAt: 0, IsRegrouping: false }) break;
+                // It was not executed. Another encoding is not asked for without end, because versions only grow.
+                if (submitted is not null) call.Content = Proto.Call.Parser.ParseFrom(submitted.Operation.Span).Content;
+                submitted = null;
+                if (reply.EncodeAt > 0)
+                    (call.Content, call.EncodedAt) = (codec.Command(command!, options, reply.EncodeAt).Content, reply.EncodeAt);
+                if (!reply.IsRegrouping) continue;
+                isRegrouping = true;
+                await RegroupingWait.WaitAsync(group, deadline.Token).ConfigureAwait(false);
             }
+
             outcome = "refused";
             VerifyRoute(reply);
             if (reply.MasterEpoch > 0) throw new EpochOverException(call.MasterEpoch, reply.MasterEpoch);
@@ -89,13 +108,12 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
             if (reply.Status != Proto.Status.Refused) outcome = reply.Status == Proto.Status.Ok ? "ok" : "threw";
             return reply;
 
-            Task<ReadOnlyMemory<byte>> Send()
+            Task<ReadOnlyMemory<byte>> Send(Paxos to, long? epoch)
             {
-                var operation = call.ToByteArray();
+                if (epoch is { } required) ArgumentOutOfRangeException.ThrowIfNegativeOrZero(required, nameof(epoch));
+                submitted = new ClientCall(call.ToByteArray(), KindOf(read)) { Epoch = epoch ?? 0, Timeout = timeout };
                 call.Content = ByteString.Empty; // the memory budget counts only one copy
-                var sent = new ClientCall(operation, KindOf(read)) { Epoch = epoch ?? 0, Timeout = timeout };
-                if (read is null) submitted = sent;
-                return group.Runtime.Session.Execute(sent, deadline.Token);
+                return to.Runtime.Session.Execute(submitted, deadline.Token);
             }
         }
         catch (OverloadedException)
@@ -109,10 +127,11 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
             cancellationToken.ThrowIfCancellationRequested();
             if (!deadline.IsCancellationRequested)
                 throw new NodeFailedException($"{call.Name} failed because the node has stopped: {e.Message}");
-            var isSent = submitted is { WasSent: true };
+            var isSent = read is null && submitted is { WasSent: true };
             throw new DeadlineExceededException($"{call.Name} got no answer within {timeout.Value.TotalSeconds:0.###} s"
                 + (isSent ? " and may still be executed" : read is null ? " and was not executed" : "")
-                + "; check that a majority of the nodes is running and reachable, and that the group is not overloaded", isSent);
+                + (isRegrouping ? $"; {first.Settings.PartOf} is being regrouped, so try again later"
+                    : "; check that a majority of the nodes is running and reachable, and that the group is not overloaded"), isSent);
         }
         finally
         {
@@ -173,7 +192,33 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     {
         ArgumentOutOfRangeException.ThrowIfNegative(group);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(group, GroupCount);
-        return entities.Groups[group].Log.ReadAsync(fromSlot, cancellationToken).Select(codec.Logged);
+        return ReadLogAsync(codec, entities, layout => layout.Groups.ElementAtOrDefault(group), fromSlot, cancellationToken);
+    }
+
+    // Readers see the slots that handlers see. So a position from before a regrouping is never taken for one in a new group's log.
+    private static async IAsyncEnumerable<LoggedCommand> ReadLogAsync(CallCodec codec, PaxosEntities entities,
+        Func<EntityLayout, Paxos?> choose, long fromSlot, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(fromSlot);
+        var layout = await entities.ResolveAsync(cancellationToken).ConfigureAwait(false);
+        if (fromSlot <= layout.SlotBase || choose(layout) is not { } group)
+            throw LogTruncatedException.Regrouped(layout.Groups[0].Settings.PartOf!, fromSlot, layout.SlotBase + 1);
+        var log = group.Log.ReadAsync(fromSlot - layout.SlotBase, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using var disposal = log.ConfigureAwait(false);
+        while (await MoveNextAsync().ConfigureAwait(false))
+            yield return codec.Logged(log.Current with { At = log.Current.At with { Slot = log.Current.At.Slot + layout.SlotBase } });
+
+        async ValueTask<bool> MoveNextAsync()
+        {
+            try
+            {
+                return await log.MoveNextAsync().ConfigureAwait(false);
+            }
+            catch (LogTruncatedException e) when (layout.SlotBase > 0 && layout == entities.Layout)
+            {
+                throw new LogTruncatedException(e.Slot + layout.SlotBase, e.FirstKept + layout.SlotBase, e.Message);
+            }
+        }
     }
 
     private IAsyncEnumerable<Proto.ScanEntry> ScanAsync(Proto.Call query, string prefix, CancellationToken cancellationToken)
@@ -204,9 +249,9 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
         public override async IAsyncEnumerable<LoggedCommand> ReadLogAsync(
             long fromSlot, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
-            var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
+            var log = EntityReferences<T>.ReadLogAsync(Codec, entities, layout => layout.GroupOf(id), fromSlot, cancellationToken);
             LoggedCommand? held = null; // until it is known whether it is this entity's last one in its slot
-            await foreach (var next in group.Log.ReadAsync(fromSlot, cancellationToken).Select(Codec.Logged).ConfigureAwait(false))
+            await foreach (var next in log.ConfigureAwait(false))
             {
                 if (next.EntityId == id)
                 {
@@ -221,9 +266,9 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
 
         protected override async ValueTask<Paxos> RouteAsync(Proto.Call call, CancellationToken cancellationToken)
         {
-            var group = await entities.GroupOf(id, cancellationToken).ConfigureAwait(false);
-            (call.Entity, call.Groups) = (id, entities.AgreedCount);
-            return group;
+            var layout = await entities.ResolveAsync(cancellationToken).ConfigureAwait(false);
+            (call.Entity, call.Groups) = (id, layout.Count);
+            return layout.GroupOf(id);
         }
 
         // The entities' master leads their first group, whose epochs mean nothing in the others. So the first group confirms that the epoch
@@ -239,7 +284,7 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
 
         protected override void VerifyRoute(Proto.Reply reply)
         {
-            if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(entities.Differs(reply.Groups));
+            if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(entities.Layout.Differs(reply.Groups));
         }
     }
 }

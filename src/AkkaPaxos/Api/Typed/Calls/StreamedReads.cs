@@ -20,25 +20,34 @@ internal static class StreamedReads
     {
         var (call, timeout) = (query.Clone(), entities.Groups[0].Settings.CallTimeout);
         var method = call.Name.Length == 0 ? "ListAsync" : "QueryAllAsync";
-        call.Groups = await WithDeadlineAsync(method, timeout, deadline => entities.CountAsync(deadline).AsTask(), cancellationToken)
-            .ConfigureAwait(false);
-        foreach (var group in entities.Groups.Take(call.Groups))
+        List<(int Groups, int Group, byte[] After)> covered = []; // how far the scan had come in each earlier layout
+        EntityLayout? layout = null;
+        for (var index = 0; index < (layout?.Count ?? 1);)
         {
-            call.Scan = new() { Prefix = prefix };
-            for (var hasMore = true; hasMore;)
+            var current = await WithDeadlineAsync(method, timeout, deadline => entities.ResolveAsync(deadline).AsTask(), cancellationToken)
+                .ConfigureAwait(false);
+            if (current != layout)
             {
-                var reply = await ReadAsync(method, group, call, cancellationToken).ConfigureAwait(false);
-                var page = reply.Page ?? throw OlderRelease(method, group);
-                if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(entities.Differs(reply.Groups));
-                foreach (var entry in page.Entries)
-                {
-                    cancellationToken.ThrowIfCancellationRequested();
-                    call.Scan.After = entry.Entity;
-                    yield return entry;
-                }
-                hasMore = page.HasMore;
+                if (layout is not null) covered.Add((layout.Count, index, Keys.Text(call.Scan.After)));
+                (layout, index, call.Groups, call.Scan) = (current, 0, current.Count, new() { Prefix = prefix });
             }
+
+            if (await ReadAsync(method, layout.Groups[index], call, cancellationToken).ConfigureAwait(false) is not { } reply) continue;
+            var page = reply.Page ?? throw OlderRelease(method, layout.Groups[index]);
+            if (reply.Groups != 0) throw new EntitiesSpreadOtherwiseException(layout.Differs(reply.Groups));
+            foreach (var entry in page.Entries)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                call.Scan.After = entry.Entity;
+                if (!covered.Exists(position => Includes(position, entry.Entity))) yield return entry;
+            }
+
+            if (!page.HasMore) (index, call.Scan.After) = (index + 1, "");
         }
+
+        static bool Includes((int Groups, int Group, byte[] After) position, string id) =>
+            PaxosEntities.GroupIndexOf(id, position.Groups) is var group
+            && (group < position.Group || (group == position.Group && Keys.Text(id).AsSpan().SequenceCompareTo(position.After) <= 0));
     }
 
     /// <summary>Returns the reply to a query, and then each one with a different result.</summary>
@@ -47,23 +56,26 @@ internal static class StreamedReads
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var call = query.Clone();
-        var group = await WithDeadlineAsync(nameof(WatchAsync), timeout, deadline => route(call, deadline).AsTask(), cancellationToken)
-            .ConfigureAwait(false);
-        using var watcher = GroupWatchers.Add(group, call.Entity);
         ByteString? latest = null;
-        call.Watch = new();
-        while (true)
+        while (true) // once for each group that the entity is in
         {
-            var reply = await ReadAsync(nameof(WatchAsync), group, call, cancellationToken).ConfigureAwait(false);
-            verifyRoute(reply);
-            call.Watch = CallCodec.Succeeded(reply).Watch ?? throw OlderRelease(nameof(WatchAsync), group);
-            if (!reply.IsUnchanged && (latest is null || !latest.Equals(reply.Result)))
+            var group = await WithDeadlineAsync(nameof(WatchAsync), timeout, deadline => route(call, deadline).AsTask(), cancellationToken)
+                .ConfigureAwait(false);
+            using var watcher = GroupWatchers.Add(group, call.Entity);
+            call.Watch = new();
+            while (await ReadAsync(nameof(WatchAsync), group, call, cancellationToken).ConfigureAwait(false) is { } reply)
             {
-                latest = reply.Result;
-                yield return reply;
+                verifyRoute(reply);
+                call.Watch = CallCodec.Succeeded(reply).Watch ?? throw OlderRelease(nameof(WatchAsync), group);
+                if (!reply.IsUnchanged && (latest is null || !latest.Equals(reply.Result)))
+                {
+                    latest = reply.Result;
+                    yield return reply;
+                }
+
+                await Task.Delay(MinWatchInterval, cancellationToken).ConfigureAwait(false);
+                await watcher.WaitAsync(cancellationToken).ConfigureAwait(false);
             }
-            await Task.Delay(MinWatchInterval, cancellationToken).ConfigureAwait(false);
-            await watcher.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -74,12 +86,28 @@ internal static class StreamedReads
         await foreach (var item in source.WithCancellation(cancellationToken).ConfigureAwait(false)) yield return decode(item);
     }
 
-    private static async Task<Proto.Reply> ReadAsync(string method, Paxos group, Proto.Call call, CancellationToken cancellationToken)
-    {
-        var answer = await WithDeadlineAsync($"{method} in group {group.Settings.Group}", group.Settings.CallTimeout,
-            deadline => group.Query(call.ToByteArray(), serializable: false, deadline), cancellationToken).ConfigureAwait(false);
-        return Proto.Reply.Parser.ParseFrom(answer.Span);
-    }
+    // Returns null if a regrouping has replaced the group.
+    private static Task<Proto.Reply?> ReadAsync(string method, Paxos group, Proto.Call call, CancellationToken cancellationToken) =>
+        WithDeadlineAsync($"{method} in group {group.Settings.Group}", group.Settings.CallTimeout, async deadline =>
+        {
+            while (group.Runtime.Node.Settings.IsCurrent(group.Settings))
+            {
+                try
+                {
+                    var answer = await group.Query(call.ToByteArray(), serializable: false, deadline).ConfigureAwait(false);
+                    if (Proto.Reply.Parser.ParseFrom(answer.Span) is { IsRegrouping: false } reply) return reply;
+                }
+                catch (RegroupingException)
+                {
+                    // The group was removed meanwhile.
+                }
+
+                await RegroupingWait.WaitAsync(group, deadline).ConfigureAwait(false);
+            }
+
+            await Task.Delay(MinWatchInterval, deadline).ConfigureAwait(false); // the entities follow the settings a moment later
+            return (Proto.Reply?)null;
+        }, cancellationToken);
 
     private static async Task<T> WithDeadlineAsync<T>(
         string subject, TimeSpan timeout, Func<CancellationToken, Task<T>> read, CancellationToken cancellationToken)

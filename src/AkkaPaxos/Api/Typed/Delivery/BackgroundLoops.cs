@@ -48,7 +48,7 @@ internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : I
             {
                 // The node reports its own failures.
                 if (e is not (OperationCanceledException or NodeFailedException or OutcomeUnknownException or OverloadedException
-                    or DeadlineExceededException or OtherHistoryException))
+                    or DeadlineExceededException or OtherHistoryException or RegroupingException))
                     failed(e);
                 await Waiter.Delay(RetryAfterFailure, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }

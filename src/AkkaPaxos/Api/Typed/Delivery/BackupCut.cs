@@ -48,7 +48,7 @@ internal static class BackupCut
             await Staggered.WaitForTurn(index, senders.Count, sender.Waiter).ConfigureAwait(false);
             try
             {
-                return (await sender.SubmitAsync(new Call { OutboxChange = change }).ConfigureAwait(false)).Receipt;
+                return (await sender.SubmitAndReportAsync(new Call { OutboxChange = change }).ConfigureAwait(false)).Receipt;
             }
             catch (Exception e)
             {

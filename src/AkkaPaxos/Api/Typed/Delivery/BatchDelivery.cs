@@ -26,7 +26,8 @@ internal sealed class BatchDelivery(IOutboxHost host)
         var replies = await Task.WhenAll(batch.Messages.Take(count).Select((message, index) =>
             host.ExecuteAsync("message", Address(message, batch, index, history), batch.Channel))).ConfigureAwait(false);
         if (replies[0].Receipt == Receipt.NotTaken) return Wait(batch, replies[0]);
-        if (replies[0].FollowsGap)
+        // The first message of a new route continues the numbers of the old one.
+        if (replies[0].FollowsGap && !(batch.State.ReroutedAt > 0 && batch.State.ReroutedAt == batch.State.Settled))
             host.Log.Error("group {0} and {1} were restored from different moments, so messages between them were lost or repeated; "
                 + "delivery continues, but reconcile their data", host.Group, Describe(batch.Channel));
 
@@ -93,11 +94,22 @@ internal sealed class BatchDelivery(IOutboxHost host)
             IsReadable = versions.IsReadable,
         };
         call.History = history;
+        call.Layout = batch.Route.Layout;
         if (call.Version < versions.Known) call.Envelope.Conversions.Add(MessageVersions.Convert(host.ContractOf(receiver), call));
         if (index > 0 && batch.Messages[index - 1] is var previous)
             (call.Envelope.PreviousEpoch, call.Envelope.PreviousStamp) = (previous.Epoch, previous.Stamp);
+        if (message.Formers.Count > 0) AddFormerNumbers(call, message);
         if (call.Envelope.WantsResult) call.Version = int.MaxValue; // a group of release 9942fe50 would not keep the result
         return call;
+    }
+
+    // A group with an earlier revision would ignore them, so it must refuse the message.
+    private static void AddFormerNumbers(Call call, StoredMessage message)
+    {
+        call.Envelope.Formers.Add(message.Formers);
+        call.Envelope.MovedOldestVersion = call.Envelope.OldestVersion;
+        call.Envelope.OldestVersion = int.MaxValue;
+        call.Version = int.MaxValue;
     }
 
     private static Call? CommandFor(StoredMessage message, Reply reply) =>

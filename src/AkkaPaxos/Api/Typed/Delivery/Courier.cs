@@ -25,6 +25,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     private readonly ConcurrentQueue<(ChannelId Channel, long History, Settlement? Settlement, string? Problem)> _finished = [];
     private Dictionary<string, TimeSpan> _heldSince = [];
     private long _history;
+    private bool _tracksOutcomes;
     private TimeSpan _nextStallWarning;
     private TimeSpan _nextChainWarning;
 
@@ -38,6 +39,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         var query = new OutboxQuery { Kind = OutboxQuery.Types.Kind.Messages, BusyChannels = { _busy } };
         var view = await host.QueryAsync(query, isLocal: true).ConfigureAwait(false);
         _history = view.History;
+        _tracksOutcomes = view.TracksOutcomes;
         foreach (var batch in view.Batches)
         {
             _busy.Add(batch.Channel);
@@ -71,10 +73,11 @@ internal sealed class Courier(IOutboxHost host, Action wake)
         string? problem = null;
         try
         {
-            if (batch.Route is null) await RouteAsync(batch.Channel.Receiver).ConfigureAwait(false);
+            var layout = await host.LayoutOfAsync(batch.Channel.Receiver).ConfigureAwait(false);
+            if (batch.Route?.Layout != layout.Id) await RouteAsync(batch, layout).ConfigureAwait(false);
             else
             {
-                await RequireSameReceiverAsync(batch).ConfigureAwait(false);
+                await RequireSameReceiverAsync(batch, layout.Groups).ConfigureAwait(false);
                 await RecordResultVersionAsync(batch).ConfigureAwait(false);
                 // Handlers that answer each other without end must not take a whole processor.
                 if (batch.Messages.All(message => message.Call.Hops > SlowChain))
@@ -93,15 +96,32 @@ internal sealed class Courier(IOutboxHost host, Action wake)
     }
 
     // The time distinguishes this group from an earlier one of the same name, whose data was lost.
-    private async Task RouteAsync(string receiver)
+    private async Task RouteAsync(Batch batch, (int Groups, ulong Id) layout)
     {
-        var groups = await host.CountGroupsAsync(receiver).ConfigureAwait(false);
-        var route = new Route { Receiver = receiver, Groups = groups, Source = $"{host.Group}@{host.Now.ToUnixTimeMilliseconds():x}" };
-        route.Target = host.TargetOf(receiver);
+        var receiver = batch.Channel.Receiver;
+        var route = new Route { Receiver = receiver, Groups = layout.Groups, Layout = layout.Id, Target = host.TargetOf(receiver) };
+        route.Source = $"{host.Group}@{host.Now.ToUnixTimeMilliseconds():x}{(layout.Id == 0 ? "" : $".{layout.Id:x}")}";
+        if (batch.Route is { } earlier)
+        {
+            await RequireServingAsync(receiver, layout.Id).ConfigureAwait(false);
+            route.Replaces = earlier.Source;
+            route.Target = earlier.Target;
+            route.ResultVersion = earlier.ResultVersion;
+        }
+
         await host.ChangeAsync(new() { Route = route }).ConfigureAwait(false);
     }
 
-    private async Task RequireSameReceiverAsync(Batch batch)
+    // This node's placement may be older than the route.
+    private async Task RequireServingAsync(string receiver, ulong layout)
+    {
+        if (!_tracksOutcomes) throw OutboxHosts.EarlierRelease(host);
+        var reply = await host.SubmitAsync(new() { Regroup = new() }, new() { Receiver = receiver }).ConfigureAwait(false);
+        if (reply.Regroup?.Layout is not { Stage: LayoutState.Types.Stage.Active } serving || serving.Id != layout)
+            throw new Node.RegroupingException($"1 of {receiver}");
+    }
+
+    private async Task RequireSameReceiverAsync(Batch batch, int groups)
     {
         // Groups with another name are new and empty, so their messages would be lost when the name is corrected.
         if (batch.Route.Target.Length > 0 && host.TargetOf(batch.Channel.Receiver) is var target && target != batch.Route.Target)
@@ -113,7 +133,7 @@ internal sealed class Courier(IOutboxHost host, Action wake)
             await host.ChangeAsync(new() { Route = batch.Route }, batch.History).ConfigureAwait(false);
         }
         // A message would fix the route's number in an empty group, whatever the receiver's other groups have agreed on.
-        if (await host.CountGroupsAsync(batch.Channel.Receiver).ConfigureAwait(false) is var groups && groups != batch.Route.Groups)
+        if (groups != batch.Route.Groups)
             throw new CommandRefusedException(BatchDelivery.WhyNotTaken(new Reply { Groups = groups }, batch));
     }
 

@@ -2,13 +2,14 @@ using System.Diagnostics;
 using Akka.Event;
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>Runs an effect's handler once, and records the outcome through the log.</summary>
 /// <remarks>
 /// Invariant (X3): a success is submitted whenever it comes, even after the timeout. A failure is reported as certain only if every
-/// attempt of the effect is known to have failed.
+/// attempt of the effect is known to have failed. If a regrouping moves the effect meanwhile, the outcome follows it.
 /// </remarks>
 internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectType type, StoredEffect effect, FailureLog failures)
 {
@@ -146,26 +147,26 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
     }
 
     private async Task<Reply> RemoveAsync() => await ChangeAsync(new()).ConfigureAwait(false) ? new()
-        : await host.SubmitAndReportAsync(new() { OutboxChange = new() { LateSuccess = effect }, History = History }).ConfigureAwait(false);
+        : await SubmitAsync(new() { LateSuccess = effect }).ConfigureAwait(false);
 
     private async Task<Reply> AnswerAsync(ICommand answer, Outcome? outcome)
     {
         var call = host.Contract.Deferred(answer, effect.Entity, groups: 0, new CodecRules(_version, _version, Verifies: VerifiesValues));
         call.AnswerTo = effect.Sequence;
-        call.Attempt = new() { Runner = node.Runner, FirstSequence = PendingEffects.NumberOf(effect) };
+        call.Attempt = new() { Runner = node.RunnerOf(host.Group), FirstSequence = PendingEffects.NumberOf(effect) };
         call.Outcome = outcome;
         call.Version = _version;
-        call.History = History;
         call.TraceParent = effect.TraceParent;
         call.Lineage = effect.Id;
         call.HasContentIds = effect.TracksOutcome;
-        var reply = await host.ExecuteAsync("answer", call).ConfigureAwait(false);
+        var owner = Address(call);
+        var reply = await owner.ExecuteAsync("answer", call).ConfigureAwait(false);
         if (reply.IsDeferred) throw new OverloadedException(reply.Message);
         if (reply is { Receipt: Receipt.Failed, IsPaused: false })
             failures.Error($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply, reply.IsParked);
         if (reply.Receipt != Receipt.NotTaken) return reply;
         // The group may have been upgraded while the effect ran.
-        var view = await host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.DueEffects }, isLocal: false).ConfigureAwait(false);
+        var view = await owner.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.DueEffects }, isLocal: false).ConfigureAwait(false);
         if (view.Version <= call.Version || view.Version > host.Contract.Version) throw Replies.ExceptionOf(reply);
         _version = view.Version;
         return await AnswerAsync(answer, outcome).ConfigureAwait(false);
@@ -235,7 +236,7 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
     private Task<bool> FailAsync(EffectChange change, Exception failure)
     {
         change.Error = ErrorOf(failure);
-        change.Runner = node.Runner;
+        change.Runner = node.RunnerOf(host.Group);
         change.MayHaveSucceeded = _mayHaveSucceeded;
         // Only revision 3 counts a failure once, however often it is submitted.
         return effect.TracksOutcome ? UntilWrittenAsync(() => ChangeAsync(change)) : ChangeAsync(change);
@@ -249,11 +250,27 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
 
     // ---- writing ----
 
-    private Task<bool> ChangeAsync(EffectChange change)
+    private async Task<bool> ChangeAsync(EffectChange change)
     {
         change.Entity = effect.Entity;
         change.Sequence = effect.Sequence;
-        return host.ChangeAsync(new() { Effect = change }, History);
+        var receipt = (await SubmitAsync(new() { Effect = change }).ConfigureAwait(false)).Receipt;
+        return receipt == Receipt.NotTaken ? throw OutboxHosts.EarlierRelease(host) : receipt == Receipt.Done;
+    }
+
+    private Task<Reply> SubmitAsync(OutboxChange change)
+    {
+        var call = new Call { OutboxChange = change };
+        return Address(call).SubmitAndReportAsync(call);
+    }
+
+    // Returns the group that has the effect now. The epochs of this one mean nothing in an heir, which compares the effect's id instead.
+    private IOutboxHost Address(Call call)
+    {
+        var heir = host.FindHeir(effect.Entity);
+        if (heir is null) call.History = History;
+        else call.Forwarded = new(effect) { Content = ByteString.Empty, Error = "" };
+        return heir ?? host;
     }
 
     // An outcome must not be lost only because the group takes no writes for a while.
@@ -266,7 +283,7 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
                 return await write().ConfigureAwait(false);
             }
             catch (Exception e) when (e is OverloadedException or DeadlineExceededException or OutcomeUnknownException
-                or NodeFailedException or SessionsForgottenException)
+                or NodeFailedException or SessionsForgottenException or RegroupingException)
             {
                 await host.Waiter.Delay(RetryInterval, _stopping).ConfigureAwait(false);
             }

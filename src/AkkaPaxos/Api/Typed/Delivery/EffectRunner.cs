@@ -23,10 +23,11 @@ internal sealed class EffectRunner(IOutboxHost host, NodeEffects node, Action wa
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(5);
 
     private readonly FailureLog _failures = new(host);
+    private readonly ulong _runner = node.RunnerOf(host.Group);
     private readonly List<EffectAttempt> _attempts = []; // those that wait for a permit, are ready, or run
     private readonly ConcurrentQueue<Ready> _ready = [];
     private readonly ConcurrentQueue<EffectAttempt> _finished = [];
-    private readonly Dictionary<long, (long Renewals, TimeSpan SeenAt)> _foreign = []; // other nodes' attempts, by sequence
+    private readonly Dictionary<long, (string Entity, long Renewals, TimeSpan SeenAt)> _foreign = []; // others' attempts, by sequence
     private TimeSpan _nextRenewal;
     private TimeSpan _nextWarning;
 
@@ -64,16 +65,22 @@ internal sealed class EffectRunner(IOutboxHost host, NodeEffects node, Action wa
         _foreign.Clear(); // no renewal can arrive while the group has no leader
         while (_ready.TryDequeue(out var ready)) Drop(ready);
         if (Now < _nextRenewal) return;
-        var renewal = new EffectStart { Runner = node.Runner };
-        var bytes = 0;
         var running = _attempts.FindAll(attempt => attempt.HasStarted && Now - attempt.CreatedAt >= RenewalInterval);
+        await Task.WhenAll(running.GroupBy(attempt => host.FindHeir(attempt.Effect.Entity) ?? host)
+            .Select(same => RenewAsync(same.Key, [.. same]))).ConfigureAwait(false);
+    }
+
+    private async Task RenewAsync(IOutboxHost owner, List<EffectAttempt> running)
+    {
+        var renewal = new EffectStart { Runner = _runner };
+        var bytes = 0;
         foreach (var attempt in running)
         {
             _nextRenewal = Now + RenewalInterval;
             renewal.Effects.Add(KeyOf(attempt.Effect));
             if ((bytes += renewal.Effects[^1].CalculateSize()) < MaxStartBytes && attempt != running[^1]) continue;
-            await host.SubmitAsync(new() { OutboxChange = new() { Renew = renewal } }).ConfigureAwait(false);
-            renewal = new() { Runner = node.Runner };
+            await owner.SubmitAsync(new() { OutboxChange = new() { Renew = renewal } }).ConfigureAwait(false);
+            renewal = new() { Runner = _runner };
             bytes = 0;
         }
     }
@@ -107,9 +114,10 @@ internal sealed class EffectRunner(IOutboxHost host, NodeEffects node, Action wa
     /// <returns>Whether another node may still be running the effect.</returns>
     private bool TrackForeignAttempt(StoredEffect effect)
     {
-        if (effect.Runner == 0 || effect.Runner == node.Runner) return false;
-        if (_foreign.TryGetValue(effect.Sequence, out var seen) && seen.Renewals == effect.Renewals) return false;
-        _foreign[effect.Sequence] = (effect.Renewals, Now);
+        if (effect.Runner == 0 || effect.Runner == _runner) return false;
+        if (_foreign.TryGetValue(effect.Sequence, out var seen) && (seen.Entity, seen.Renewals) == (effect.Entity, effect.Renewals))
+            return false;
+        _foreign[effect.Sequence] = (effect.Entity, effect.Renewals, Now);
         return true;
     }
 
@@ -174,7 +182,7 @@ internal sealed class EffectRunner(IOutboxHost host, NodeEffects node, Action wa
 
     private async Task<OutboxView> RecordStartsAsync(List<Ready> ready, long history)
     {
-        var start = new EffectStart { Runner = node.Runner, NowMs = host.Now.ToUnixTimeMilliseconds() };
+        var start = new EffectStart { Runner = _runner, NowMs = host.Now.ToUnixTimeMilliseconds() };
         start.Effects.Add(ready.Select(each => KeyOf(each.Attempt.Effect)));
         return (await host.SubmitChangeAsync(new() { Start = start }, history).ConfigureAwait(false)).Outbox;
     }

@@ -28,6 +28,8 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
 
     public IStateSweeper? Sweeper { get; private set; }
 
+    public IRegroupingInspector? Regrouping { get; private set; }
+
     /// <summary>The outbox of this node's replica, about a second ago; null if it has none.</summary>
     public OutboxView? LocalView => _localView;
 
@@ -40,8 +42,9 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
             && (Contract.Outbox.WhyUndeliverable(outboxes.Contracts) ?? outboxes.Handlers.WhyIncomplete(Contract)) is { } why)
             throw new ConfigurationException(why);
         Outbox.Receivers = outboxes.Receivers;
-        Sweeper = new StateSweeper(Outbox, _group.Settings.PartOf is { } set ? node.Entities[set].Groups.ToList().IndexOf(_group) : 0,
-            name => (node.AllGroups.FirstOrDefault(group => group.Settings.Group == name)?.Upkeep as GroupServices)?.Outbox);
+        Outbox.Entities = _group.Settings.PartOf is { } set ? node.Entities[set] : null;
+        Sweeper = new StateSweeper(Outbox, () => Outbox.Entities?.Groups.ToList().IndexOf(_group) ?? 0, outboxes.FindHostsOfType);
+        Regrouping = Contract.IsEntity ? outboxes.Regrouper : null;
         _loops.Repeat(WatchStatusAsync);
         if (!Contract.Outbox.IsUsed) return;
         var settings = _group.Settings.Protocol;

@@ -30,8 +30,11 @@ internal interface IOutboxHost
     /// <summary>Reads this group's outbox, from the local replica or linearizably.</summary>
     Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal);
 
-    /// <summary>The number of groups that a class's entities are spread over; 0 if it has no entities.</summary>
-    Task<int> CountGroupsAsync(string receiver);
+    /// <summary>The number of groups that a class's entities are spread over, and that layout's id; 0 if it has no entities.</summary>
+    Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver);
+
+    /// <summary>The group that an entity of this one has moved to; null unless this node knows that this one was regrouped.</summary>
+    IOutboxHost? FindHeir(string entity);
 
     /// <summary>The name of a class's group or set of groups; empty for this group's own, which a restore may rename.</summary>
     string TargetOf(string receiver);
@@ -77,6 +80,7 @@ internal static class OutboxHosts
     {
         var reply = await host.SubmitAsync(call, to).ConfigureAwait(false);
         if (reply.IsOtherHistory) throw new OtherHistoryException(host.Group);
+        if (reply.IsRegrouping) throw new RegroupingException(to is null ? host.Group : $"{to.Group + 1} of {to.Receiver}");
         foreach (var (name, count) in reply.Expired.CountBy(name => name))
             host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size; retry or discard the others, or "
                 + "stop further failures with `akkapaxos outbox pause {2}`", host.Group, count, name);

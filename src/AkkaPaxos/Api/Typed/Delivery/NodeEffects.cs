@@ -1,3 +1,6 @@
+using System.IO.Hashing;
+using System.Text;
+
 namespace AkkaPaxos.Typed;
 
 /// <summary>What the effect runners of one node share: the handlers, their limits, and the shutdown. It is thread-safe.</summary>
@@ -15,8 +18,8 @@ internal sealed class NodeEffects(
     private int _active;
     private volatile bool _isDraining;
 
-    /// <summary>Identifies this process in the records of its attempts. It is not 0.</summary>
-    public ulong Runner => draw | 1;
+    /// <summary>Identifies this process's runner of a group in the records of its attempts, which move with effects. It is not 0.</summary>
+    public ulong RunnerOf(string group) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(group), (long)draw) | 1;
 
     /// <summary>Where handlers start; null for the caller's thread.</summary>
     public HandlerThreads? Threads { get; init; }

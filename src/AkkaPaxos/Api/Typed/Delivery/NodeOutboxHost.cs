@@ -14,6 +14,9 @@ internal sealed class NodeOutboxHost(Paxos group, Contract contract, Cancellatio
     /// <summary>See <see cref="NodeOutboxes.Receivers"/>. It is set before the first message is delivered.</summary>
     public ILookup<string, (Paxos First, PaxosEntities? Entities)>? Receivers { get; set; }
 
+    /// <summary>The entities that the group is one of; null if it has none. It is set with <see cref="Receivers"/>.</summary>
+    public PaxosEntities? Entities { get; set; }
+
     public string Group => group.Settings.Group;
 
     public Contract Contract => contract;
@@ -41,9 +44,16 @@ internal sealed class NodeOutboxHost(Paxos group, Contract contract, Cancellatio
         return Reply.Parser.ParseFrom(answer.Span).Outbox ?? new() { MessageTotals = new(), EffectTotals = new() };
     }
 
-    public async Task<int> CountGroupsAsync(string receiver) => Find(receiver) is not (var first, { } entities) ? 0
-        : entities.AgreedCount > 0 ? await entities.CountAsync(stopping).ConfigureAwait(false)
-        : await WithDeadlineAsync(first, deadline => entities.CountAsync(deadline).AsTask()).ConfigureAwait(false);
+    public async Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver)
+    {
+        if (Find(receiver) is not (var first, { } entities)) return default;
+        var layout = entities.Layout.Count > 0 ? await entities.ResolveAsync(stopping).ConfigureAwait(false)
+            : await WithDeadlineAsync(first, deadline => entities.ResolveAsync(deadline).AsTask()).ConfigureAwait(false);
+        return (layout.Count, layout.Id);
+    }
+
+    public IOutboxHost? FindHeir(string entity) => Entities?.Groups is { } current && !current.Contains(group)
+        ? ((GroupServices)current[PaxosEntities.GroupIndexOf(entity, current.Count)].Upkeep!).Outbox : null;
 
     public string TargetOf(string receiver) => NameOf(Find(receiver).First) is var name && name == NameOf(group) ? "" : name;
 
@@ -60,7 +70,8 @@ internal sealed class NodeOutboxHost(Paxos group, Contract contract, Cancellatio
     private Paxos GroupOf(ChannelId channel)
     {
         var (first, entities) = Find(channel.Receiver);
-        return entities?.Groups[channel.Group] ?? first;
+        // The receiver refuses a message for another layout, if the node's has changed since the route was checked.
+        return entities is null ? first : entities.Groups.ElementAtOrDefault(channel.Group) ?? throw new RegroupingException(NameOf(first));
     }
 
     private (Paxos First, PaxosEntities? Entities) Find(string receiver) => Receivers?[receiver].Count() == 1 ? Receivers[receiver].First()

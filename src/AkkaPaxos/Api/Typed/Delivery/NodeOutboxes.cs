@@ -10,24 +10,17 @@ namespace AkkaPaxos.Typed;
 /// <summary>The outboxes of all typed groups that a node is configured with, whichever nodes hold them.</summary>
 internal sealed class NodeOutboxes : INodeOutboxes
 {
-    private readonly OrderedDictionary<string, GroupServices> _groups = [];
-    private readonly ILookup<string, string> _groupsByClass;
+    private readonly NodeExtension _extension;
     private readonly PaxosNode _node;
 
     public NodeOutboxes(NodeExtension node)
     {
-        var (groups, entities) = (node.AllGroups, node.Entities);
-        _node = node.Node;
-        foreach (var group in groups)
-            if (group.Upkeep is GroupServices services) _groups.Add(group.Settings.Group, services);
-        _groupsByClass = _groups.ToLookup(entry => entry.Value.Contract.Name, entry => entry.Key);
-        ConnectedGroups = MessageGraph.Connect([.. _groups.Select(entry =>
-            (entry.Key, entry.Value.Contract.Name, entry.Value.Contract.Outbox.Messages.Select(message => message.ReceiverName)))]);
-        var classes = groups.Where(group => group.Upkeep is GroupServices)
-            .DistinctBy(group => group.Settings.PartOf ?? group.Settings.Group).ToList();
-        Contracts = classes.ConvertAll(group => _groups[group.Settings.Group].Contract);
-        Receivers = classes.ToLookup(group => _groups[group.Settings.Group].Contract.Name,
-            group => (group, group.Settings.PartOf is { } set ? entities[set] : null));
+        (_extension, _node) = (node, node.Node);
+        var classes = TypedGroups.DistinctBy(group => group.Settings.PartOf ?? group.Settings.Group).ToList();
+        Contracts = classes.ConvertAll(group => ServicesOf(group).Contract);
+        Receivers = classes.ToLookup(group => ServicesOf(group).Contract.Name,
+            group => (group, group.Settings.PartOf is { } set ? node.Entities[set] : null));
+        Regrouper = _node.Settings.HasPlacement ? NodeRegrouping.Start(node) : null;
         Handlers = _node.System.Settings.Setup.Get<EffectSetup>().GetOrElse(new());
         Effects = new(_node.Draw(), Contracts, Handlers.RunAsync) { Threads = HandlerThreads.Shared };
         if (Contracts.Exists(contract => contract.Outbox.Effects.Count > 0)) DrainAtShutdown(CoordinatedShutdown.Get(_node.System));
@@ -43,20 +36,38 @@ internal sealed class NodeOutboxes : INodeOutboxes
     /// <summary>For each class by its name: its only group, or its entities.</summary>
     public ILookup<string, (Paxos First, PaxosEntities? Entities)> Receivers { get; }
 
-    public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups { get; }
+    /// <summary>Null if the node has no placement.</summary>
+    public Regrouper? Regrouper { get; }
 
-    public IEnumerable<IOutboxHost> Hosts => _groups.Values.Select(services => services.Outbox);
+    public IReadOnlyList<IReadOnlyList<string>> ConnectedGroups => MessageGraph.Connect([.. Hosts.Select(host =>
+        (host.Group, host.Contract.Name, host.Contract.Outbox.Messages.Select(message => message.ReceiverName)))]);
+
+    /// <summary>The groups that get calls.</summary>
+    public IEnumerable<IOutboxHost> Hosts => TypedGroups.Select(group => ServicesOf(group).Outbox);
+
+    private IEnumerable<Paxos> TypedGroups => _extension.CurrentGroups.Where(group => group.Upkeep is GroupServices);
+
+    /// <summary>The groups that now have the state machine or the entities of a group, which a regrouping may have removed.</summary>
+    public IReadOnlyList<IOutboxHost> FindHostsOfType(string group) =>
+    [
+        .. TypedGroups.Where(other => other.Settings.PartOf is { } set ? Placement.GroupRange.NumberOf(group, set) is not null
+            : other.Settings.Group == group).Select(other => ServicesOf(other).Outbox),
+    ];
+
+    private static GroupServices ServicesOf(Paxos group) => (GroupServices)group.Upkeep!;
+
+    private GroupServices ServicesOf(string group) => ServicesOf(_extension[group]);
 
     /// <summary>Whether a group's class declares messages or effects.</summary>
-    public bool HasOutbox(string group) => _groups[group].Contract.Outbox.IsUsed;
+    public bool HasOutbox(string group) => ServicesOf(group).Contract.Outbox.IsUsed;
 
     /// <summary>Whether a group's class has a command, message or effect of a name.</summary>
-    public bool Knows(string group, string name) => _groups[group].Contract is var contract
+    public bool Knows(string group, string name) => ServicesOf(group).Contract is var contract
         && (contract.Find(name) is { IsCommand: true } || contract.Outbox.Effects.Any(effect => effect.Name == name)
             || contract.Outbox.Messages.Any(message => message.Name == name));
 
     public Task CaptureCutAsync(IEnumerable<string> groups, Func<Task> capture) => BackupCut.CaptureAsync(
-        [.. groups.Select(name => _groups[name]).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox)],
+        [.. groups.Select(ServicesOf).Where(group => group.Contract.Outbox.Messages.Count > 0).Select(group => group.Outbox)],
         $"{Guid.NewGuid():N}", capture);
 
     public async Task DrainEffectsAsync(CancellationToken cancellationToken)
@@ -64,7 +75,7 @@ internal sealed class NodeOutboxes : INodeOutboxes
         if (Effects.IsDraining || (Effects.DrainAsync() is var drained && drained.IsCompleted)) return;
         _node.Logger.Info("node {0} is stopping, and waits for its running effects", _node.Settings.NodeId);
         // Other nodes start the new effects meanwhile. A leader of release 0efa1ac4 would repeat the running ones.
-        var handOvers = _groups.Where(group => group.Value.Contract.Outbox.Effects.Count > 0).Select(group => _node[group.Key])
+        var handOvers = Hosts.Where(host => host.Contract.Outbox.Effects.Count > 0).Select(host => _node[host.Group])
             .Where(group => group.RunningState?.GroupVersion.Revision >= GroupVersion.OutcomeRevision)
             .Select(group => group.BeginStopping());
         // A node that has failed cannot record outcomes.
@@ -85,7 +96,7 @@ internal sealed class NodeOutboxes : INodeOutboxes
         });
 
     public OutboxStatus? LocalStatusOf(string group) =>
-        _groups.TryGetValue(group, out var services) && services.LocalView is { } view ? StatusOf(services.Outbox, view) : null;
+        _extension[group].Upkeep is GroupServices { LocalView: { } view } services ? StatusOf(services.Outbox, view) : null;
 
     /// <summary>Reads a group linearizably, and reports a failure as its problem.</summary>
     public async Task<OutboxStatus> ReadAsync(IOutboxHost host)
@@ -100,11 +111,14 @@ internal sealed class NodeOutboxes : INodeOutboxes
         }
     }
 
+    private string? NameOf(ChannelId channel) => Receivers[channel.Receiver].SelectMany(type => type.Entities?.Groups ?? [type.First])
+        .ElementAtOrDefault(channel.Group)?.Settings.Group;
+
     private OutboxStatus StatusOf(IOutboxHost host, OutboxView view)
     {
         var (now, effects) = (host.Now.ToUnixTimeMilliseconds(), view.EffectTotals);
         var backlogs = view.Batches.Select(batch => new MessageBacklog(
-            _groupsByClass[batch.Channel.Receiver].ElementAtOrDefault(batch.Channel.Group) ?? batch.Channel.Receiver,
+            NameOf(batch.Channel) ?? batch.Channel.Receiver,
             batch.State.Sent - batch.State.Settled, batch.State.Bytes, TimeSpan.FromMilliseconds(Math.Max(0, now - batch.OldestMs)))
         {
             WaitsFor = batch.State.WaitsFor is [_, ..] reason ? reason : null,

@@ -5,9 +5,9 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>A typed group's part of an erasure. It removes only what no caller can read any more, and reports the rest.</summary>
 /// <param name="host">The group.</param>
-/// <param name="index">Its number among the groups of its class.</param>
-/// <param name="findGroup">Finds a typed group by its name; null if this node has none.</param>
-internal sealed class StateSweeper(IOutboxHost host, int index, Func<string, IOutboxHost?> findGroup) : IStateSweeper
+/// <param name="index">Returns its number among the groups of its class.</param>
+/// <param name="findSenders">Finds the current groups of the type that a group belongs or belonged to; none if this node lacks it.</param>
+internal sealed class StateSweeper(IOutboxHost host, Func<int> index, Func<string, IReadOnlyList<IOutboxHost>> findSenders) : IStateSweeper
 {
     public async Task<string?> FindPendingWorkAsync(DateTimeOffset before)
     {
@@ -33,7 +33,9 @@ internal sealed class StateSweeper(IOutboxHost host, int index, Func<string, IOu
         var startedMs = host.Now.ToUnixTimeMilliseconds();
         var view = await QueryAsync().ConfigureAwait(false);
         if (!view.TracksOutcomes) throw OutboxHosts.EarlierRelease(host);
-        foreach (var inbox in view.Erasable.Inboxes) await ForgetSettledAsync(inbox, view.History, findings).ConfigureAwait(false);
+        if (view.Layout.Stage != LayoutState.Types.Stage.Active) throw new RegroupingException(host.Group);
+        Dictionary<IOutboxHost, OutboxView> senders = [];
+        foreach (var inbox in view.Erasable.Inboxes) await ForgetSettledAsync(inbox, view, senders, findings).ConfigureAwait(false);
         while (FindDueSweep(view.Erasable, startedMs) is { } sweep)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -53,19 +55,46 @@ internal sealed class StateSweeper(IOutboxHost host, int index, Func<string, IOu
     }
 
     // The sender is asked after the inbox was read, so a channel without a backlog has settled all that the inbox has received.
-    private async Task ForgetSettledAsync(SettledInbox inbox, long history, GroupFindings findings)
+    private async Task ForgetSettledAsync(SettledInbox inbox, OutboxView own, Dictionary<IOutboxHost, OutboxView> views,
+        GroupFindings findings)
     {
         var name = inbox.Source[..inbox.Source.LastIndexOf('@')];
-        if (findGroup(name) is not { } sender)
+        if (findSenders(name) is not [_, ..] senders)
         {
             findings.AddOfGroup($"the results of messages are kept for group {name}, which is not configured");
             return;
         }
-        var channel = new ChannelId { Receiver = host.Contract.Name, Group = index };
-        var backlogs = (await sender.QueryAsync(new(), isLocal: false).ConfigureAwait(false)).Batches;
-        inbox.Settled = backlogs.FirstOrDefault(backlog => backlog.Channel.Equals(channel))?.State.Settled ?? inbox.State.Sequence;
-        await host.ChangeAsync(new() { Forget = inbox }, history).ConfigureAwait(false);
+        var channel = new ChannelId { Receiver = host.Contract.Name, Group = index() };
+        inbox.Settled = inbox.State.Sequence;
+        if (senders.FirstOrDefault(sender => sender.Group == name) is { } named
+            && await ViewOfAsync(named).ConfigureAwait(false) is var view
+            && view.Routes.Any(route => route.Source == inbox.Source && route.Receiver == channel.Receiver))
+            inbox.Settled = view.Batches.FirstOrDefault(backlog => backlog.Channel.Equals(channel))?.State.Settled ?? inbox.Settled;
+        else
+            foreach (var sender in senders)
+            {
+                if (!MayNeedFormerInboxes(await ViewOfAsync(sender).ConfigureAwait(false), own.Layout.Id)) continue;
+                findings.AddOfGroup("messages from before a regrouping are still pending, so the results of others are kept; repeat later");
+                return;
+            }
+
+        await host.ChangeAsync(new() { Forget = inbox }, own.History).ConfigureAwait(false);
+
+        async Task<OutboxView> ViewOfAsync(IOutboxHost sender)
+        {
+            if (!views.ContainsKey(sender)) views[sender] = await QueryAsync(sender).ConfigureAwait(false);
+            return views[sender].Layout is null or { Stage: LayoutState.Types.Stage.Active } ? views[sender]
+                : throw new RegroupingException(sender.Group);
+        }
     }
 
-    private Task<OutboxView> QueryAsync() => host.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.Erasable }, isLocal: false);
+    // A message needs them if it has moved to another channel, or has yet to move.
+    private bool MayNeedFormerInboxes(OutboxView sender, ulong layout) => sender.Batches.Any(backlog =>
+        backlog.Channel.Receiver == host.Contract.Name && (backlog.State.MovedThrough > backlog.State.Settled
+            || sender.Routes.FirstOrDefault(route => route.Receiver == host.Contract.Name)?.Layout != layout));
+
+    private Task<OutboxView> QueryAsync() => QueryAsync(host);
+
+    private static Task<OutboxView> QueryAsync(IOutboxHost group) =>
+        group.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.Erasable }, isLocal: false);
 }

@@ -43,6 +43,18 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         var (envelope, at) = (message.Envelope, transaction.At);
         var inbox = new Inbox(transaction, envelope.Source);
         if (inbox.Screen(envelope) is { } screened) return screened;
+        if (at.TracksOutcomes && envelope.Formers.Count > 0)
+        {
+            if (FindEarlierOutcome(message) is { } earlier)
+            {
+                inbox.Record(envelope, earlier);
+                return earlier;
+            }
+
+            transaction.Commit(); // the former inboxes stay closed if the handler throws
+            envelope.OldestVersion = envelope.MovedOldestVersion;
+        }
+
         if (at.KeepsWork && envelope.Version > 0) message.Version = envelope.Version;
         if ((at.KeepsWork && envelope.OldestVersion > 0 ? envelope.OldestVersion : message.Version) is var needed && needed > at.Version)
             return Replies.OtherRelease(Contract.WhyUnavailable(message.Name, new(needed), at.Version)!);
@@ -51,6 +63,10 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         if (!reply.IsDeferred) inbox.Record(envelope, reply);
         return reply;
     }
+
+    // A later inbox repeats the outcome of an earlier one, so the latest number comes first.
+    private Reply? FindEarlierOutcome(Call message) => message.Envelope.Formers.Reverse()
+        .Select(former => Inbox.FindOutcomeOrClose(transaction, former, message.Layout)).FirstOrDefault(reply => reply is not null);
 
     private Reply Conclude(Call call, MessageId message, ParkedEntry.Types.Kind kind, Func<Reply> runHandler)
     {
@@ -75,8 +91,8 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
 
     private Reply AnswerLate(Call answer, Func<Reply> runHandler)
     {
-        if (answer is not { Outcome: null, Attempt.FirstSequence: var number } || outbox.Abandoned.Find(number) is not { } abandoned)
-            return Ignored;
+        if (answer is not { Outcome: null, Attempt.FirstSequence: var number }) return Ignored;
+        if (outbox.Abandoned.Find(answer.Entity, number) is not { } abandoned) return Ignored;
         if (answer.Version != transaction.At.Version) return Outdated;
         var reply = abandoned.Parked is null ? new Reply { Receipt = Receipt.Done, IsLate = true }
             : RunOrPark(answer, ParkedEntry.Types.Kind.Answer, runHandler);

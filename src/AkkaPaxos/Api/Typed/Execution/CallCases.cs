@@ -18,6 +18,7 @@ internal enum OperationCase
     Retry,
     OutboxChange,
     Maintenance,
+    Regroup,
 }
 
 /// <summary>What a read is.</summary>
@@ -36,6 +37,7 @@ internal enum ReadCase
     Changes,
     Outbox,
     Inspect,
+    Regroup,
 
     /// <summary>A long poll for deleted rows.</summary>
     Sweep,
@@ -50,6 +52,7 @@ internal static class CallCases
     /// <remarks>An earlier revision does not know the later fields, so to it such a call is a command.</remarks>
     public static OperationCase OfOperation(Call call, AppliedAt at) => call switch
     {
+        { Regroup: not null } when at.TracksOutcomes => OperationCase.Regroup,
         { OutboxChange: not null } when at.IsRevised => OperationCase.OutboxChange,
         { Envelope: not null } when at.IsRevised => OperationCase.Message,
         { FailureOf: not null } when at.IsRevised => OperationCase.OnFailure,
@@ -63,13 +66,14 @@ internal static class CallCases
 
     /// <summary>Whether the operation executes work that a group has stored, and that has no caller (X2).</summary>
     public static bool IsAcceptedWork(this OperationCase origin) =>
-        origin is not (OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance);
+        origin is not (OperationCase.Command or OperationCase.OutboxChange or OperationCase.Maintenance or OperationCase.Regroup);
 
     public static ReadCase OfRead(Call call) => call switch
     {
         { Changes: not null } => ReadCase.Changes,
         { OutboxQuery: not null } => ReadCase.Outbox,
         { Inspect: not null } => ReadCase.Inspect,
+        { Regroup: not null } => ReadCase.Regroup,
         { Scan: not null } => ReadCase.Scan,
         { Watch: not null } => call.Name.Length == 0 ? ReadCase.EntityChange : ReadCase.WatchedQuery,
         { Maintenance: Maintenance.Sweep } => ReadCase.Sweep,

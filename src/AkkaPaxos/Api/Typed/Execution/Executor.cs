@@ -36,6 +36,7 @@ internal sealed class Executor
         Outbox = new Outbox(contract, store, Transaction, _formats);
         _accepted = new AcceptedCommands(contract, Outbox, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(Transaction);
+        Layout = new GroupLayout(store, Transaction, Outbox, _formats);
         UnsavedChanges = new UnsavedChanges(contract);
     }
 
@@ -46,6 +47,8 @@ internal sealed class Executor
     public Timers Timers => Outbox.Timers;
 
     public Outbox Outbox { get; }
+
+    public GroupLayout Layout { get; }
 
     public UnsavedChanges UnsavedChanges { get; }
 
@@ -107,6 +110,8 @@ internal sealed class Executor
     private Proto.Reply Apply(Operation operation, AppliedAt at)
     {
         if (at.TracksOutcomes && !History.IsSame(operation.Call.History, at.Epoch)) return Replies.OtherHistory();
+        if (!_store.IsActive && !IsAllowedWhileRegrouping(operation)) return Replies.Regrouping();
+        if (operation.Call.Forwarded is { } effect && at.TracksOutcomes && Outbox.HasOtherEffectAs(effect)) return Replies.OtherHistory();
         if (!operation.IsSkipped && WhyNotBegun(operation, at) is { } refusal) return refusal;
         var call = operation.Call;
         Transaction.Begin(at, call.Entity, isReadOnly: false, call.Verify, call.Name);
@@ -118,10 +123,42 @@ internal sealed class Executor
                 OperationCase.Command => ExecuteForCaller(operation),
                 OperationCase.Maintenance => Maintain(call),
                 OperationCase.OutboxChange => Outbox.Apply(call.OutboxChange, at),
+                OperationCase.Regroup => Regroup(call.Regroup),
                 _ => ExecuteAccepted(operation),
             };
             Outbox.Parked.ReportExpired(reply);
             return reply;
+        }
+        finally
+        {
+            Transaction.End();
+        }
+    }
+
+    // A call without a name asks for the number of groups. An alarm stops an import that would exhaust a node's memory.
+    private bool IsAllowedWhileRegrouping(Operation operation) => operation.Case switch
+    {
+        OperationCase.Regroup => true,
+        OperationCase.Command => operation.Call.Name.Length == 0,
+        OperationCase.Maintenance => operation.Call.Maintenance == Proto.Maintenance.CriticalMemoryAlarm
+            && _store.Layout.Stage == Proto.LayoutState.Types.Stage.Filling,
+        _ => false,
+    };
+
+    private Proto.Reply Regroup(Proto.RegroupStep step)
+    {
+        var reply = Layout.Apply(step);
+        if (step.Retire) _changes.OnUpgrade(_slot); // wakes all watchers, which then move to the new groups
+        return reply;
+    }
+
+    /// <inheritdoc cref="IRegroupable.Reopen"/>
+    public string? Reopen(AppliedAt at)
+    {
+        Transaction.Begin(at, "", isReadOnly: false, verifies: false);
+        try
+        {
+            return Layout.Reopen();
         }
         finally
         {
@@ -139,9 +176,12 @@ internal sealed class Executor
     private Proto.Reply? WhyNotBegun(Operation operation, AppliedAt at)
     {
         var call = operation.Call;
-        if (operation.Case is OperationCase.Message) return Misrouted(call);
+        if (operation.Case is OperationCase.Message)
+            return at.TracksOutcomes && call.Layout != _store.Layout.Id ? Replies.Regrouping() : Misrouted(call);
         if (operation.Case is not (OperationCase.Command or OperationCase.Timer)) return null;
-        if (Misrouted(call) is { } refusal) return refusal;
+        // A timer keeps the number of groups that it was started with.
+        var isMovedTimer = operation.Case == OperationCase.Timer && _store.Layout.Id != 0;
+        if (!isMovedTimer && Misrouted(call) is { } refusal) return refusal;
         if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
             return Replies.OtherRelease(why);
         // Other nodes may know the command, so no reply would be safe.
@@ -157,7 +197,7 @@ internal sealed class Executor
         else
         {
             MemoryAlarm.Raise(Transaction, call);
-            _idempotencyKeys.DeleteExpired(ExpiriesPerAlarm); // the commands that usually do this are now refused
+            if (_store.IsActive) _idempotencyKeys.DeleteExpired(ExpiriesPerAlarm); // the commands that usually do this are now refused
         }
         return new();
     }
@@ -269,6 +309,8 @@ internal sealed class Executor
         {
             ReadCase.Changes => ReadChanges(FromSlotOf(call.Changes, at), at.Epoch),
             ReadCase.Outbox => new Proto.Reply { Outbox = Outbox.Query(call.OutboxQuery, at) }.ToByteArray(),
+            ReadCase.Regroup => Layout.Query(call.Regroup, at).ToByteArray(),
+            _ when !Layout.ServesReads && (call.Name.Length > 0 || read != ReadCase.Query) => Replies.Regrouping().ToByteArray(),
             ReadCase.Inspect => new Proto.Reply { Inspection = new StateInspector(_store, call.Inspect).Read(at) }.ToByteArray(),
             ReadCase.Scan when _contract.IsEntity => Scan(call, at).ToByteArray(),
             ReadCase.WatchedQuery => (Misrouted(call) ?? RunQueryIfChanged(call, at)).ToByteArray(),
@@ -286,7 +328,7 @@ internal sealed class Executor
                 hasTimedOut || _changes.HasAny(call.Changes.FromSlot) ? ReadChanges(call.Changes.FromSlot) : (ReadOnlyMemory<byte>?)null,
             ReadCase.EntityChange => _changes.WatchEntity(call.Entity, call.Watch.FromSlot),
             ReadCase.Sweep => hasTimedOut =>
-                hasTimedOut || _store.Deleted.HasAny ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
+                hasTimedOut || (_store.IsActive && _store.Deleted.HasAny) ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
             ReadCase.KeyExpiry => _idempotencyKeys.WatchFirstExpiry(_store),
             _ => null,
         };
@@ -345,6 +387,7 @@ internal sealed class Executor
         Transaction.Begin(at, "", isReadOnly: false, at.VerifiesUpgrade);
         try
         {
+            if (Layout.SpoilIfPartial()) return;
             Migrate();
             var upgrader = new Upgrader(this, _contract, _store, _formats, _collections);
             for (var version = fromVersion + 1; version <= at.Version; version++) upgrader.UpgradeTo(at with { Version = version });
@@ -416,7 +459,7 @@ internal sealed class Executor
     // A call without a name that has a number of groups asks for the actual number.
     private Proto.Reply? Misrouted(Proto.Call call) =>
         _contract.IsEntity && call.Groups > 0 && (call.Name.Length == 0 || (_store.Groups > 0 && call.Groups != _store.Groups))
-            ? new Proto.Reply { Groups = _store.Groups }
+            ? new Proto.Reply { Groups = _store.Groups, Layout = _store.Layout.Id, SlotBase = _store.Layout.SlotBase }
         : call.Name.Length == 0 || (call.Entity.Length > 0) != _contract.IsEntity || (call.Groups > 0) != _contract.IsEntity
             ? Replies.Refusal($"{_contract.Machine} cannot parse the call; use IReplicated{(_contract.IsEntity ? "Entities" : "")}")
         : null;

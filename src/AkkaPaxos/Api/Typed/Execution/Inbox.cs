@@ -7,6 +7,10 @@ namespace AkkaPaxos.Typed;
 /// <remarks>
 /// Groups that were restored from different moments disagree about the numbers. A number that is used again is not taken for a duplicate,
 /// because its message has a higher epoch or a later stamp. A gap is accepted only if the sender no longer has the messages in it.
+/// <para>
+/// A regrouping moves messages to new channels, and each keeps its former numbers. Every new group inherits the inboxes of the old ones,
+/// so the receiver of a moved message can always tell whether it was executed under such a number.
+/// </para>
 /// </remarks>
 internal sealed class Inbox
 {
@@ -24,11 +28,34 @@ internal sealed class Inbox
     public Reply? Screen(Envelope message)
     {
         if (!IsNew(_last, message.Epoch, message.Sequence, message.Stamp)) return ReplyToDuplicate(message.Sequence);
+        if (_last.IsClosed) return Replies.Regrouping();
         // If the sender was rolled back, the last number that was received here may be that of another message.
         var followsLast = message.Sequence == _last.Sequence + 1
             && !(_transaction.At.KeepsWork && IsNew(_last, message.PreviousEpoch, _last.Sequence, message.PreviousStamp));
         return followsLast || message.Sequence == message.Settled + 1 ? null : Replies.Refusal("an earlier message has not arrived yet");
     }
+
+    /// <summary>The outcome of a moved message under a former number; null if it has none, and can no longer get one.</summary>
+    /// <param name="transaction">The running transaction.</param>
+    /// <param name="former">That number.</param>
+    /// <param name="layout">This group's layout.</param>
+    public static Reply? FindOutcomeOrClose(Transaction transaction, FormerNumber former, ulong layout)
+    {
+        var isOwn = former.Layout == layout;
+        var inbox = new Inbox(transaction, isOwn ? former.Source : InheritedName(former.Source, former.Layout, former.Group));
+        if (!IsNew(inbox._last, former.Epoch, former.Sequence, former.Stamp)) return inbox.ReplyToDuplicate(former.Sequence);
+        // A courier of the old channel may still be running. None can reach an inherited inbox.
+        if (isOwn && !inbox._last.IsClosed)
+            transaction.Replace(Keys.Join(Keys.Inboxes, inbox._source), new InboxState(inbox._last) { IsClosed = true }.ToByteArray());
+        return null;
+    }
+
+    /// <summary>The name under which new groups keep what an old group has received from a source.</summary>
+    public static string InheritedName(string source, ulong layout, int group) =>
+        FormattableString.Invariant($"{source}#{layout:x}.{group}");
+
+    /// <summary>The name of a group cannot have this character.</summary>
+    public static bool IsInherited(string source) => source.Contains('#');
 
     public static bool IsNew(InboxState last, long epoch, long sequence, long stamp) =>
         (epoch, sequence).CompareTo((last.Epoch, last.Sequence)) > 0 || (last.Stamp > 0 && stamp > last.Stamp);
@@ -60,7 +87,7 @@ internal sealed class Inbox
     public bool Forget(SettledInbox inbox)
     {
         if (!_last.Equals(inbox.State)) return false;
-        var next = new InboxState { Epoch = _last.Epoch, Sequence = _last.Sequence, Stamp = _last.Stamp };
+        var next = new InboxState { Epoch = _last.Epoch, Sequence = _last.Sequence, Stamp = _last.Stamp, IsClosed = _last.IsClosed };
         KeepUnsettled(next, inbox.Settled, long.MaxValue);
         _transaction.Replace(Keys.Join(Keys.Inboxes, _source), next.ToByteArray());
         return true;

@@ -78,6 +78,10 @@ internal sealed class Outbox
         return new Reply { Receipt = isDone ? Receipt.Done : Receipt.Failed };
     }
 
+    /// <summary>Whether another effect has the entity and number of this one, as after a roll-back.</summary>
+    public bool HasOtherEffectAs(StoredEffect effect) =>
+        (Effects.FindFirst(effect.Entity, effect.Sequence)?.Id ?? AbandonedEffects.FindId(_store, effect)) is { } id && id != effect.Id;
+
     public bool SetPaused(string name, bool isPaused)
     {
         NoteChange();
@@ -100,7 +104,7 @@ internal sealed class Outbox
         OutboxQuery.Types.Kind.Messages =>
             new() { Batches = { Messages.Offer([.. query.BusyChannels], at) }, MessageTotals = Messages.Totals },
         // Before the first revision, the completion of an effect would be refused.
-        OutboxQuery.Types.Kind.DueEffects => new() { Effects = { at.IsRevised ? Effects.Due(query) : [] } },
+        OutboxQuery.Types.Kind.DueEffects => new() { Effects = { at.IsRevised && _store.IsActive ? Effects.Due(query) : [] } },
         OutboxQuery.Types.Kind.FailingEffects => Effects.Page(query.Cursor, PendingEffects.IsFailing),
         OutboxQuery.Types.Kind.RunningEffects => Effects.Page(query.Cursor, effect => effect.Runner != 0),
         OutboxQuery.Types.Kind.Parked => Parked.Page(query),
@@ -113,6 +117,8 @@ internal sealed class Outbox
             ParkedTypes = { Parked.Types },
             ParkedTotals = Parked.Totals,
             Erasable = query.Kind == OutboxQuery.Types.Kind.Erasable ? FindErasable() : null,
+            Layout = _store.Layout,
+            Routes = { query.Kind == OutboxQuery.Types.Kind.Erasable ? Messages.Routes : [] },
         },
     };
 
@@ -143,6 +149,7 @@ internal sealed class Outbox
             if (seenChanges == _changes && !hasTimedOut) return null;
             seenChanges = _changes;
             var work = (Messages.HasWork ? OutboxWork.Messages : 0) | (Effects.HasWork ? OutboxWork.Effects : 0);
+            if (!_store.IsActive) work = OutboxWork.None;
             return new[] { (byte)work, (byte)(Parked.Totals.Sequence > 0 || Parked.Types.Any() ? 1 : 0) };
         };
     }

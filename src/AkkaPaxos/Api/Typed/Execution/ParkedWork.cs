@@ -74,6 +74,19 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         Totals = totals;
     }
 
+    /// <summary>Adds an item of an old group under a new number. It keeps its age, and makes no other item expire.</summary>
+    public void Import(ParkedEntry item, Failure? reason)
+    {
+        item.Id.Sequence = Totals.Sequence + 1;
+        Totals = new(Totals) { Sequence = item.Id.Sequence, HasTimerIndex = true };
+        Write(item.Id, item);
+        Index(item, item.Id.ToByteArray());
+        if (reason is not null) transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
+    }
+
+    /// <summary>Adds the counter of an old group.</summary>
+    public void Import(ParkedTotals totals) => Totals = new(Totals) { Expired = Totals.Expired + totals.Expired };
+
     /// <summary>Null if the item is no longer parked.</summary>
     public ParkedEntry? Find(ParkedId id) =>
         store.Find(KeyOf(id)) is { IsEmpty: false } row ? ParkedEntry.Parser.ParseFrom(row.Span) : null;

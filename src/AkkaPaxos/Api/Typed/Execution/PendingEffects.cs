@@ -76,6 +76,18 @@ internal sealed class PendingEffects(
         Append(effect, Totals);
     }
 
+    /// <summary>Adds an effect of an old group, after the earlier ones of its queue. It keeps its numbers and attempt.</summary>
+    public void Import(StoredEffect effect)
+    {
+        var totals = Totals;
+        effect.IsMoved = true;
+        if (IsFailing(effect)) totals.Failing++;
+        Insert(effect, totals);
+    }
+
+    /// <summary>Lets later effects follow those of an old group.</summary>
+    public void Import(EffectTotals totals) => Totals = new(Totals) { Emitted = Math.Max(Totals.Emitted, totals.Emitted) };
+
     /// <summary>Removes an effect of the running handler's entity, unless an attempt may have started.</summary>
     public bool Cancel(Guid id)
     {
@@ -182,7 +194,8 @@ internal sealed class PendingEffects(
                 .Concat(Idle(store.Below(Keys.Join(Keys.NewEffectsByType, Keys.Text(room.Name))), room.FirstAttempts));
         }
         var bytes = 0;
-        return due.TakeWhile(effect => (bytes += effect.CalculateSize()) <= MaxViewBytes);
+        // Moved effects may share a sequence, by which a runner identifies its attempts. They take turns.
+        return due.DistinctBy(effect => effect.Sequence).TakeWhile(effect => (bytes += effect.CalculateSize()) <= MaxViewBytes);
 
         IEnumerable<Row> Retries(byte[] index, long maxBackoffMs)
         {
@@ -258,6 +271,11 @@ internal sealed class PendingEffects(
     private void Append(StoredEffect effect, EffectTotals totals)
     {
         effect.Sequence = ++totals.Emitted;
+        Insert(effect, totals);
+    }
+
+    private void Insert(StoredEffect effect, EffectTotals totals)
+    {
         if (FirstInQueueOf(effect) is null) transaction.Replace(IndexKeyOf(effect), KeyOf(effect));
         transaction.Replace(KeyOf(effect), effect.ToByteArray());
         Count(effect, 1, totals);
@@ -302,9 +320,9 @@ internal sealed class PendingEffects(
     private static byte[] IndexKeyOf(StoredEffect effect)
     {
         var type = effect.IsByType ? Keys.Text(effect.Name) : [];
+        var number = effect.IsMoved ? Keys.Join(Keys.Number(effect.Sequence), Keys.Text(effect.Entity)) : Keys.Number(effect.Sequence);
         return IsFailing(effect)
-            ? Keys.Join(effect.IsByType ? Keys.EffectRetriesByType : Keys.EffectsByRetryTime, type, Keys.Number(effect.RetryMs),
-                Keys.Number(effect.Sequence))
-            : Keys.Join(effect.IsByType ? Keys.NewEffectsByType : Keys.NewEffects, type, Keys.Number(effect.Sequence));
+            ? Keys.Join(effect.IsByType ? Keys.EffectRetriesByType : Keys.EffectsByRetryTime, type, Keys.Number(effect.RetryMs), number)
+            : Keys.Join(effect.IsByType ? Keys.NewEffectsByType : Keys.NewEffects, type, number);
     }
 }

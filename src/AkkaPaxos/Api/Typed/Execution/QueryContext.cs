@@ -14,7 +14,7 @@ public class QueryContext
     public DateTimeOffset Time => Transaction.At.Time;
 
     /// <summary>The slot of the command; in a query, the last slot that the state includes. Several commands may share a slot.</summary>
-    public long Slot => Transaction.At.Slot;
+    public long Slot => Transaction.Slot;
 
     /// <summary>A number that increases with each new leader, for fencing.</summary>
     public long Epoch => Transaction.At.Epoch;

@@ -21,6 +21,14 @@ internal static class Replies
     public static Proto.Reply OtherHistory() =>
         new() { Status = Proto.Status.Refused, Message = "a recovery has replaced the history that it belongs to", IsOtherHistory = true };
 
+    public static Proto.Reply Regrouping() => new()
+    {
+        Status = Proto.Status.Refused,
+        Message = "the entities are being regrouped; try again",
+        OtherRelease = true,
+        IsRegrouping = true,
+    };
+
     public static Proto.Reply Deferral(string why) => new() { Status = Proto.Status.Refused, Message = why, IsDeferred = true };
 
     /// <summary>The result of accepted work, or in short why it has failed. It is empty if a duplicate's is no longer known.</summary>

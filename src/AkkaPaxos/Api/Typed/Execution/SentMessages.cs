@@ -28,6 +28,8 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
 
     public bool HasWork => store.After(Keys.Messages, Keys.Messages) is not null || IsHeld;
 
+    public IEnumerable<Route> Routes => store.Below(Keys.Routes.ToArray()).Select(row => Route.Parser.ParseFrom(row.Value.Span));
+
     private bool IsHeld => Totals.Holds.Count > 0;
 
     public void Send(Type receiver, string entity, ICommand command, ICommand? onReply, ICommand? onFailure, CommandContext context)
@@ -71,11 +73,17 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         Append(channel, state, message);
     }
 
-    /// <summary>Records the first route to a class, and moves the messages that have waited for it to their channels.</summary>
+    /// <summary>Records the route to a class or to its new layout, and moves the messages that wait for it to their channels.</summary>
     public bool AddRoute(Route route)
     {
-        // A later route may change only the target, after a rename, and the version of results.
-        if (RouteTo(route.Receiver) is { } known && (known.Source, known.Groups) != (route.Source, route.Groups)) return true;
+        // A later route to the same layout may change only the target, after a rename, and the version of results.
+        if (RouteTo(route.Receiver) is { } known && (known.Source, known.Groups) != (route.Source, route.Groups))
+        {
+            if (!transaction.At.TracksOutcomes || route.Replaces != known.Source || route.Source == known.Source) return true;
+            Unroute(route.Receiver);
+            route.Replaces = "";
+        }
+
         transaction.Replace(Keys.Join(Keys.Routes, Keys.Text(route.Receiver)), route.ToByteArray());
         var waiting = KeyOf(route.Receiver, Unrouted);
         foreach (var row in store.Below(Keys.Join(Keys.Messages, waiting)))
@@ -83,10 +91,66 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
             var message = StoredMessage.Parser.ParseFrom(transaction.Replace(row.Key, default).Span);
             var channel = KeyOf(route.Receiver, GroupOf(route.Receiver, message.Call.Entity));
             Append(channel, StateOf(channel), message);
+            transaction.Commit(); // nothing rolls this back, and the undo log would keep a copy of every message
         }
+
         transaction.Replace(Keys.Join(Keys.Channels, waiting), default);
         return true;
     }
+
+    // The channels keep counting, so a late settlement for the old route finds nothing to settle.
+    private void Unroute(string receiver)
+    {
+        foreach (var row in store.Below(Keys.Join(Keys.Messages, Keys.Text(receiver))))
+        {
+            var message = WithFormerNumber(row);
+            transaction.Replace(row.Key, default);
+            Import(receiver, message); // that channel sorts first, so the enumeration has passed it
+            transaction.Commit();
+        }
+
+        foreach (var row in store.Below(Keys.Join(Keys.Channels, Keys.Text(receiver))))
+        {
+            if (row.Key.Span.EndsWith(Keys.Number(Unrouted))) continue;
+            var state = ChannelState.Parser.ParseFrom(row.Value.Span);
+            Save(row.Key.Span[Keys.Channels.Length..].ToArray(),
+                new() { Sent = state.Sent, Settled = state.Sent, Stamp = state.Stamp, ReroutedAt = state.Sent });
+        }
+    }
+
+    /// <summary>Decodes a message that leaves its channel. It keeps its number there, under which it may have been executed (X1).</summary>
+    public StoredMessage WithFormerNumber(Row row)
+    {
+        var message = StoredMessage.Parser.ParseFrom(row.Value.Span);
+        var key = row.Key.Span[Keys.Messages.Length..];
+        if (RouteTo(Keys.ReadText(ref key)) is not { } route) return message;
+        var (group, sequence) = ((int)Keys.ReadNumber(ref key), Keys.ReadNumber(ref key));
+        message.Formers.Add(new FormerNumber
+        {
+            Source = route.Source,
+            Layout = route.Layout,
+            Group = group,
+            Epoch = message.Epoch,
+            Sequence = sequence,
+            Stamp = message.Stamp,
+        });
+        // A message from revision 1 derives its id from that number (X3).
+        var number = new Envelope { Source = route.Source, Epoch = message.Epoch, Sequence = sequence };
+        if (message.Call.Lineage.IsEmpty) message.Call.Lineage = Lineage.Of(new() { Envelope = number }, []);
+        return message;
+    }
+
+    /// <summary>Adds a message from another channel or group. It waits for the next route.</summary>
+    public void Import(string receiver, StoredMessage message)
+    {
+        var channel = KeyOf(receiver, Unrouted);
+        message.Epoch = transaction.At.Epoch;
+        Append(channel, StateOf(channel), message);
+    }
+
+    /// <summary>Adds the counters of an old group. Its holds end with it, which fails their backups.</summary>
+    public void Import(MessageTotals totals) =>
+        Totals = new(Totals) { Failed = Totals.Failed + totals.Failed, Compensated = Totals.Compensated + totals.Compensated };
 
     /// <summary>The channels that have messages, without those messages.</summary>
     public IEnumerable<Batch> Backlogs()
@@ -98,7 +162,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     /// <summary>The next messages of the channels that are not busy. A batch without a route has none.</summary>
     public IEnumerable<Batch> Offer(HashSet<ChannelId> busy, StateMachine.AppliedAt at)
     {
-        if (IsHeld) yield break;
+        if (IsHeld || !store.IsActive) yield break;
         var bytes = 0;
         var fullTypes = parked.FullTypes.ToList();
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
@@ -122,6 +186,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     public void Requeue(string receiver, StoredMessage message)
     {
         (message.Epoch, message.SentMs) = (transaction.At.Epoch, transaction.At.Time.ToUnixTimeMilliseconds());
+        message.Formers.Clear(); // it has failed under all those numbers
         var channel = KeyOf(receiver, GroupOf(receiver, message.Call.Entity));
         Append(channel, StateOf(channel), message);
     }
@@ -247,6 +312,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
             message.Stamp = state.Stamp = Math.Max(Math.Max(1, state.Stamp), transaction.At.Time.ToUnixTimeMilliseconds());
         var bytes = message.ToByteArray();
         transaction.Replace(Keys.Join(Keys.Messages, channel, Keys.Number(++state.Sent)), bytes);
+        if (message.Formers.Count > 0) state.MovedThrough = state.Sent;
         state.Bytes += bytes.Length;
         Save(channel, state);
     }

@@ -49,6 +49,10 @@ internal sealed class StoredFormats(Contract contract, StateStore store, Transac
             if (format.Versions.Contains(transaction.At.Version)) Record(format);
     }
 
+    /// <summary>Adds the removed members that values from an old group may still have.</summary>
+    public void ImportRemovedMembers(Row row) =>
+        transaction.Replace(row.Key, Join(Lines(store.Find(row.Key.Span)).Union(Lines(row.Value))));
+
     /// <summary>Deletes the records of a collection that was removed.</summary>
     public void Forget(Format format)
     {

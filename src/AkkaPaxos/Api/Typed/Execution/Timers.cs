@@ -41,6 +41,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     /// <summary>Restarts the delays that began after a time to which the log was set back. No timer fires early by that.</summary>
     public void RestartDelays(StateMachine.AppliedAt at)
     {
+        if (!store.IsActive) return; // the rows must not move under an export
         var now = at.Time.ToUnixTimeMilliseconds();
         // Each moves to an earlier key, so the enumeration does not meet it again.
         foreach (var call in Pending().Where(call => call.StartedMs > now))
@@ -129,7 +130,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         {
             if (seenChanges == _changes && !hasTimedOut) return null;
             seenChanges = _changes;
-            var due = ActiveLists().Min(list => store.After(list, list) is { } timer ? DueOf(timer, list) : Never);
+            var due = ActiveLists().Min(list => store.After(list, list) is { } timer ? DueOf(timer, list) : (long?)null) ?? Never;
             if (due == reported && !hasTimedOut) return null;
             reported = due;
             var answer = new byte[sizeof(long)];
@@ -145,6 +146,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
     // The prefixes of the timers that can fire. Each is followed by the due time. The held ones come first, because they are overdue.
     private IEnumerable<byte[]> ActiveLists()
     {
+        if (!store.IsActive) yield break;
         for (var bound = Keys.HeldTimers.ToArray(); store.After(bound, Keys.HeldTimers) is { } row;)
         {
             var rest = row.Key.Span[Keys.HeldTimers.Length..];

@@ -31,6 +31,9 @@ internal sealed class Transaction(StateStore store)
     /// <summary><see cref="Entity"/> as a part of a key.</summary>
     public byte[] EntityKey { get; private set; } = Keys.Text("");
 
+    /// <summary>The slot as handlers see it, which keeps growing when their entity moves to another group.</summary>
+    public long Slot => At.Slot + store.Layout.SlotBase;
+
     /// <summary>The number of rollbacks so far.</summary>
     public long Rollbacks { get; private set; }
 

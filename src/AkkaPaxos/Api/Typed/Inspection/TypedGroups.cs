@@ -13,7 +13,7 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
 {
     private const string StaleAdvice = "a stale read (--stale) shows the state of one replica";
 
-    private readonly ILookup<string, Paxos> _byType = node.AllGroups.Where(group => group.Upkeep is GroupServices).ToLookup(TypeOf);
+    private readonly ILookup<string, Paxos> _byType = node.CurrentGroups.Where(group => group.Upkeep is GroupServices).ToLookup(TypeOf);
 
     public PaxosNode Node => node.Node;
 
@@ -66,10 +66,10 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
         List<Paxos> groups = [.. _byType[type.Name]];
         // The placement admits only nodes with the cluster's number.
         if (groups[0].Settings.Placed is not null || node.Entities.GetValueOrDefault(type.Name) is not { } entities) return groups;
-        var count = entities.AgreedCount > 0
-            ? entities.AgreedCount : (await ReadAsync(groups[0], new(), isLocal: true).ConfigureAwait(false)).Groups;
+        var count = entities.Layout.Count > 0
+            ? entities.Layout.Count : (await ReadAsync(groups[0], new(), isLocal: true).ConfigureAwait(false)).Groups;
         return count == 0 ? groups
-            : count <= groups.Count ? groups[..count] : throw new EntitiesSpreadOtherwiseException(entities.Differs(count));
+            : count <= groups.Count ? groups[..count] : throw new EntitiesSpreadOtherwiseException(entities.Layout.Differs(count));
     }
 
     /// <exception cref="PaxosException">The group did not answer.</exception>
@@ -84,8 +84,9 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
                     ? $"no replica of group {name} answered within {timeout.TotalSeconds:0.###} s; see `akkapaxos status`"
                     : $"group {name} did not answer within {timeout.TotalSeconds:0.###} s, so it may have no majority; {StaleAdvice}",
                     isOutcomeUnknown: false), cancellationToken).ConfigureAwait(false);
-            return Reply.Parser.ParseFrom(answer.Span).Inspection
-                ?? throw OutboxHosts.EarlierRelease(((GroupServices)group.Upkeep!).Outbox);
+            var reply = Reply.Parser.ParseFrom(answer.Span);
+            if (reply.IsRegrouping) throw new RegroupingException(name);
+            return reply.Inspection ?? throw OutboxHosts.EarlierRelease(((GroupServices)group.Upkeep!).Outbox);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -26,13 +26,17 @@ namespace AkkaPaxos.Typed;
 /// H name sequence             the key of a queue's first row in e, if it has not failed
 /// R name retry sequence       the same if it has failed
 /// h, r                        the same without the name, for effects that were emitted before revision 2
+///                             (the keys in H, R, h and r end with the entity if a regrouping has moved the effect)
 /// g                           the totals of effects
-/// a sequence                  an effect that was given up, and may still succeed
+/// a sequence entity           an effect that was given up, and may still succeed
 /// k name list sequence        a parked item; list 0 has the failed ones, and list 1 those of a pause
 /// K entity sequence           the id of a timer in k
 /// j name                      the totals of a type in k, and whether it is paused
 /// l                           the totals of parked work
 /// q, qq                       when and by which node the memory alarm, and the critical one, was last raised
+/// L                           the group's layout, if a regrouping has involved it
+/// M source                    how far the rows of an old group have arrived, until the new one is activated
+/// P source offset             a piece of a large row from it
 /// z last 1                    the first key of a range of deleted rows in c
 /// ~i entity key               the type of the exception in a row of i
 /// ~k name list sequence       why an item was parked
@@ -103,6 +107,12 @@ internal static class Keys
     public static ReadOnlySpan<byte> MemoryAlarm => "q"u8;
 
     public static ReadOnlySpan<byte> CriticalMemoryAlarm => "qq"u8;
+
+    public static ReadOnlySpan<byte> Layout => "L"u8;
+
+    public static ReadOnlySpan<byte> ImportCursors => "M"u8;
+
+    public static ReadOnlySpan<byte> ImportedPieces => "P"u8;
 
     public static ReadOnlySpan<byte> DeletedRanges => "z"u8;
 

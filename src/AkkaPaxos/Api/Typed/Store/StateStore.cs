@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using AkkaPaxos.StateMachine;
 using AkkaPaxos.StateMachine.Proto;
+using AkkaPaxos.Typed.Proto;
 
 namespace AkkaPaxos.Typed;
 
@@ -20,6 +21,7 @@ internal sealed class StateStore(IRows rows)
 
     private EntitySum _sum;
     private ulong _annotations; // their part of the digest
+    private volatile LayoutState _layout = new();
 
     /// <summary>The number of groups that entities are spread over, which their first command fixes; 0 until then.</summary>
     public int Groups { get; set; }
@@ -33,6 +35,12 @@ internal sealed class StateStore(IRows rows)
 
     /// <summary>The rows that reads skip. They are still in snapshots, in the checksum and in <see cref="Bytes"/>.</summary>
     public DeletedRanges Deleted { get; } = new(rows);
+
+    /// <summary>The decoded row <see cref="Keys.Layout"/>. Any thread may read it, and each change is a new instance.</summary>
+    public LayoutState Layout => _layout;
+
+    /// <summary>Whether the group takes writes, and does its accepted work.</summary>
+    public bool IsActive => _layout.Stage == LayoutState.Types.Stage.Active;
 
     private static ReadOnlySpan<byte> Magic => "APT1"u8;
 
@@ -72,6 +80,7 @@ internal sealed class StateStore(IRows rows)
     {
         var previous = rows.Replace(key, value);
         if (key.StartsWith(Keys.DeletedRanges)) Deleted.Invalidate();
+        else if (key.SequenceEqual(Keys.Layout)) _layout = LayoutState.Parser.ParseFrom(value.Span);
         var before = _sum.Digest;
         _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
         if (key.StartsWith(Keys.Annotations)) _annotations = unchecked(_annotations + _sum.Digest - before);
@@ -167,6 +176,7 @@ internal sealed class StateStore(IRows rows)
         Deleted.Invalidate();
         if (Files.Open(folder) is not var (replica, totals)) return null;
         (Groups, _sum, _annotations) = (totals.Groups, new EntitySum(totals.Count, totals.Digest), totals.Annotations);
+        _layout = LayoutState.Parser.ParseFrom(rows.Find(Keys.Layout).Span);
         return replica;
     }
 
@@ -175,6 +185,7 @@ internal sealed class StateStore(IRows rows)
         Files.Clear();
         Deleted.Invalidate();
         (Groups, _sum, _annotations) = (0, default, 0);
+        _layout = new();
     }
 
     public Action Checkpoint(ReadOnlyMemory<byte> replica) => Files.Checkpoint(replica, Totals);

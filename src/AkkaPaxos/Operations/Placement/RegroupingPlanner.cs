@@ -1,0 +1,74 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Node;
+
+/// <summary>Decides whether a set can be regrouped now, and estimates what that takes. It changes nothing.</summary>
+/// <param name="state">What the node's agent knows.</param>
+/// <param name="status">The cluster's status.</param>
+/// <param name="answers">The answers of the nodes that gave one.</param>
+internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status, IReadOnlyDictionary<NodeId, LiveReplicas> answers)
+{
+    // A new replica has its imports in the log, and again in a snapshot or in its files.
+    private const int CopiesOnDisk = 3;
+    private const long ReserveBytes = 16 << 20;
+
+    // Three replicas on two cores reach these rates with small entities.
+    private const double MemoryBytesPerSecond = 12 << 20, DiskBytesPerSecond = 4 << 20;
+    private static readonly TimeSpan SwitchTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Why the cluster cannot regroup any set; null if it can.</summary>
+    public static string? WhyOutdated(AgentState state, ClusterMap map)
+    {
+        if (state.Peers.FirstOrDefault(peer => peer.ReleaseOf(ClusterMap.PlacementGroup)?.Version < ClusterMap.RegroupingRules) is { } old)
+            return $"{old.Node} runs an earlier release of AkkaPaxos; upgrade it first";
+        return map.Rules < ClusterMap.RegroupingRules
+            ? "the placement group still has the rules of an earlier release of AkkaPaxos; upgrade all its nodes first" : null;
+    }
+
+    /// <summary>Why a set's groups cannot be read; null if they can.</summary>
+    public string? WhyUnhealthy(GroupSet set) => status.Groups
+        .Where(group => set.IsCurrent(group.Name) && group.State != PlacedGroupState.Healthy)
+        .Select(group => $"group {group.Name} is not healthy; wait until `akkapaxos status` shows no problem").FirstOrDefault();
+
+    /// <param name="map">The latest map.</param>
+    /// <param name="set">The set.</param>
+    /// <param name="count">Its new number of groups.</param>
+    /// <param name="groups">Its groups.</param>
+    /// <param name="now">The time.</param>
+    /// <exception cref="PlacementRefusedException">It cannot be regrouped now.</exception>
+    public RegroupingPlan Plan(ClusterMap map, GroupSet set, int count, IReadOnlyList<RegroupedGroup> groups, DateTimeOffset now)
+    {
+        var hosts = new Capacity(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Lost).HostsOf(set);
+        if (Capacity.Shortage(set, hosts) is { } shortage) throw new PlacementRefusedException(shortage);
+        var releases = state.Locations.Answers.Values.Select(answer => answer.ReleaseOf(set.Name)?.Version).OfType<int>();
+        if (releases.Concat(groups.Select(group => group.Version)).Distinct().Order().ToList() is [var lowest, .., var highest])
+            throw new PlacementRefusedException($"the upgrade of {set.Name} from version {lowest} to {highest} is not finished; finish "
+                + "the deployment first");
+        if (groups.Max(group => group.Time) - now > SwitchTime * 5)
+            throw new PlacementRefusedException($"the time of a log of {set.Name} is ahead of this node's clock; correct the clocks, or "
+                + "run `akkapaxos reset-time`");
+
+        var replicas = answers.Values.SelectMany(answer => answer.All).Where(replica => set.IsCurrent(replica.Group)).ToList();
+        var bytes = replicas.GroupBy(replica => replica.Group).Sum(same => same.Min(replica => replica.Bytes));
+        var isInMemory = replicas.TrueForAll(replica => !replica.HasFiles);
+        // Entities are spread evenly over the groups, and these over the nodes.
+        var share = bytes / count * Math.Min(count, ((count * set.Replicas) + hosts.Count - 1) / hosts.Count);
+        var plan = new RegroupingPlan(set.Name, set.Count, count, bytes, (CopiesOnDisk * share) + ReserveBytes, isInMemory ? share : 0,
+            SwitchTime + TimeSpan.FromSeconds(Math.Round(bytes / (isInMemory ? MemoryBytesPerSecond : DiskBytesPerSecond))));
+        return hosts.Select(node => WhyNoRoom(node, plan)).FirstOrDefault(why => why is not null) is { } full
+            ? throw new PlacementRefusedException(full) : plan;
+    }
+
+    private string? WhyNoRoom(NodeRecord node, RegroupingPlan plan)
+    {
+        var answer = answers[node.Id];
+        if (answer.FreeBytes < plan.DiskBytesPerNode)
+            return $"{node} has {Units.Bytes(answer.FreeBytes.Value)} of free disk space, but needs {Units.Bytes(plan.DiskBytesPerNode)} "
+                + $"to regroup {plan.Name}; enlarge its disk, or add nodes";
+        return plan.MemoryBytesPerNode > 0 && answer.FreeMemory < plan.MemoryBytesPerNode
+            ? $"{node} has {Units.Bytes(Math.Max(0, answer.FreeMemory))} of free memory for state, but needs "
+                + $"{Units.Bytes(plan.MemoryBytesPerNode)} to regroup {plan.Name}; add memory or nodes"
+            : null;
+    }
+}

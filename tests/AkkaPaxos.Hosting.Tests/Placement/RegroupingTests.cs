@@ -1,0 +1,227 @@
+using System.Collections.Concurrent;
+using AkkaPaxos.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace AkkaPaxos.Hosting.Tests.Placement;
+
+[Trait("Circle", "outer")]
+public sealed class RegroupingTests
+{
+    private const string Name = "accounts";
+
+    // The old groups are erased one call timeout after the switch.
+    private static readonly string[] Settings = ["AkkaPaxos:CallTimeout=3s"];
+
+    private sealed class Job(ConcurrentQueue<long> epochs) : IMasterService
+    {
+        public Task RunAsync(long epoch, CancellationToken cancellationToken)
+        {
+            epochs.Enqueue(epoch);
+            return Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+    }
+
+    private static IReplicatedEntities<T> AccountsOf<T>(IHost host) where T : Account =>
+        host.Services.GetRequiredService<IReplicatedEntities<T>>();
+
+    private static string[] Groups(int first, int count) => [.. Enumerable.Range(first, count).Select(number => $"{Name}-{number}")];
+
+    private static Task HoldsOnly(PlacedCluster cluster, string[] groups) => cluster.Holds(() =>
+        cluster.Running.SelectMany(cluster.Held).ToHashSet().SetEquals(groups) && cluster.Running.All(node =>
+            cluster.Map(node)?.Groups.Values.All(group => group.Departures.IsEmpty) == true));
+
+    private static async Task<PlacedCluster> Start(PlacedCluster cluster, params int[] nodes)
+    {
+        await cluster.StartAll(nodes);
+        await cluster.SpreadOver(nodes);
+        return cluster;
+    }
+
+    // It is refused until the placement has upgraded, and while a node that has just started is catching up.
+    private static async Task AwaitPlan(PlacedCluster cluster, int groups)
+    {
+        using var deadline = new CancellationTokenSource(PlacedCluster.Timeout);
+        while (await Record.ExceptionAsync(() => cluster.Placement(1).PlanRegroupingAsync(Name, groups)) is { } refusal)
+        {
+            Assert.False(deadline.IsCancellationRequested, refusal.Message);
+            await Task.Delay(200);
+        }
+    }
+
+    private static async Task Regroup(PlacedCluster cluster, int groups)
+    {
+        await AwaitPlan(cluster, groups);
+        await cluster.Placement(1).RegroupAsync(Name, groups).WaitAsync(PlacedCluster.Timeout);
+    }
+
+    private static async Task<(int Code, string Text)> Restore(IHost host, params string[] arguments)
+    {
+        using (host)
+        {
+            using var text = new StringWriter();
+            return (await PaxosCommands.RunAsync(host.Services, ["restore", .. arguments], text, text, CancellationToken.None), $"{text}");
+        }
+    }
+
+    [Fact]
+    public Task Entities_in_memory_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<Account>();
+
+    [Fact]
+    public Task Entities_on_disk_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<AccountOnDisk>();
+
+    private static async Task MoveUnderLoad<T>() where T : Account
+    {
+        var (load, epochs) = (new DepositLoad<T>(), new ConcurrentQueue<long>());
+        await using var cluster = new PlacedCluster
+        {
+            Settings = Settings,
+            Declare = paxos => paxos.AddEntities<T>(options => (options.Name, options.Groups) = (Name, 4)).AddMasterService<Job>(Name)
+                .Services.AddSingleton(epochs),
+        };
+        await Start(cluster, 1, 2, 3, 4);
+        await load.Round(cluster[1]);
+        var (accounts, account) = (AccountsOf<T>(cluster[2]), AccountsOf<T>(cluster[2])["watched"]);
+        using var deadline = new CancellationTokenSource(3 * PlacedCluster.Timeout);
+        await using var watch = account.WatchAsync(new GetDeposits(), deadline.Token).GetAsyncEnumerator();
+        await using var listing = accounts.ListAsync("account-", deadline.Token).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync() && await listing.MoveNextAsync());
+        List<string> listed = [listing.Current];
+
+        await load.During(cluster[2], () => Regroup(cluster, 7));
+        await HoldsOnly(cluster, Groups(5, 7));
+        await cluster.Holds(() => epochs.Count > 1 && epochs.Last() > epochs.First());
+        await account.SubmitAsync(new Deposit(1));
+        while (watch.Current is not [1]) Assert.True(await watch.MoveNextAsync());
+        while (await listing.MoveNextAsync()) listed.Add(listing.Current);
+        Assert.Equal((24, 24, 7), (listed.Count, listed.Distinct().Count(), accounts.GroupCount));
+
+        await load.During(cluster[3], () => Regroup(cluster, 2));
+        await HoldsOnly(cluster, Groups(12, 2));
+        await cluster.Stop(1, 2, 3, 4);
+        await cluster.StartAll(1, 2, 3, 4, 5); // their settings still have 4 groups
+        await load.Verify(cluster[5]);
+        Assert.Equal(epochs.Order(), epochs);
+        Assert.DoesNotContain(cluster.Log, line => line.Contains("Exception"));
+    }
+
+    [Fact]
+    public async Task A_log_reader_is_told_that_its_position_is_gone_and_where_the_new_logs_begin()
+    {
+        await using var cluster = await Start(new PlacedCluster { Settings = Settings, Groups = 1 }, 1, 2, 3);
+        var account = AccountsOf<Account>(cluster[1])["a"];
+        await account.SubmitAsync(new Deposit(1), new() { Timeout = PlacedCluster.Timeout });
+        using var deadline = new CancellationTokenSource(2 * PlacedCluster.Timeout);
+        var reading = account.ReadLogAsync(1, deadline.Token).ToListAsync().AsTask();
+
+        await Regroup(cluster, 2);
+        await account.SubmitAsync(new Deposit(2));
+
+        Assert.Contains("regroup", (await Assert.ThrowsAsync<LogTruncatedException>(() => reading)).Message);
+        var gone = await Assert.ThrowsAsync<LogTruncatedException>(async () => await account.ReadLogAsync(2, deadline.Token).FirstAsync());
+        Assert.Equal(new Deposit(2), (await account.ReadLogAsync(gone.FirstKept, deadline.Token).FirstAsync()).Command);
+    }
+
+    [Fact]
+    public async Task A_node_that_was_down_or_has_lost_its_map_follows_and_a_canceled_regrouping_leaves_nothing()
+    {
+        var load = new DepositLoad<Account>();
+        await using var cluster = await Start(new PlacedCluster { Settings = Settings }, 1, 2, 3, 4);
+        await load.Round(cluster[1]);
+        await AwaitPlan(cluster, 2);
+        Assert.Contains("1 to 1024", (await Assert.ThrowsAsync<PlacementRefusedException>(() => Plan(Name, 0))).Message);
+        Assert.Contains(Name, (await Assert.ThrowsAsync<PlacementRefusedException>(() => Plan("other", 2))).Message);
+
+        await cluster.Placement(1).StartRegroupingAsync(Name, 16, default);
+        await cluster.Placement(1).CancelRegroupingAsync(Name);
+        await HoldsOnly(cluster, Groups(1, 4));
+        Assert.Contains("canceled", (await cluster.Placement(2).GetRegroupingAsync(Name)).Message);
+
+        await AwaitPlan(cluster, 2);
+        await cluster.Placement(1).StartRegroupingAsync(Name, 2, default);
+        await cluster.Holds(() => cluster.Map(1)!.GroupsOf(cluster.Map(1)!.Sets[Name]).All(group => group.Epoch > 0));
+        await cluster.Stop(4);
+        await load.During(cluster[2], () => cluster.Holds(() => cluster.Map(2)!.Sets[Name].Count == 2));
+        await cluster.Start(4);
+        await HoldsOnly(cluster, Groups(21, 2));
+        await load.Verify(cluster[4]);
+
+        var host = cluster.Running.First(node => cluster.Held(node).Length > 0);
+        await cluster.Stop(host);
+        File.Delete(Assert.Single(Directory.GetFiles(cluster.DataDirectory(host), DataFolder.MapName)));
+        await cluster.Start(host);
+        await load.Verify(cluster[host]);
+        await cluster.Holds(() => cluster.Held(host).Length > 0);
+
+        Task Plan(string name, int groups) => cluster.Placement(1).PlanRegroupingAsync(name, groups);
+    }
+
+    [Fact]
+    public async Task Backups_from_before_and_after_restore_their_own_groups_or_those_that_are_asked_for()
+    {
+        var before = new DepositLoad<Account>();
+        await using var cluster = await Start(new PlacedCluster { Settings = Settings }, 1, 2, 3);
+        var (early, late) = ($"{cluster.DataDirectory(1)}.early", $"{cluster.DataDirectory(1)}.late");
+        await before.Round(cluster[1]);
+        await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, early);
+        await Regroup(cluster, 2);
+        await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, late);
+
+        await RestoreAndVerify(Groups(1, 4), early);
+        await RestoreAndVerify(Groups(5, 2), late);
+        await RestoreAndVerify(Groups(7, 3), late, "--regroup", $"{Name}=3");
+        await Regroup(cluster, 1);
+        await before.Verify(cluster[3]);
+
+        async Task RestoreAndVerify(string[] groups, params string[] arguments)
+        {
+            await cluster.Stop(1, 2, 3);
+            foreach (var node in (int[])[1, 2, 3])
+            {
+                Directory.Delete(cluster.DataDirectory(node), recursive: true);
+                var (code, text) = await Restore(cluster.Build(node), arguments);
+                Assert.True(code == 0, text);
+            }
+
+            await cluster.StartAll(1, 2, 3);
+            await before.Verify(cluster[2]);
+            await HoldsOnly(cluster, groups);
+        }
+    }
+
+    [Fact]
+    public Task A_restore_regroups_entities_in_memory_that_have_a_member_list() => RestoreWithMemberList<Account>();
+
+    [Fact]
+    public Task A_restore_regroups_entities_on_disk_that_have_a_member_list() => RestoreWithMemberList<AccountOnDisk>();
+
+    private static async Task RestoreWithMemberList<T>() where T : Account
+    {
+        var load = new DepositLoad<T>();
+        await using var cluster = new PlacedCluster { Declare = paxos => paxos.AddEntities<T>(Name, 4) };
+        var backup = $"{cluster.DataDirectory(1)}.backup";
+        await StartMembers();
+        await load.Round(cluster[1]);
+        await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, backup);
+        await cluster.Stop(1, 2, 3);
+        foreach (var node in (int[])[1, 2, 3]) Directory.Delete(cluster.DataDirectory(node), recursive: true);
+
+        Assert.Contains("set its number of groups to 2", (await RestoreNode(1)).Text);
+        cluster.Declare = paxos => paxos.AddEntities<T>(Name, 2);
+        foreach (var node in (int[])[1, 2, 3])
+        {
+            var (code, text) = await RestoreNode(node);
+            Assert.True(code == 0, text);
+        }
+
+        await StartMembers();
+        await load.Round(cluster[2]);
+        await load.Verify(cluster[3]);
+        Assert.Equal(2, AccountsOf<T>(cluster[3]).GroupCount);
+
+        Task StartMembers() => Task.WhenAll(Enumerable.Range(1, 3).Select(node => cluster.Start(node, cluster.Members(node, 3))));
+
+        Task<(int Code, string Text)> RestoreNode(int node) =>
+            Restore(cluster.Build(node, cluster.Members(node, 3)), backup, "--regroup", $"{Name}=2");
+    }
+}

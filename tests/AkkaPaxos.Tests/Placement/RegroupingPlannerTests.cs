@@ -1,0 +1,55 @@
+using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
+
+namespace AkkaPaxos.Tests;
+
+public sealed class RegroupingPlannerTests
+{
+    private const long MiB = 1 << 20;
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
+
+    private readonly TestMap _test = TestMap.Settled(groups: 1, nodes: 6);
+
+    private RegroupingPlanner NewPlanner(long freeBytes = 1000 * MiB, long freeMemory = 1000 * MiB, bool hasFiles = false)
+    {
+        var replica = new LiveReplica("accounts-1", true, true, _test.First.Leader, 10, null) { Bytes = 120 * MiB, HasFiles = hasFiles };
+        var state = new AgentState(_test.Map, ClusterMembers.None, null) { Locations = new(_test.Map.Nodes, _test.Answers, []) };
+        return new PlacementSurvey(state, _test.Answers.Keys.ToDictionary(node => node, node =>
+            new LiveReplicas(_test.First.HasMember(node) ? [replica] : []) { FreeBytes = freeBytes, FreeMemory = freeMemory }))
+            .ToRegroupingPlanner(new(1));
+    }
+
+    private RegroupingPlan Plan(RegroupingPlanner planner, params RegroupedGroup[] groups) =>
+        planner.Plan(_test.Map, _test.Map.Sets["accounts"], 6, [new(true, 1, 0, Now), .. groups], Now);
+
+    private string Refusal(RegroupingPlanner planner, params RegroupedGroup[] groups) =>
+        Assert.Throws<PlacementRefusedException>(() => Plan(planner, groups)).Message;
+
+    [Fact]
+    public void A_node_needs_room_only_for_its_share()
+    {
+        var plan = Plan(NewPlanner(freeBytes: 200 * MiB, freeMemory: 60 * MiB));
+
+        Assert.Equal((120 * MiB, 196 * MiB, 60 * MiB), (plan.Bytes, plan.DiskBytesPerNode, plan.MemoryBytesPerNode));
+        Assert.Equal(0, Plan(NewPlanner(freeMemory: 0, hasFiles: true)).MemoryBytesPerNode);
+    }
+
+    [Fact]
+    public void Too_little_room_an_unfinished_upgrade_and_a_log_from_the_future_are_refused()
+    {
+        Assert.Contains("of free disk space, but needs", Refusal(NewPlanner(freeBytes: 195 * MiB)));
+        Assert.Contains("of free memory for state, but needs", Refusal(NewPlanner(freeMemory: 59 * MiB)));
+        Assert.Contains("from version 1 to 2 is not finished", Refusal(NewPlanner(), new RegroupedGroup(true, 2, 0, Now)));
+        Assert.Contains("ahead of this node's clock", Refusal(NewPlanner(), new RegroupedGroup(true, 1, 0, Now.AddMinutes(1))));
+    }
+
+    [Fact]
+    public void A_group_that_lacks_a_replica_is_named()
+    {
+        Assert.Null(NewPlanner().WhyUnhealthy(_test.Set));
+
+        _test.SetHealth(NodeHealth.Lost, _test.First.Voters.First(node => node != _test.First.Leader).Value);
+
+        Assert.StartsWith("group accounts-1 is not healthy", NewPlanner().WhyUnhealthy(_test.Set));
+    }
+}
