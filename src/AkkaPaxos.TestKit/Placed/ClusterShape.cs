@@ -33,7 +33,10 @@ internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
 
     public GroupSet Entities => new("entities", Groups, Replicas, "store");
 
-    public IEnumerable<GroupSet> Sets => [Entities, new(ClusterMap.PlacementGroup, 0, PlacementReplicas, "placement")];
+    /// <summary>The entity types beside <see cref="Entities"/>.</summary>
+    public IReadOnlyList<GroupSet> OtherSets { get; init; } = [];
+
+    public IEnumerable<GroupSet> Sets => [Entities, .. OtherSets, new(ClusterMap.PlacementGroup, 0, PlacementReplicas, "placement")];
 
     public static string NameOf(NodeId node) => $"n{node}";
 

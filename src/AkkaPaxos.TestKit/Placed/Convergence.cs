@@ -25,6 +25,7 @@ internal static class Convergence
     private static string? OfGroup(PlacedCluster cluster, GroupRecord group)
     {
         var map = cluster.Observer.Map;
+        if (PlacementObserver.IsRemoved(map, group.Name)) return group.Departures.IsEmpty ? null : "a removed group is not erased";
         var nodes = group.Voters.Select(node => map.Nodes[node]).ToList();
         // The placement group may have more replicas than there are zones.
         var domains = cluster.Shape.Zones is > 0 and var zones && zones < nodes.Count ? 1 : nodes.Count;

@@ -114,6 +114,9 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     public Machine this[string name] => _byName[name];
 
+    /// <summary>Lets faults strike the roles of groups that the cluster has not started with.</summary>
+    public void AddGroups(IEnumerable<string> names) => GroupNames.AddRange([.. names.Except(GroupNames)]);
+
     public static Random RandomFor(int seed, string purpose) => new(SeededChance.Seed(seed, purpose));
 
     public void Note(string what) => Notes.Add(FormattableString.Invariant($"{Now.TotalSeconds,7:0.000} s  {what}"));

@@ -15,6 +15,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     private readonly Dictionary<(string Address, string Path), IActorRef> _links = [];
     private ClusterMembers _members = ClusterMembers.None;
     private IActorRef _agent = ActorRefs.Nobody;
+    private int _scans;
 
     public PlacedCluster Cluster { get; } = cluster;
 
@@ -32,6 +33,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     /// <summary>The agent's latest map; null if it has none.</summary>
     public ClusterMap? Map { get; private set; }
 
+    /// <summary>What its agent has last published; null before that.</summary>
+    public AgentState? Agent { get; private set; }
+
     private static IEnumerable<PaxosSettings> SettingsOf(PlacedCluster cluster, Machine machine) =>
         from set in cluster.Shape.Sets
         from name in set.GroupNames
@@ -41,6 +45,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public void Start()
     {
+        if (Machine.SavedMaps is [.., var saved]) Settings.FollowLayouts(saved.Sets, saved.Lineage);
         StartBareGroups();
         var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
         var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)])
@@ -56,7 +61,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
             Seeds = Site.Seeds ?? [.. Cluster.Seeds.Select(seed => seed.Address)],
             Origin = Site.Origin,
             QuiescentSlot = this[ClusterMap.PlacementGroup].QuiescentSlot,
-            Releases = new Dictionary<string, Release>
+            Releases = new Dictionary<string, Release>(shape.OtherSets.Select(set => KeyValuePair.Create(set.Name, new Release(1, [1]))))
             {
                 [shape.Entities.Name] = HasChangedContract ? new(1, [2]) : Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]),
                 [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
@@ -111,6 +116,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     private void OnPublished(AgentState state)
     {
+        Agent = state;
         if (state.Map is { } map && !ReferenceEquals(map, Map)) Site.Observer.OnMap(Machine, Map = map);
         if (Site is { Neighbor: not null, IsReplaced: false })
             Site.Observer.Check("P3", state.Refusal is null, () => $"the other cluster has stopped {Machine}: {state.Refusal}");
@@ -126,6 +132,20 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         Site.Observer.OnMap(Machine, Map = map);
         if (IsDiskFull) throw new IOException("No space left on device");
         Machine.SavedMaps.Add(map);
+    }
+
+    public IReadOnlyList<PlacedGroup>? FollowLayouts(ClusterMap map, IActorRef replyTo)
+    {
+        var before = Settings.Groups;
+        if (!Settings.FollowLayouts(map.Sets, map.Lineage)) return null;
+        ReopenGroups(group => new GroupRuntime(this, group, PeersOf(group), Release.Unreported));
+        if (Settings.Groups.Except(before).Select(group => group.Group).ToList() is [_, ..] added)
+        {
+            Cluster.AddGroups(added);
+            System.ActorOf(Props.Create(typeof(StoredGroupsScan), added, Id, replyTo), $"scan-{++_scans}");
+        }
+
+        return [.. Settings.Groups.Select(group => group.Placed!)];
     }
 
     public Placement.Proto.Successors LoadSuccessors() => Machine.Successors.Clone();

@@ -114,7 +114,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
         foreach (var group in map.Groups.Values.Where(group => group.ChangedAt > Map.Version))
         {
             cluster.Note(Describe(group));
-            if (Map.Groups.GetValueOrDefault(group.Name) is not { Stage: GroupStage.Established } before) continue;
+            if (Map.Groups.GetValueOrDefault(group.Name) is not { Stage: GroupStage.Established } before || IsRemoved(map, group.Name))
+                continue;
             Check("P1", (group.Stage, group.Identity) == (before.Stage, before.Identity), () => $"group {group.Name} was created again");
             Check("map", !group.Departures.Keys.Any(group.HasMember), () => $"a member has a departure: {Describe(group)}");
             Check("map", group.Configuration >= before.Configuration, () => $"the configuration of group {group.Name} went back");
@@ -122,6 +123,9 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
         }
         Map = map;
     }
+
+    /// <summary>Whether a regrouping has removed a group, so that its data is no longer needed.</summary>
+    public static bool IsRemoved(ClusterMap map, string group) => !map.Sets[map.Groups[group].Set].AllGroupNames.Contains(group);
 
     public static string Describe(GroupRecord group) =>
         $"{group.Name} in map {group.ChangedAt}: {group.Stage}, configuration {group.Configuration} (settled {group.Settled}), voters "
@@ -159,7 +163,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     /// <summary>The groups that might never serve again if a machine lost its disk now.</summary>
     public IEnumerable<string> GroupsThatNeed(Machine machine) => LogOf(ClusterMap.PlacementGroup) is null ? [ClusterMap.PlacementGroup]
         : Map.Groups.Keys.Where(group => LogOn(machine, group) is { } log && (LogOf(group) ?? log) == log
-            && !Tolerates(log, group, machine));
+            && !IsRemoved(Map, group) && !Tolerates(log, group, machine));
 
     private bool Tolerates(ClusterObserver log, string group, Machine machine)
     {

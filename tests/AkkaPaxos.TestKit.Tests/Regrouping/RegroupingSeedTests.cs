@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+using AkkaPaxos.TestKit.Tests.Applications;
+
+namespace AkkaPaxos.TestKit.Tests.Regrouping;
+
+public sealed class RegroupingSeedTests
+{
+    private const int SeedsPerRow = ApplicationSeedTests.SeedsPerRow;
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [MemberData(nameof(ApplicationSeedTests.FirstSeeds), MemberType = typeof(ApplicationSeedTests))]
+    public void Seeds_with_all_faults_lose_and_repeat_nothing(int first)
+    {
+        var (happened, outcomes) = (new ConcurrentBag<string>(), new ConcurrentBag<(int Switched, int Canceled)>());
+        var destroyed = 0;
+
+        Parallel.For(first, first + SeedsPerRow, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
+        {
+            using var run = new RegroupingRun(seed);
+            run.Execute();
+            outcomes.Add(run.Outcomes);
+            foreach (var kind in run.Cluster.Faults.Counts.Keys) happened.Add(kind);
+            if (run.Cluster.Observer.Destroyed.Count > 0) Interlocked.Increment(ref destroyed);
+        });
+
+        Assert.Empty(new[] { "crash", "partition", "lost-disk", "lost-map", "drain", "placement-outage" }.Except(happened));
+        Assert.InRange(outcomes.Sum(outcome => outcome.Switched), SeedsPerRow, int.MaxValue);
+        Assert.InRange(outcomes.Sum(outcome => outcome.Canceled), SeedsPerRow / 5, int.MaxValue);
+        Assert.InRange(destroyed, 0, SeedsPerRow / 10); // such a run does not wait for its books
+    }
+
+    [Theory]
+    [Trait("Circle", "outer")]
+    [InlineData('c')] // collections
+    [InlineData('i')] // idempotency keys
+    [InlineData('t')] // timers
+    [InlineData('o')] // messages
+    [InlineData('s')] // inboxes
+    [InlineData('e')] // effects
+    [InlineData('k')] // parked work
+    public void The_seeds_notice_a_table_that_is_left_behind(char table) => Assert.Throws<SimulationFailedException>(() =>
+    {
+        for (var seed = 1; seed <= SeedsPerRow; seed++)
+        {
+            using var run = new RegroupingRun(seed) { LostTable = table };
+            run.Execute();
+        }
+    });
+
+    [Fact]
+    public void One_seed_regroups_under_faults()
+    {
+        using var run = new RegroupingRun(seed: 2);
+        run.Execute();
+
+        Assert.NotEqual(0, run.Outcomes.Switched + run.Outcomes.Canceled);
+    }
+}
