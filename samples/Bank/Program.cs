@@ -7,7 +7,7 @@ using Bank.Demo;
 if (args is ["demo"]) return await Scenario.RunAsync();
 
 var builder = WebApplication.CreateBuilder(args);
-builder.AddPaxos().AddEntities<Account>(options => { options.Groups = 32; options.Replicas = 3; });
+builder.AddPaxos().AddEntities<Account>(options => { options.Groups = 6; options.Replicas = 3; });
 
 var app = builder.Build();
 app.UsePaxosExceptionHandler();

@@ -14,6 +14,6 @@ public sealed class BankSampleTests
         Assert.Matches(@" [1-9]\d{2,} deposits were acknowledged", output);
         Assert.Contains(" 0 lost, 0 duplicated, 0 wrong balances.", output);
         Assert.Matches(@"shares of the deposits: ([45]\d %, ){5}[45]\d %\.", output);
-        Assert.Matches("groups by instance: 3: 2[3-5], 4: 2[3-5], 5: 2[3-5], 6: 2[3-5];", output);
+        Assert.Matches("groups by instance: 3: [45], 4: [45], 5: [45], 6: [45];", output);
     }
 }

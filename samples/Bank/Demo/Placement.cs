@@ -3,7 +3,7 @@ namespace Bank.Demo;
 /// <summary>The parts of the answer to <c>GET /paxos/placement</c> that the demo reads.</summary>
 internal sealed record Placement(Placement.Node[] Nodes, Placement.Group[] Groups)
 {
-    public sealed record Node(long Id, string Address, string State, int Groups);
+    public sealed record Node(long Id, string Address, string State);
 
     public sealed record Group(string Name, string State, bool IsMoving, Replica[] Replicas);
 
@@ -23,7 +23,8 @@ internal sealed record Placement(Placement.Node[] Nodes, Placement.Group[] Group
     public bool IsBalancedOn(IReadOnlyList<Instance> instances)
     {
         var nodes = instances.Select(Find).OfType<Node>().ToList();
-        return nodes.Count == instances.Count && nodes.Min(node => node.Groups) >= Math.Max(2, nodes.Max(node => node.Groups) - 2)
+        var counts = instances.Select(instance => GroupsOn(instance).Length).ToList();
+        return nodes.Count == instances.Count && counts.Max() - counts.Min() <= 1
             && Groups.All(group => group is { State: "Healthy", IsMoving: false }
                 && group.Replicas.Count(replica => nodes.Exists(node => node.Id == replica.Node)) == 3);
     }
