@@ -117,10 +117,13 @@ internal sealed class RegroupingRun : IDisposable
     private RegroupingNode? AnyNode() =>
         Cluster.Running.Where(node => node.Map is not null).ToList() is [_, ..] nodes ? HostOf(nodes[_random.Next(nodes.Count)]) : null;
 
-    private RegroupingNode HostOf(PlacedNode node) => _nodes.GetValueOrDefault(node) ?? (_nodes[node] =
-        new(node, _classes, new((ulong)_nodes.Count, _classes.Values.Select(each => each.Contract),
-            (effect, context, _) => PayAsync(node, (Payment)effect, context)))
-        { LostTable = LostTable });
+    private RegroupingNode HostOf(PlacedNode node)
+    {
+        if (_nodes.TryGetValue(node, out var known)) return known;
+        var effects = new NodeEffects((ulong)_nodes.Count, _classes.Values.Select(each => each.Contract),
+            (effect, context, _) => PayAsync(node, (Payment)effect, context));
+        return _nodes[node] = new(node, _classes, effects) { LostTable = LostTable };
+    }
 
     private void Serve()
     {

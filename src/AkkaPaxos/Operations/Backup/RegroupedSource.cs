@@ -98,9 +98,9 @@ internal sealed class RegroupedSource : IStateSource, IDisposable
                 }
 
                 // Members that join later would replay a log that begins in the first slot from an empty state.
-                return new AppliedAt(Math.Max(1, Math.Max(at.Slot, _at.Slot)), Math.Max(Math.Max(at.Epoch, _at.Epoch), _position.Epoch),
-                    at.Time > _at.Time ? at.Time : _at.Time)
-                { Version = at.Version };
+                var slot = Math.Max(1, Math.Max(at.Slot, _at.Slot));
+                var epoch = Math.Max(Math.Max(at.Epoch, _at.Epoch), _position.Epoch);
+                return new AppliedAt(slot, epoch, at.Time > _at.Time ? at.Time : _at.Time) { Version = at.Version };
             });
     }
 

@@ -14,7 +14,7 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
     private const long ReserveBytes = 16 << 20;
 
     // Three replicas on two cores reach these rates with small entities.
-    private const double MemoryBytesPerSecond = 12 << 20, DiskBytesPerSecond = 4 << 20;
+    private const double MemoryBytesPerSecond = 6 << 20, DiskBytesPerSecond = 4 << 20;
     private static readonly TimeSpan SwitchTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Why the cluster cannot regroup any set; null if it can.</summary>
