@@ -95,6 +95,8 @@ internal sealed class RegroupingRun : IDisposable
         faults.End();
         foreach (var machine in Cluster.Machines) machine.Node.ClockOffset = TimeSpan.Zero;
         Await("regrouping", () => Sets.FirstOrDefault(set => set.Regrouping is not null) is { } set ? $"{set} is not finished" : null);
+        // The first requests are repeated, so their idempotency keys must have moved.
+        foreach (var request in _requests.Take(Tellers)) request.IsAcknowledged = false;
         Await("P2", () => _requests.Find(request => !request.IsAcknowledged) is { } open ? $"{open.Work.Id} has no answer" : null);
         Cluster.SkippedTime += TimeSpan.FromHours(1); // a clock that had jumped has delayed the timers
         AwaitBalancedBooks();

@@ -51,7 +51,7 @@ public sealed class RegroupingSeedTests
     [Fact]
     public void One_seed_regroups_under_faults()
     {
-        using var run = new RegroupingRun(seed: 2);
+        using var run = new RegroupingRun(seed: 296); // after a clock jump, the new groups stay behind the old one's time
         run.Execute();
 
         Assert.NotEqual(0, run.Outcomes.Switched + run.Outcomes.Canceled);

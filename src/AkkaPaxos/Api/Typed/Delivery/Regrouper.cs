@@ -106,7 +106,16 @@ internal sealed class Regrouper(IRegroupingHost host) : IRegroupingInspector
             // The time that an entity sees must not go back.
             var filled = await host.StepAsync(targets, new()).ConfigureAwait(false);
             RequireCloseClocks(ended, filled);
-            if (filled.Min(TimeOf) < ended.Max(TimeOf) || filled.Any(view => view.Layout.MissingSources > 0)) return;
+            // It waits here, because the next round would seal again, and a slower clock would never catch up with that.
+            if (ended.Max(TimeOf) - filled.Min(TimeOf) is { Ticks: > 0 } lag)
+            {
+                await host.Waiter.Delay(lag + PollInterval, CancellationToken.None).ConfigureAwait(false);
+                filled = await host.StepAsync(targets, new()).ConfigureAwait(false);
+            }
+
+            // A log's time stands still while it is ahead of the clocks, and writes must not pause for that long.
+            if (filled.Min(TimeOf) < ended.Max(TimeOf)) throw ClocksDiffer();
+            if (filled.Any(view => view.Layout.MissingSources > 0)) return;
         }
         catch (RegroupingFailedException e)
         {
@@ -133,10 +142,11 @@ internal sealed class Regrouper(IRegroupingHost host) : IRegroupingInspector
 
     private static void RequireCloseClocks(IEnumerable<RegroupView> old, IEnumerable<RegroupView> fresh)
     {
-        if (old.Max(TimeOf) - fresh.Min(TimeOf) > MaxClockLag)
-            throw new RegroupingFailedException("the time of its log is ahead of a node's clock; correct the clocks or run "
-                + "`akkapaxos reset-time`, and regroup again");
+        if (old.Max(TimeOf) - fresh.Min(TimeOf) > MaxClockLag) throw ClocksDiffer();
     }
+
+    private static RegroupingFailedException ClocksDiffer() =>
+        new("the time of its log is ahead of a node's clock; correct the clocks or run `akkapaxos reset-time`, and regroup again");
 
     private async Task HandOverAsync(GroupSet set, List<string> sources, List<string> targets)
     {
