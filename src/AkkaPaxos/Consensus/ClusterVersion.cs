@@ -11,7 +11,7 @@ internal enum ProtocolVersion
     /// <summary>Release 350cb5b: stamped values and idle heartbeats.</summary>
     Stamps = 3,
 
-    /// <summary>Release 9942fe50: node heartbeats, and the first revision of the rules by which typed state machines execute commands.</summary>
+    /// <summary>Release 9942fe50: node heartbeats, and the first revision of the rules of typed state machines.</summary>
     TypedRevision = 4,
 
     /// <summary>The second revision of those rules.</summary>

@@ -92,8 +92,7 @@ public sealed class LogJournal : AsyncWriteJournal
                 }
                 count++;
             }
-            // An actor has one write in flight, so a message that only waits for its earlier events need not wait for the disk.
-            if (entries.Count > 0) await _writer.Write(entries);
+            await _writer.Write(entries);
         }
         catch (Exception e)
         {

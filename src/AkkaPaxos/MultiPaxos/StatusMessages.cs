@@ -118,3 +118,6 @@ internal sealed record ReplicaVariables(
 /// <param name="Proposals">What it has for each slot that is not executed.</param>
 internal sealed record LeaderVariables(
     Ballot BallotNumber, bool IsActive, IReadOnlyList<KeyValuePair<long, Value>> Proposals) : INodeMessage;
+
+/// <summary>Replica to the local fetcher and snapshotter, which need no timer to learn that it has executed slots.</summary>
+internal sealed record ReplicaAdvanced(ReplicaStatus Status) : INodeMessage, Akka.Event.IDeadLetterSuppression;

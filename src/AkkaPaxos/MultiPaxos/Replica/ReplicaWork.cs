@@ -11,7 +11,7 @@ namespace AkkaPaxos.MultiPaxos;
 internal sealed class ReplicaWork(Replica replica, IActorContext actor, RoleContext context, DecisionLog log, Leadership leadership,
     ReplicaRouting routing, ReplicaRecovery recovery, Func<ReplicaStatus> status)
 {
-    // Per tick. At such a rate, snapshots and failover must not wait for the background pace.
+    // Per tick. At such a rate, snapshots and failover must not wait for the background pace. A heavy load ends at a quarter of it.
     private const long HeavySlots = 32;
 
     private static readonly TimeSpan BackgroundPace = TimeSpan.FromMilliseconds(500);
@@ -80,7 +80,7 @@ internal sealed class ReplicaWork(Replica replica, IActorContext actor, RoleCont
     private void OnTick()
     {
         _timer.OnTick();
-        _wasLoadHeavy = HasExecutedMuch;
+        _wasLoadHeavy = HasExecutedMuch || (_wasLoadHeavy && log.SlotOut - _atLastTick.SlotOut >= HeavySlots / 4);
         _atLastTick = (log.SlotOut, log.Uncaptured);
     }
 
@@ -105,6 +105,3 @@ internal sealed class ReplicaWork(Replica replica, IActorContext actor, RoleCont
         Report();
     }
 }
-
-/// <summary>Replica to the local fetcher and snapshotter, which need no timer to learn that it has executed slots.</summary>
-internal sealed record ReplicaAdvanced(ReplicaStatus Status) : INodeMessage, Akka.Event.IDeadLetterSuppression;
