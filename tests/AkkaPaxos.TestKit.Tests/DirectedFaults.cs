@@ -25,7 +25,8 @@ internal static class DirectedFaults
         (["ignores-truncation"], Inject(StaleLeader, ("snapshot.slots", "5"), ("snapshot.keep-slots", "1"))),
         (["recalls-any-ballot"], Inject($"{LostValue}/crash:self,after=2300ms,for=10ms/crash:self,after=3500ms,for=10ms")),
         (["forgets-promise"], run => Simulate(run, calm => calm, RestartAfterPromise)),
-        (["reuses-round"], Inject("send:Prepare/drop:self,only=Prepare,for=5ms/crash:self,for=1ms/elect:self,after=100ms")),
+        (["reuses-round"], Inject(
+            "send:Prepare/drop:self,only=Prepare,for=5ms/drop:self,only=Poll,for=200ms/crash:self,for=1ms/elect:self,after=100ms")),
         (["skips-phase-one"], Only(WithElections)),
         (["commands-beyond-window"], Only(calm => WithElections(SmallWindow(calm)) with
         {

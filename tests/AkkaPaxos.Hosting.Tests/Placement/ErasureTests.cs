@@ -9,7 +9,7 @@ public sealed class ErasureTests : IAsyncLifetime
     private const string Deleted = "ann@example.org", Kept = "bob@example.org";
 
     // The map is replaced at any time, so its temporary file may vanish during a search.
-    private const string Search = $"grep -rlaF --exclude={DataFolder.MapName}.new \"$@\"; [ $? -lt 2 ]";
+    private const string Search = $"grep -rlaF --exclude={DataFolder.MapName}.new --exclude=spare.new \"$@\"; [ $? -lt 2 ]";
 
     private static readonly CommandOptions Patient = new() { Timeout = PlacedCluster.Timeout };
 

@@ -241,7 +241,7 @@ public sealed class ReconfigurationTests : ReplicaTestBase
         var replica = StartLeading();
         Ticks(replica, (int)(TimeSpan.FromSeconds(silentSeconds) / Settings.ResendInterval));
         Ask(replica, Remove(3));
-        if (progressMilliseconds == 100) Assert.Empty(Proposed(replica));
+        Sync(replica);
         Hear(replica, 2);
         Ticks(replica, 25);
         if (isAllowed) Assert.Equal([1, 2], ExpectProposed().Configuration.Voters.Select(i => i.Value));

@@ -28,9 +28,8 @@ public sealed class IntroductionTests : RoleTestBase
               state-machine = "AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests"
             }
             """));
-        _introduction =
-            ChildActorOf(Introduction.Props(
-                _settings, id => _allPeers ?? new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _host, fence: _fence));
+        _introduction = ChildActorOf(Introduction.Props(
+            _settings, id => _allPeers ?? new PeerDirectory(Sys, _settings, null).Find(id, "introduction"), null, _host, fence: _fence));
         ExpectMsg<GetDisk>(InTime);
     }
 
