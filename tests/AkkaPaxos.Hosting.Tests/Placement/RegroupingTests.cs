@@ -38,22 +38,22 @@ public sealed class RegroupingTests
         return cluster;
     }
 
-    // It is refused until the placement has upgraded, and while a node that has just started is catching up.
-    private static async Task AwaitPlan(PlacedCluster cluster, int groups)
+    // A regrouping is refused until the placement has upgraded, and while a node is catching up or a group changes its leader.
+    private static async Task UntilAccepted(Func<Task> request)
     {
         using var deadline = new CancellationTokenSource(PlacedCluster.Timeout);
-        while (await Record.ExceptionAsync(() => cluster.Placement(1).PlanRegroupingAsync(Name, groups)) is { } refusal)
+        while (await Record.ExceptionAsync(request) is { } refusal)
         {
-            Assert.False(deadline.IsCancellationRequested, refusal.Message);
+            Assert.True(refusal is PlacementRefusedException && !deadline.IsCancellationRequested, $"{refusal}");
             await Task.Delay(200);
         }
     }
 
-    private static async Task Regroup(PlacedCluster cluster, int groups)
-    {
-        await AwaitPlan(cluster, groups);
-        await cluster.Placement(1).RegroupAsync(Name, groups).WaitAsync(PlacedCluster.Timeout);
-    }
+    private static Task AwaitPlan(PlacedCluster cluster, int groups) =>
+        UntilAccepted(() => cluster.Placement(1).PlanRegroupingAsync(Name, groups));
+
+    private static Task Regroup(PlacedCluster cluster, int groups) =>
+        UntilAccepted(() => cluster.Placement(1).RegroupAsync(Name, groups).WaitAsync(PlacedCluster.Timeout));
 
     private static async Task<(int Code, string Text)> Restore(IHost host, params string[] arguments)
     {
