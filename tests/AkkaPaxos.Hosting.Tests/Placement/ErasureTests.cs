@@ -8,8 +8,8 @@ public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Deleted = "ann@example.org", Kept = "bob@example.org";
 
-    // The map is replaced at any time, so its temporary file may vanish during a search.
-    private const string Search = $"grep -rlaF --exclude={DataFolder.MapName}.new --exclude=spare.new \"$@\"; [ $? -lt 2 ]";
+    // A running node may delete any file during a search. Other errors stay in the output, and so fail the test.
+    private const string Search = "LC_ALL=C grep -rlaF \"$@\" 2>&1 | sed '/: No such file or directory$/d'";
 
     private static readonly CommandOptions Patient = new() { Timeout = PlacedCluster.Timeout };
 

@@ -86,6 +86,8 @@ internal class PlacedCluster : IAsyncDisposable
         _hosts.Remove(node, out var host);
         await host!.StopAsync();
         host.Dispose();
+        // The node closes its files in a callback for which termination does not wait, and then unlocks the directory.
+        await Holds(() => !FolderLock.IsHeld(Path.Combine(DataDirectory(node), FolderLock.Name)));
     }));
 
     public PaxosNode Node(int node) => NodeExtension.Of(this[node].Services.GetRequiredService<ActorSystem>()).Node;
