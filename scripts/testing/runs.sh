@@ -56,6 +56,7 @@ run_project() {
     if [[ -d $AKKAPAXOS_TEST_LOGS ]]; then echo "scripts/test: the logs of the nodes are in $AKKAPAXOS_TEST_LOGS, by test"; fi
   fi
   grep -s -A 20 'outcome="NotExecuted"' "$trx" | sed -n 's/.*<Message>\(.*\)<\/Message>.*/  skipped: \1/p' | sort | uniq -c
+  sed -n 's/.*>\(tests[^>]* is outdated: [^<]*\).*/  \1/p' "$trx" 2>/dev/null | sort -u
   report "$project" "$passed" "$failed" $(( total - passed - failed )) $(( SECONDS - began ))
 }
 

@@ -5,29 +5,27 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Testing;
 
 /// <summary>
-/// The seeds with which simulations last found what they are to find, in a file of the tests: a name and its seed in a line. Only what has
-/// none there, or one that finds it no more, is searched for.
+/// A file with the seed that last found each fault, as lines of a name and a seed. A search runs only if that seed no longer finds it.
 /// </summary>
-/// <param name="file">The file, from the root of the repository on.</param>
+/// <param name="file">The file's path from the root of the repository.</param>
 public sealed class RecordedSeeds(params string[] file)
 {
-    private const int Most = 300;
+    private const int MaxSeed = 300;
     private readonly string _path = Repository.PathOf(file);
     private readonly Lock _writing = new();
 
-    /// <summary>Asserts that a seed finds it, and where that is not the recorded one, says which is to be recorded.</summary>
-    /// <param name="name">Its name in the file.</param>
+    /// <summary>Asserts that a seed finds a fault. A search can take minutes, so <c>scripts/test</c> prints which seed to record.</summary>
+    /// <param name="name">The fault's name in the file.</param>
     /// <param name="isFoundBy">Whether a run with this seed finds it.</param>
-    /// <param name="output">The test's.</param>
+    /// <param name="output">The test's output.</param>
     public void AssertFound(string name, Func<int, bool> isFoundBy, ITestOutputHelper output)
     {
         var recorded = Read().GetValueOrDefault(name);
         if (recorded > 0 && isFoundBy(recorded)) return;
-        var seed = Enumerable.Range(1, Most).FirstOrDefault(isFoundBy);
-        Assert.True(seed > 0, $"none of the seeds 1 to {Most} finds {name}");
+        var seed = Enumerable.Range(1, MaxSeed).FirstOrDefault(isFoundBy);
+        Assert.True(seed > 0, $"none of the seeds 1 to {MaxSeed} finds {name}");
         if (Environment.GetEnvironmentVariable("AKKAPAXOS_REWRITE") == "1") Write(name, seed);
-        else output.WriteLine($"{Path.Combine(file)} is to say \"{name} "
-            + $"{seed}\"{(recorded > 0 ? $", as seed {recorded} finds it no more" : "")}: AKKAPAXOS_REWRITE=1 scripts/test");
+        else output.WriteLine($"{Path.Combine(file)} is outdated: record {name} {seed}, or run with AKKAPAXOS_REWRITE=1");
     }
 
     private SortedDictionary<string, int> Read() =>
