@@ -22,6 +22,7 @@ internal sealed class CallWindow
     private ClientCall? _timed;
     private TimeSpan _sentAt;
     private int _inFlight; // when the timed call was sent, including it
+    private int _withdrawn; // of those
     private (int InFlight, TimeSpan Latency) _previous;
     private TimeSpan _unqueuedLatency = TimeSpan.MaxValue;
     private int? _limit; // while callers give up earlier than their timeouts show, as with a cancellation token
@@ -40,6 +41,7 @@ internal sealed class CallWindow
         _timed = call;
         _sentAt = now;
         _inFlight = inFlight;
+        _withdrawn = 0;
     }
 
     public void OnAnswered(ClientCall call, TimeSpan now, bool areMostAbandoned)
@@ -55,7 +57,8 @@ internal sealed class CallWindow
 
         var target = call.Timeout / 2 is { } half && half < TargetLatency ? half : TargetLatency;
         var min = call.Kind == CallKind.Command ? Math.Max(MinSize, MinCommandsAfter(call, latency)) : MinSize;
-        var served = (int)Math.Clamp(Math.Ceiling(_inFlight * (double)target.Ticks / Math.Max(latency.Ticks, 1)), min, int.MaxValue);
+        var perTarget = (_inFlight - _withdrawn) * (double)target.Ticks / Math.Max(latency.Ticks, 1);
+        var served = (int)Math.Clamp(Math.Ceiling(perTarget), min, int.MaxValue);
         Size = isQueueGrowing || Latency > target ? served : Math.Max(Size, served);
     }
 
@@ -83,6 +86,7 @@ internal sealed class CallWindow
     /// <summary>A call has left without an answer. Its caller may have a shorter deadline than the target.</summary>
     public void OnWithdrawn(ClientCall call)
     {
+        if (call.Ordinal < _timed?.Ordinal) _withdrawn++; // the timed call no longer waits for it
         if (call != _timed) return;
         _timed = null;
         if (_inFlight > MinSize) Size = Math.Max(MinSize, _inFlight / 2);

@@ -102,6 +102,27 @@ public sealed class CallLanesTests
     }
 
     [Fact]
+    public void Withdrawn_reads_do_not_count_as_served()
+    {
+        var window = new CallWindow();
+        Measure(withdrawn: 0, FromSeconds(2));
+        Measure(withdrawn: 0, FromSeconds(2));
+        Assert.Equal(40, window.Size);
+
+        Measure(withdrawn: 60, FromSeconds(0.5));
+
+        Assert.Equal(40, window.Size);
+
+        void Measure(int withdrawn, TimeSpan latency)
+        {
+            var reads = Enumerable.Range(1, 80).Select(number => new ClientCall(Small, CallKind.Read) { Ordinal = number }).ToList();
+            reads.ForEach(read => window.OnSent(read, (int)read.Ordinal, Zero));
+            reads[..withdrawn].ForEach(window.OnWithdrawn);
+            window.OnAnswered(reads[^1], latency, areMostAbandoned: false);
+        }
+    }
+
+    [Fact]
     public void Overload_does_not_end_because_a_batch_of_answers_empties_the_queue()
     {
         AddSessions(63);
