@@ -44,6 +44,27 @@ public sealed class ApplicationSimulatorTests
     }
 
     [Fact]
+    public void A_run_does_not_depend_on_stack_traces()
+    {
+        Assert.Equal(Fingerprint(() => throw new FormatException()), Fingerprint(() => throw new FormatException()));
+
+        static ulong Fingerprint(Action fail)
+        {
+            var application = new TestApplication().AddStateMachine(() => new Failing(fail));
+            using var run = new ApplicationRun(1, application, new() { Commands = 10 });
+            run.Execute((_, _) => TestCommand.To<Failing>(new Fail()));
+            return run.Cluster.Driver.Trace.Value;
+        }
+    }
+
+    private sealed record Fail : ICommand;
+
+    private sealed class Failing : ReplicatedStateMachine
+    {
+        public Failing(Action fail) => Command<Fail>((_, _) => fail());
+    }
+
+    [Fact]
     public void A_broken_invariant_is_named()
     {
         var application = Economy.Create().AddInvariant("free", state => Economy.FeesOf(state) == 0);

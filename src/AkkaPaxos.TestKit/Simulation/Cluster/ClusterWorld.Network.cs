@@ -32,6 +32,10 @@ internal abstract partial class ClusterWorld
 
     // ---- messages ----
 
+    // A machine report has the globalization mode, and a handler's stack trace lacks the frames that the JIT has inlined by then.
+    private static bool DependsOnProcess(Frame frame) =>
+        frame.Message is Hello { Machine: not null } || frame.Bytes.AsSpan().IndexOf("   at "u8) >= 0;
+
     public override void Send(Frame frame)
     {
         Messages++;
@@ -41,8 +45,7 @@ internal abstract partial class ClusterWorld
         sent = new Traffic(from, to, sent.Messages + 1, sent.Bytes + (frame.Bytes?.Length ?? 0));
         Driver.Trace.Add(frame.From.Name);
         Driver.Trace.Add(frame.To);
-        // A machine report has the globalization mode of the process, on which the hash must not depend.
-        if (frame is { Bytes: not null, Message: not Hello { Machine: not null } }) Driver.Trace.Add(frame.Bytes);
+        if (frame.Bytes is not null && !DependsOnProcess(frame)) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.From.Name, SimulatedNode.GroupOf(frame.Target))?.Sent(frame);
         NoteFailedQueries(frame.From.Name, frame.Message, frame.Sender);
         var route = _wideArea?.RouteOf(frame);
