@@ -12,13 +12,6 @@ internal static class TimerAlignment
         return delay < interval / 2 ? delay + interval : delay;
     }
 
-    /// <summary>The same, but it skips the multiples that come before a minimum delay.</summary>
-    public static TimeSpan UntilMultipleOf(this ITimeProvider clock, TimeSpan interval, TimeSpan after)
-    {
-        var delay = clock.UntilMultipleOf(interval);
-        return delay >= after ? delay : delay + (Math.Ceiling((after - delay) / interval) * interval);
-    }
-
     /// <summary>The first multiple of a unit that is not before a time; at most <see cref="TimeSpan.MaxValue"/>.</summary>
     public static TimeSpan RoundUp(TimeSpan time, TimeSpan unit) =>
         new(time.Ticks + Math.Min((unit.Ticks - (time.Ticks % unit.Ticks)) % unit.Ticks, long.MaxValue - time.Ticks));

@@ -336,7 +336,7 @@ internal sealed class Election
     private void OnPollResult(PollResult result, long fromSlot)
     {
         if (_succession is not null) OnEarlyResult(result, fromSlot);
-        else if (HasSteppedDown(result)) BeginPoll(fromSlot);
+        else if (IsVerifying(result.From) && _poller.Take(result, Ticks) && !Confirms(result)) BeginPoll(fromSlot);
         if (Phase is not (LeaderPhase.Polling or LeaderPhase.Scouting) || !_poller.Take(result, Ticks)) return;
         if (Phase == LeaderPhase.Scouting)
         {
@@ -348,10 +348,10 @@ internal sealed class Election
         _poller.CampaignOrRoute(fromSlot, Ticks);
     }
 
-    // The answer to VerifyLeader.
-    private bool HasSteppedDown(PollResult result) => _detector.HearsLeader && result.From == _detector.Heard.Leader
-        && _context.Host.IsMonitored(result.From) && _detector.HasTimer && _poller.Take(result, Ticks)
-        && !(result is { IsHeard: true, Age: not null } && result.Ballot == Known);
+    private bool IsVerifying(NodeId leader) =>
+        _detector is { HearsLeader: true, HasTimer: true } && _detector.Heard.Leader == leader && _context.Host.IsMonitored(leader);
+
+    private bool Confirms(PollResult result) => result is { IsHeard: true, Age: not null } && result.Ballot == Known;
 
     // ---- scouting and active ----
 

@@ -17,8 +17,12 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     public bool MayLead => !context.Health.IsFailing && !context.Health.IsBehindSnapshot && context.Settings.LeaderPriority > 0
         && context.Membership.Latest.Counts(context.Self, context.Disk);
 
+    /// <summary>The slot_out that another leader has last reported in a heartbeat.</summary>
+    public long LeaderSlotOut { private get; set; }
+
     /// <summary>Whether it cannot propose the next slots, because a leader stays within a window of its replica.</summary>
-    public bool IsBehind => context.Health.IsReceivingState || context.Health.PeerSlotOut > slots.Executed + context.Window;
+    public bool IsBehind =>
+        context.Health.IsReceivingState || Math.Max(context.Health.PeerSlotOut, LeaderSlotOut) > slots.Executed + context.Window;
 
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;

@@ -6,14 +6,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>The condition of a node's replica, shared by the node and its roles. It outlives restarts of the replica.</summary>
 internal sealed class ReplicaHealth
 {
-    private volatile bool _isFailing;
     private volatile bool _isRebuilding;
-    private volatile bool _isReceivingState;
-    private volatile bool _isBehindSnapshot;
-    private volatile bool _acceptorKeepsDigests;
-    private volatile bool _expectsAcceptor;
-    private volatile string? _snapshotProblem;
-    private volatile bool _isHalted;
     private long _busySince = -1; // ticks of the monotonic clock; -1 between messages
     private long _lostSlot;
     private long _peerSlotOut;
@@ -26,10 +19,10 @@ internal sealed class ReplicaHealth
     /// Whether the replica has stopped, or failed a moment ago and may fail again. The local leader then lets another node lead, and the
     /// local acceptor bounds its log, which no snapshot will truncate.
     /// </summary>
-    public bool IsFailing { get => _isFailing; set => _isFailing = value; }
+    public bool IsFailing { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Whether the replica has stopped executing, because the node is saving its final snapshot.</summary>
-    public bool IsHalted { get => _isHalted; set => _isHalted = value; }
+    public bool IsHalted { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>When the replica began its current message, on the monotonic clock; null between messages.</summary>
     public TimeSpan? BusySince
@@ -42,19 +35,19 @@ internal sealed class ReplicaHealth
     public StoreWatch? AcceptorJournal { get; set; }
 
     /// <summary>Whether the local acceptor journals digests, so that the replica waits for them. A custom acceptor may not.</summary>
-    public bool AcceptorKeepsDigests { get => _acceptorKeepsDigests; set => _acceptorKeepsDigests = value; }
+    public bool AcceptorKeepsDigests { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Whether the local acceptor runs or will run again, if need be after its disk is repaired or replaced.</summary>
-    public bool ExpectsAcceptor { get => _expectsAcceptor; set => _expectsAcceptor = value; }
+    public bool ExpectsAcceptor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
     /// Whether the replica has just started and a peer's snapshot is ahead of it. The local leader then does not campaign: it would have
     /// the missing slots decided again, and the replica would execute them with code that may have changed instead of fetching them.
     /// </summary>
-    public bool IsBehindSnapshot { get => _isBehindSnapshot; set => _isBehindSnapshot = value; }
+    public bool IsBehindSnapshot { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Whether the replica is receiving a peer's state, or the log after it. The local acceptor then bounds its log.</summary>
-    public bool IsReceivingState { get => _isReceivingState; set => _isReceivingState = value; }
+    public bool IsReceivingState { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The highest slot_out that a peer has reported.</summary>
     public long PeerSlotOut => Volatile.Read(ref _peerSlotOut);
@@ -63,7 +56,7 @@ internal sealed class ReplicaHealth
     public bool IsRebuilding => _isRebuilding;
 
     /// <summary>Why the state machine's last snapshot was rejected; null if it was not.</summary>
-    public string? SnapshotProblem { get => _snapshotProblem; set => _snapshotProblem = value; }
+    public string? SnapshotProblem { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The epoch of the active leader that the replica knows; 0 if there is none.</summary>
     public long LeaderEpoch { get; set; }
@@ -90,7 +83,7 @@ internal sealed class ReplicaHealth
     /// <summary>Takes the digest that was offered last; null if there is no new one.</summary>
     public RecordedDigest? TakeDigest() => Interlocked.Exchange(ref _digest, null);
 
-    /// <summary>Raises <see cref="PeerSlotOut"/>. If the replica and the leader race, the peer's next report corrects it.</summary>
+    /// <summary>Raises <see cref="PeerSlotOut"/>. Only the replica calls it.</summary>
     public void ObservePeer(long slotOut)
     {
         if (slotOut > PeerSlotOut) Volatile.Write(ref _peerSlotOut, slotOut);
